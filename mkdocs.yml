@@ -1,0 +1,141 @@
+# The manual: `./dev docs` builds it, and `./dev docs serve` serves it. Every page of docs/ needs a line in `nav`.
+site_name: DLog
+site_description: A Kafka-compatible log and a PostgreSQL-compatible SQL database in one server
+site_dir: build/site
+dev_addr: 127.0.0.1:8000
+
+theme:
+  name: material
+  font: false  # The site makes no external requests.
+  features: [navigation.tabs, navigation.footer, search.highlight, content.code.copy]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+
+plugins: [search]
+hooks: [tools/mkdocs_hooks.py]
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true}
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+# MkDocs would take this page for the directory's index and drop README.md. The hook adds it under another URL.
+exclude_docs: /formats/index.md
+
+nav:
+  - Tutorial:
+      - Overview: index.md
+      - tutorial.md
+  - Guides:
+      - Run a cluster:
+          - install.md
+          - cluster.md
+          - security.md
+          - backup.md
+          - mirror.md
+          - move-from-kafka.md
+          - console.md
+          - observe.md
+      - Query with SQL:
+          - sql.md
+          - postgres.md
+          - live.md
+          - flink-and-streams.md
+          - columns.md
+          - iceberg.md
+          - migration.md
+      - Use other data models:
+          - keyvalue.md
+          - conditional-records.md
+          - table-files.md
+          - graphs.md
+          - facts.md
+      - Verify records:
+          - proofs.md
+      - Write applications:
+          - python.md
+          - go.md
+          - java.md
+          - client.md
+      - Store and query telemetry:
+          - telemetry.md
+          - promql.md
+          - traces-and-logs.md
+          - alerts.md
+  - Reference:
+      - operations.md
+      - kafka-compatibility.md
+      - functions.md
+      - limitations.md
+      - status.md
+      - plan.md
+      - glossary.md
+  - Internals:
+      - architecture.md
+      - File formats:
+          - formats/README.md
+          - formats/data-directory.md
+          - formats/segment.md
+          - formats/record-batch.md
+          - formats/index.md
+          - formats/time-index.md
+          - formats/checkpoint.md
+          - formats/group-journal.md
+          - formats/metadata-log.md
+          - formats/consumer-offsets.md
+          - formats/transaction-state.md
+          - formats/between-nodes.md
+          - formats/column-files.md
+          - formats/table-file.md
+          - formats/backup.md
+          - formats/tree.md
+          - formats/record-leaf.md
+          - formats/receipt.md
+          - formats/keyring.md
+          - formats/sealed-value.md
+      - Design decisions:
+          - decisions/0001-coalesced-sync.md
+          - decisions/0002-loop.md
+          - decisions/0003-connections-move.md
+          - decisions/0004-own-command-line-parser.md
+          - decisions/0005-served-unread.md
+          - decisions/0006-figures.md
+          - decisions/0007-groups-and-compaction.md
+          - decisions/0008-raft-over-a-kafka-log.md
+          - decisions/0009-failover.md
+          - decisions/0010-new-disks.md
+          - decisions/0011-replicated-figures.md
+          - decisions/0012-spread-records.md
+          - decisions/0013-acks-from-memory.md
+          - decisions/0014-capacity.md
+          - decisions/0015-short-syncs.md
+          - decisions/0016-aborted-transactions.md
+          - decisions/0017-many-topics.md
+          - decisions/0018-commits.md
+          - decisions/0019-encryption.md
+          - decisions/0020-cluster-of-one.md
+          - decisions/0021-sql-over-topics.md
+          - decisions/0022-changing-tables.md
+          - decisions/0023-proofs.md
+          - decisions/0024-graphs-and-facts.md
+          - decisions/0025-engine-processes.md
+          - decisions/0026-row-index.md
+          - decisions/0027-tails-and-ordered-indexes.md
+          - decisions/0028-column-files.md
+          - decisions/0029-postgresql-clients.md
+          - decisions/0030-console.md
+          - decisions/0031-live-views.md
+          - decisions/0032-telemetry.md
+          - decisions/0033-copies.md
+          - decisions/0034-table-files.md
+          - decisions/0035-keyed-partitions.md
+          - decisions/0036-compaction-strategies.md
+          - decisions/0037-build-and-tests.md
+          - decisions/0038-postgresql-grammar.md
+  - FAQ: faq.md
