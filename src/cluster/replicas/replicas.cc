@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/log.h"
 #include "base/result.h"
 #include "partition/shard.h"
 #include "port/disk.h"
