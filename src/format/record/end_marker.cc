@@ -19,6 +19,8 @@ constexpr std::size_t kKeySize = 4;
 constexpr std::size_t kTypeAt = 2;
 constexpr std::size_t kValueSize = 6;
 constexpr std::size_t kCoordinatorEpochAt = 2;
+// DLog appends the commit timestamp (64 bits), which Kafka's clients ignore.
+constexpr std::size_t kTimedValueSize = kValueSize + 8;
 
 constexpr std::int16_t kAbort = 0;
 constexpr std::int16_t kCommit = 1;
@@ -29,14 +31,17 @@ Buffer build_end_marker(const EndMarker& marker, Timestamp now) {
     DLOG_ASSERT(marker.producer_id.value >= 0 && marker.producer_epoch.value >= 0,
                 marker.producer_id, marker.producer_epoch);
     std::array<std::uint8_t, kKeySize> key{};
-    std::array<std::uint8_t, kValueSize> value{};
+    std::array<std::uint8_t, kTimedValueSize> value{};
     store_big_endian(key.data() + kTypeAt, marker.is_commit ? kCommit : kAbort);
     store_big_endian(value.data() + kCoordinatorEpochAt, marker.coordinator_epoch);
+    store_big_endian(value.data() + kValueSize, marker.commit_time.value);
+    const bool is_timed = marker.is_commit && marker.commit_time > HybridTime{};
     BatchBuilder builder({.producer_id = marker.producer_id,
                           .producer_epoch = marker.producer_epoch,
                           .is_transactional = true,
                           .is_control = true});
-    builder.append(now, ByteView(key), ByteView(value));
+    builder.append(now, ByteView(key),
+                   ByteView(value).first(is_timed ? kTimedValueSize : kValueSize));
     auto batch = builder.build();
     DLOG_ASSERT(batch.has_value());  // Only compression can fail.
     return *std::move(batch);
@@ -68,11 +73,14 @@ Result<EndMarker> end_marker_of(const BatchHeader& batch, const Record& record) 
     const auto type = load_big_endian<std::int16_t>(key.data() + kTypeAt);
     if (type != kAbort && type != kCommit) return unexpected(Error::kControlBatch);
     if (value.size() < kValueSize) return unexpected(Error::kCorruptRecord);
+    const bool is_timed = type == kCommit && value.size() >= kTimedValueSize;
+    const auto time = is_timed ? load_big_endian<std::int64_t>(value.data() + kValueSize) : 0;
     return EndMarker{
         .producer_id = batch.producer_id,
         .producer_epoch = batch.producer_epoch,
         .coordinator_epoch = load_big_endian<std::int32_t>(value.data() + kCoordinatorEpochAt),
-        .is_commit = type == kCommit};
+        .is_commit = type == kCommit,
+        .commit_time = HybridTime(is_hybrid_time(time) ? time : 0)};
 }
 
 }  // namespace dlog::record

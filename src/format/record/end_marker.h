@@ -1,11 +1,12 @@
 /// Transaction markers: the control batches that end a transaction in a partition (KIP-98),
-/// byte-compatible with Kafka.
+/// in Kafka's format with an optional commit timestamp (docs/formats/commit-index.md).
 #pragma once
 
 #include <cstdint>
 
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "record/batch.h"
@@ -20,6 +21,8 @@ struct EndMarker {
     /// The leader epoch of the transaction coordinator's log when it wrote the marker.
     std::int32_t coordinator_epoch = 0;
     bool is_commit = false;  ///< Otherwise the transaction is aborted.
+    /// 0 for an abort, and in markers of earlier versions and of Apache Kafka.
+    HybridTime commit_time = {};
     bool operator==(const EndMarker&) const = default;
 };
 

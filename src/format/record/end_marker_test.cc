@@ -73,5 +73,18 @@ TEST_CASE("what is no end marker is told apart") {
     }
 }
 
+TEST_CASE(
+    "a commit marker with a commit timestamp has 8 more bytes, and an abort marker has none") {
+    EndMarker marker{
+        .producer_id = ProducerId(1), .producer_epoch = ProducerEpoch(2), .is_commit = true};
+    const std::size_t size = build_end_marker(marker, Timestamp{5}).size();
+    marker.commit_time = HybridTime(1'800'000'000'000'000'000);
+    const Buffer timed = build_end_marker(marker, Timestamp{5});
+    CHECK(timed.size() == size + 8);
+    CHECK(read_end_marker(timed.view()) == marker);
+    marker.is_commit = false;
+    CHECK(build_end_marker(marker, Timestamp{5}).size() == size);
+}
+
 }  // namespace
 }  // namespace dlog::record
