@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "storage/record_count.h"
 
@@ -19,6 +20,7 @@ struct EndedTransaction {
     Offset marker_offset;  ///< of its end marker
     bool is_commit = false;
     std::int64_t record_count = kNotCounted;
+    HybridTime commit_time = {};  ///< from its end marker
 };
 
 /// An entry of Kafka's transaction index. Between the two offsets all transactional batches of the

@@ -18,6 +18,8 @@ constexpr std::uint16_t kVersionWithTransactions = 2;
 constexpr std::uint16_t kCleanFlag = 1;
 /// If this flag is set, each segment and transaction entry ends with its record count.
 constexpr std::uint16_t kCountedFlag = 2;
+/// If this flag is set, the commit index follows the header. Otherwise all timestamps are 0.
+constexpr std::uint16_t kCommitIndexFlag = 4;
 constexpr std::size_t kCheckpointHeaderSize = 64;
 constexpr std::size_t kSegmentSize = 48;
 constexpr std::size_t kRecordCountSize = 8;
@@ -36,6 +38,7 @@ class Writer {
         store_little_endian(at_, value);
         at_ += sizeof(T);
     }
+    void put_bytes(ByteView bytes) { at_ = std::ranges::copy(bytes, at_).out; }
     [[nodiscard]] const std::uint8_t* at() const { return at_; }
 
   private:
@@ -249,9 +252,21 @@ Result<void> take_transactions(Reader& in, LogImage& image, bool has_counts) {
     return {};
 }
 
+/// Returns the size of the section.
+Result<std::size_t> take_commit_index(ByteView rest, LogImage& image) {
+    if (rest.size() < sizeof(std::uint32_t)) return unexpected(Error::kBadLength);
+    const auto size = load_little_endian<std::uint32_t>(rest.data());
+    rest = rest.subspan(sizeof(size));
+    if (size > rest.size()) return unexpected(Error::kBadLength);
+    DLOG_TRY_ASSIGN(image.commit_index, CommitIndex::decode(rest.first(size)));
+    if (image.commit_index.latest() == HybridTime{}) return unexpected(Error::kBadContent);
+    return sizeof(size) + size;
+}
+
 struct Counts {
     bool has_record_counts = false;
     bool has_transactions = false;
+    std::size_t sections_at = kCheckpointHeaderSize;
     std::uint32_t segments = 0;
     std::uint32_t epochs = 0;
     std::uint32_t producers = 0;
@@ -279,18 +294,23 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
     image.cleaned_to = Offset{in.take<std::int64_t>()};
     const auto swapping = in.take<std::int64_t>();
     if (swapping > 0) image.swapping = Offset{swapping - 1};
-    if ((flags & ~(kCleanFlag | kCountedFlag)) != 0 || image.cleaned_to < Offset{0} ||
-        swapping < 0 || counts.segments == 0) {
+    if ((flags & ~(kCleanFlag | kCountedFlag | kCommitIndexFlag)) != 0 ||
+        image.cleaned_to < Offset{0} || swapping < 0 || counts.segments == 0) {
         return unexpected(Error::kBadContent);
     }
     image.is_clean = (flags & kCleanFlag) != 0;
     counts.has_record_counts = (flags & kCountedFlag) != 0;
+    if ((flags & kCommitIndexFlag) != 0) {
+        DLOG_TRY_ASSIGN(const std::size_t size,
+                        take_commit_index(file.subspan(kCheckpointHeaderSize), image));
+        counts.sections_at += size;
+    }
     const std::size_t segment_size =
         kSegmentSize + (counts.has_record_counts ? kRecordCountSize : 0);
     const std::uint64_t least = std::uint64_t{counts.segments} * segment_size +
                                 std::uint64_t{counts.epochs} * kEpochSize +
                                 std::uint64_t{counts.producers} * kProducerSize;
-    if (least > file.size() - kCheckpointHeaderSize) return unexpected(Error::kBadLength);
+    if (least > file.size() - counts.sections_at) return unexpected(Error::kBadLength);
     return counts;
 }
 
@@ -310,13 +330,18 @@ Buffer encode_checkpoint(const LogImage& image) {
     std::ranges::sort(ids);  // makes the encoding deterministic
     const TransactionSection transactions = plan_transactions(image, ids, has_counts);
     size += transactions.size_bytes;
+    // Versions without timestamps can read the checkpoint until the cluster assigns them.
+    const bool is_stamped = image.commit_index.latest() > HybridTime{};
+    const std::string commit_index = is_stamped ? image.commit_index.encode() : std::string();
+    if (is_stamped) size += sizeof(std::uint32_t) + commit_index.size();
 
     Buffer file = Buffer::allocate(size);
     Writer out(file.mutable_data());
     out.put(kMagic);
     out.put(transactions.size_bytes == 0 ? kCheckpointVersion : kVersionWithTransactions);
     out.put(static_cast<std::uint16_t>((image.is_clean ? kCleanFlag : 0) |
-                                       (has_counts ? kCountedFlag : 0)));
+                                       (has_counts ? kCountedFlag : 0) |
+                                       (is_stamped ? kCommitIndexFlag : 0)));
     out.put(std::uint32_t{0});
     out.put(static_cast<std::uint32_t>(image.segments.size()));
     out.put(image.log_start_offset.value);
@@ -326,6 +351,8 @@ Buffer encode_checkpoint(const LogImage& image) {
     out.put(static_cast<std::uint64_t>(size));
     out.put(image.cleaned_to.value);
     out.put(image.swapping ? image.swapping->value + 1 : std::int64_t{0});
+    if (is_stamped) out.put(static_cast<std::uint32_t>(commit_index.size()));
+    out.put_bytes(as_bytes(commit_index));
     for (const Segment& segment : image.segments) put_segment(out, segment, has_counts);
     for (const EpochStart& epoch : image.epochs) {
         out.put(epoch.epoch.value);
@@ -341,7 +368,7 @@ Buffer encode_checkpoint(const LogImage& image) {
 Result<LogImage> decode_checkpoint(ByteView file) {
     LogImage image;
     DLOG_TRY_ASSIGN(const Counts counts, take_header(file, image));
-    Reader in(file.subspan(kCheckpointHeaderSize));
+    Reader in(file.subspan(counts.sections_at));
 
     image.segments.reserve(counts.segments);
     for (std::uint32_t i = 0; i < counts.segments; ++i) {
@@ -384,6 +411,11 @@ Result<LogImage> decode_checkpoint(ByteView file) {
     if (counts.has_transactions) DLOG_TRY(take_transactions(in, image, counts.has_record_counts));
     if (in.left() != 0) return unexpected(Error::kBadLength);
     if (counts.has_record_counts != has_record_counts(image)) return unexpected(Error::kBadContent);
+    const Offset end = image.segments.back().end_offset;
+    if (counts.sections_at == kCheckpointHeaderSize) {
+        image.commit_index = CommitIndex(image.segments.front().base_offset, end);
+    }
+    if (image.commit_index.end() > end) return unexpected(Error::kBadContent);
     return image;
 }
 
@@ -391,6 +423,7 @@ LogImage empty_image(Offset start_offset) {
     LogImage image;
     image.log_start_offset = start_offset;
     image.is_clean = true;
+    image.commit_index = CommitIndex(start_offset, start_offset);
     image.segments.push_back({.base_offset = start_offset, .end_offset = start_offset});
     return image;
 }

@@ -14,6 +14,7 @@
 #include "storage/leader_epochs.h"
 #include "storage/producers.h"
 #include "storage/segment.h"
+#include "storage/timestamps/commit_index.h"
 
 namespace dlog::storage {
 
@@ -37,6 +38,8 @@ struct LogImage {
     /// The base offset of a compacted segment that is being swapped in. Its file may still have its
     /// swap_file_name, and the segments that it replaces may still exist.
     std::optional<Offset> swapping;
+    /// In a recovered image it may end before the log does, and has the scanned transactions.
+    CommitIndex commit_index;
 
     [[nodiscard]] LogPosition recovery_point() const {
         const Segment& active = segments.back();

@@ -3,6 +3,7 @@
 
 namespace dlog::storage {
 
+class CommitIndex;
 class DirtyScan;
 class GroupCleaner;
 class LatestRecords;

@@ -28,6 +28,7 @@ Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_f
       segments_(std::move(image.segments)),
       active_first_timestamp_(image.active_first_timestamp),
       transactions_(std::move(image.aborted)),
+      commit_index_(std::move(image.commit_index)),
       active_index_(std::make_shared<SegmentIndex>(std::move(index))),
       tail_({active().end_offset, active().base_offset, active().size_bytes}),
       last_created_(has_active_file ? active().base_offset : active().base_offset - 1),
@@ -148,6 +149,7 @@ void Log::add(const record::BatchHeader& header, const std::optional<record::End
     if (marker) {
         const auto ended = producers_.update(*marker, header.base_offset, now, &marks_.back().undo);
         if (ended) transactions_.add(*ended, producers_.first_open());
+        if (ended) commit_index_.add_transaction(*ended);
     } else {
         producers_.update(header, now, &marks_.back().undo);
     }
@@ -247,6 +249,7 @@ LostRange Log::roll_back_to_mark() {
     epochs_.truncate_end(mark.at.offset);
     producers_.apply(mark.undo);
     transactions_.truncate_end(mark.at.offset);
+    commit_index_.truncate_end(mark.at.offset);
     mark.undo.clear();
     verified_.forget(mark.at.segment, mark.at.position);
     if (mark.at.offset >= tail_.begin().offset) {
@@ -461,6 +464,8 @@ LogImage Log::image(bool is_clean) const {
     image.active_first_timestamp = mark.first_timestamp;
     image.is_clean = is_clean && mark.at == tail_.end();
     image.cleaned_to = std::min(cleaned_to_, mark.at.offset);
+    image.commit_index = commit_index_;
+    image.commit_index.truncate_end(mark.at.offset);
     if (swapping_) image.swapping = swapping_->base_offset;
     for (const Segment& segment : segments_) {
         if (segment.base_offset >= mark.segment.base_offset) break;
@@ -495,6 +500,7 @@ void Log::checkpointed(const LogImage& image) {
         then.offset <= uncovered_cut_->end) {
         uncovered_cut_.reset();
     }
+    if (!uncovered_cut_) commit_index_.saved(then.offset);
     // A checkpoint written during a truncation may extend past the current log end.
     const bool is_same_segment = now.segment == then.segment && now.position >= then.position;
     persisted_since_checkpoint_ =
@@ -503,7 +509,9 @@ void Log::checkpointed(const LogImage& image) {
     is_checkpoint_urgent_ = !is_same_segment || log_start_offset_ != image.log_start_offset ||
                             is_swap_noted_ != swapping_.has_value() ||
                             cleaned_to_ != image.cleaned_to;
-    is_dirty_ = now != then || is_checkpoint_urgent_;
+    is_dirty_ = now != then || is_checkpoint_urgent_ ||
+                (image.commit_index.refill_start() &&
+                 image.commit_index.refill_start() != commit_index_.refill_start());
 }
 
 }  // namespace dlog::storage

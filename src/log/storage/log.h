@@ -60,6 +60,8 @@ class Log {
     [[nodiscard]] const std::vector<Segment>& segments() const { return segments_; }
     [[nodiscard]] const EpochList& epochs() const { return epochs_; }
     [[nodiscard]] const ProducerTable& producers() const { return producers_; }
+    /// The driver adds an entry after each append. The log adds transactions and truncates it.
+    [[nodiscard]] CommitIndex& commit_index() { return commit_index_; }
 
     /// Appends a batch that `record::validate_for_produce` accepted, or an end marker. Writes the
     /// offsets and `epoch` into the buffer, which must not be shared.
@@ -183,6 +185,7 @@ class Log {
     [[nodiscard]] std::optional<SealSegment> roll_for_compaction(Timestamp now);
 
     [[nodiscard]] CheckpointNeed checkpoint_need() const;
+    void request_checkpoint() { is_dirty_ = true; }
     /// Returns the log state at the persisted position.
     [[nodiscard]] LogImage image(bool is_clean) const;
     /// Reports that `image` is durable as log.checkpoint.
@@ -255,6 +258,7 @@ class Log {
     EpochList epochs_;
     ProducerTable producers_;
     EndedTransactions transactions_;
+    CommitIndex commit_index_;
     std::shared_ptr<SegmentIndex> active_index_;  ///< Never null.
     Tail tail_;
     VerifiedRanges verified_;

@@ -27,6 +27,7 @@ LostRange Log::truncate(Truncation cut) {
     producers_ = ProducerTable();
     for (const auto& [id, state] : cut.producers) producers_.restore(id, state);
     transactions_.truncate_end(end.offset);
+    commit_index_.truncate_end(end.offset);
     verified_.forget(end.segment, end.position);
     if (end.offset >= tail_.begin().offset) {
         tail_.truncate(end);
@@ -62,6 +63,7 @@ LostRange Log::reset(Offset start) {
     epochs_ = EpochList();
     producers_ = ProducerTable();
     transactions_ = EndedTransactions();
+    commit_index_ = CommitIndex(start, start);
     verified_ = VerifiedRanges();
     tail_.reset({start, start, 0});
     last_created_ = start - 1;

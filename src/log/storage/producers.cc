@@ -151,7 +151,8 @@ std::optional<EndedTransaction> ProducerTable::update(const record::EndMarker& m
                             .first_offset = start,
                             .marker_offset = offset,
                             .is_commit = marker.is_commit,
-                            .record_count = std::exchange(state.transaction_records, 0)};
+                            .record_count = std::exchange(state.transaction_records, 0),
+                            .commit_time = marker.commit_time};
 }
 
 void ProducerTable::note_start(Offset before, Offset after) {

@@ -13,7 +13,7 @@ constexpr IndexEntry kUnknownEndEntry{Offset{INT64_MAX}, UINT64_MAX};
 /// Files that other storage components create and clean up.
 bool is_known_name(std::string_view name) {
     return name == kCheckpointFileName || name.ends_with(".tmp") || name.ends_with(".aside") ||
-           name.ends_with(".tree");
+           name.ends_with(".tree") || name.ends_with(kCommitFileSuffix);
 }
 
 }  // namespace
@@ -378,6 +378,7 @@ void Recovery::apply(const SegmentScanner::Batch& batch) {
         const auto ended =
             producers_.update(*batch.end_marker, header.base_offset, written, nullptr);
         if (ended) transactions_.add(*ended, producers_.first_open());
+        if (ended) out_.image.commit_index.add_transaction(*ended);
     } else {
         producers_.update(header, written, nullptr);
     }
