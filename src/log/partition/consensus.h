@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 
@@ -54,6 +55,11 @@ class Consensus {
     /// Returns the expiry of the leader's read lease (see `Partition::promise_reads`). By default
     /// there is no lease.
     [[nodiscard]] virtual Instant promise_reads() { return {}; }
+    /// Leader only: every future leader stamps its appends above the returned timestamp.
+    [[nodiscard]] virtual HybridTime lease_ceiling() const { return {}; }
+    /// Leader only: starts to raise the lease ceiling to at least `time`. The partition's
+    /// `progress` is signalled when it rises.
+    virtual void extend_lease_ceiling(HybridTime /*time*/) {}
     /// On a leader: the number of replicas, itself included, that can take an append now.
     [[nodiscard]] virtual std::size_t live_replicas() const = 0;
 };

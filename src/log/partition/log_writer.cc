@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "partition/commit_times.h"
 #include "partition/partition.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
@@ -26,10 +27,11 @@ constexpr std::int64_t kUnsyncedBytesMax = 16 << 20;
 
 }  // namespace
 
-LogWriter::LogWriter(PartitionState& state)
+LogWriter::LogWriter(PartitionState& state, CommitTimes& times)
     : state_(state),
       services_(state.services),
       log_(*state.log),
+      times_(times),
       persisted_start_(log_.log_start_offset()),
       marker_(services_, state.key) {}
 
@@ -57,13 +59,17 @@ Task<void> LogWriter::write_loop() {
 
 /// The caller must have exclusive write access (`is_writing_`).
 Task<DiskResult<void>> LogWriter::write_pending() {
+    // Recovery bounds the timestamps that no checkpoint has by the clock's stored window.
+    DiskResult<void> written;
+    while (written && !times_.is_covered()) written = co_await times_.cover();
     // Write a checkpoint before the log gets a second segment. Without one, recovery of a
     // multi-segment log cannot distinguish an unacknowledged torn write from corruption, and would
     // have to leave an offset gap. A single segment is simply treated as a new log.
     const bool is_young = log_.segments().size() == 1;
-    DiskResult<void> written;
-    if (log_.needs_checkpoint() || (!is_young && !state_.dir.has_checkpoint())) {
+    if (written && (log_.needs_checkpoint() || (!is_young && !state_.dir.has_checkpoint()))) {
         written = co_await write_checkpoint(false);
+        // More batches may have been appended meanwhile.
+        while (written && !times_.is_covered()) written = co_await times_.cover();
     }
     storage::WritePlan plan = log_.take_writes();
     if (plan.empty()) co_return {};
@@ -231,17 +237,19 @@ Task<void> LogWriter::checkpoint_once() {
 Task<DiskResult<void>> LogWriter::write_checkpoint(bool is_clean) {
     while (is_checkpointing_) co_await state_.progress.wait();
     is_checkpointing_ = true;
+    co_await times_.seal();
     const storage::LogImage image = log_.image(is_clean);
     const auto written = co_await state_.dir.write_checkpoint(storage::encode_checkpoint(image));
-    is_checkpointing_ = false;
     if (written) {
         log_.checkpointed(image);
         persisted_start_ = std::max(persisted_start_, image.log_start_offset);
+        co_await times_.remove_obsolete(&image.commit_index);
     } else {
         services_.ports.log.warn(
             "cannot write a log checkpoint; recovery at restart will take longer",
             {{"folder", state_.dir.path()}, {"error", port::disk_error_name(written.error())}});
     }
+    is_checkpointing_ = false;
     state_.progress.notify_all();
     co_return written;
 }

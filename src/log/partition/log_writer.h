@@ -13,6 +13,7 @@
 
 namespace dlog::partition {
 
+class CommitTimes;
 struct PartitionState;
 struct ShardServices;
 
@@ -20,7 +21,7 @@ struct ShardServices;
 /// loop exits when it is idle, and the preceding stage restarts it.
 class LogWriter {
   public:
-    explicit LogWriter(PartitionState& state);
+    LogWriter(PartitionState& state, CommitTimes& times);
 
     /// Each starts its loop unless it is already running.
     void start_writing();
@@ -55,6 +56,7 @@ class LogWriter {
     PartitionState& state_;
     ShardServices& services_;
     storage::Log& log_;
+    CommitTimes& times_;
     Offset persisted_start_;
     SegmentMarker marker_;
     std::optional<Offset> marked_;  ///< The segment that the last-segment marker file names.

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "partition/commit_times.h"
 #include "partition/services.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -167,6 +168,7 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
     auto log = std::make_unique<storage::Log>(config, std::move(recovered.image),
                                               std::move(recovered.active_index),
                                               recovered.has_active_file, seed);
+    recover_commit_index(*log, services.hybrid_clock);
     for (const storage::Corruption& corruption : recovered.damages) {
         // This metric triggers the alert and the repair from other replicas.
         if (log->verified().note_corruption(corruption)) ++services.metrics.corrupt_ranges;

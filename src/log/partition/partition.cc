@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "partition/commit_times.h"
 #include "partition/latest_key_index.h"
 #include "partition/log_cleaner.h"
 #include "partition/log_reader.h"
@@ -127,7 +128,8 @@ std::string_view error_name(Error error) {
 /// Each component shares the PartitionState and calls only components declared before it.
 struct Partition::Parts {
     explicit Parts(PartitionState& state)
-        : writer(state),
+        : times(state),
+          writer(state, times),
           segments(state),
           reader(state, segments),
           keys(state, reader),
@@ -136,6 +138,7 @@ struct Partition::Parts {
           retention(state, writer),
           cutter(state, writer, segments, cleaner) {}
 
+    CommitTimes times;
     LogWriter writer;
     SegmentReader segments;
     LogReader reader;
@@ -163,10 +166,14 @@ Partition::Partition(ShardServices& services, PartitionKey key, PartitionDirecto
                          .accepts_appends = true,
                          .knows_committed = true};
     state_.high_watermark = log_.persisted_offset();
+    parts_->times.lead();
 }
 
 Partition::~Partition() = default;
 
+CommitTimes& Partition::commit_times() const {
+    return parts_->times;
+}
 const storage::LogConfig& Partition::config() const {
     return log_.config();
 }
@@ -241,7 +248,8 @@ bool Partition::may_follow_gap(ByteView batch) const {
     return is_new_leader() && is_amid_unknown(log_, batch);
 }
 
-Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::BatchKeys* keys) {
+Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::BatchKeys* keys,
+                                   HybridTime above) {
     if (state_.is_closed) return unexpected(Error::kClosed);
     if (!state_.leadership.accepts_appends) return unexpected(Error::kNotLeader);
     if (parts_->cutter.is_cutting()) return unexpected(Error::kStorageFailed);
@@ -265,6 +273,7 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
                                                     : from_storage(appended.error()));
     }
     if (!appended->is_duplicate) {
+        parts_->times.appended(above, false);
         note_appended(held_before);
         parts_->keys.appended(keys, appended->base_offset, appended->log_append_time);
         if (state_.consensus != nullptr) state_.consensus->appended();
@@ -274,7 +283,8 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
                     .log_append_time = appended->log_append_time,
                     .log_start_offset = log_.log_start_offset(),
                     .generation = log_.generation(),
-                    .leader_epoch = state_.leadership.epoch};
+                    .leader_epoch = state_.leadership.epoch,
+                    .time = log_.commit_index().latest()};
 }
 
 Result<Admitted> Partition::append_copy(std::span<record::RunBatch> batches) {
@@ -296,6 +306,7 @@ Result<Admitted> Partition::append_copy(std::span<record::RunBatch> batches) {
         DLOG_ASSERT(appended.has_value(), batch.header.base_offset, log_.log_end_offset());
         note_appended(held_before);
     }
+    parts_->times.appended({}, true);
     if (state_.consensus != nullptr) state_.consensus->appended();
     Admitted admitted = whole_log();
     admitted.base_offset = base;
@@ -378,7 +389,8 @@ Admitted Partition::whole_log() const {
             .next_offset = log_.log_end_offset(),
             .log_start_offset = log_.log_start_offset(),
             .generation = log_.generation(),
-            .leader_epoch = state_.leadership.epoch};
+            .leader_epoch = state_.leadership.epoch,
+            .time = log_.commit_index().latest()};
 }
 
 Task<Result<void>> Partition::stored(Admitted admitted) {
@@ -429,6 +441,7 @@ void Partition::set_leadership(const Leadership& leadership) {
         accepts_since_ = is_first ? now - kGapsClose : now;
     }
     const bool goes_on = leadership.is_here && leadership.epoch == state_.leadership.epoch;
+    if (leadership.is_here && !(goes_on && state_.leadership.is_here)) parts_->times.lead();
     state_.leadership = leadership;
     if (!goes_on) parts_->keys.forget();
     state_.notify_readers();
@@ -553,6 +566,7 @@ Task<void> Partition::drain(bool is_clean) {
             (void)co_await parts_->writer.write_checkpoint(is_whole);
         }
     }
+    parts_->times.release(is_clean);
     is_drained_ = true;
     state_.notify_readers();
 }

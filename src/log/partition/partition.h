@@ -30,6 +30,7 @@ struct RunBatch;
 
 namespace dlog::partition {
 
+class CommitTimes;
 struct ShardServices;
 
 /// Owned by one core: every call and the release of the last reference must happen there. A waiting
@@ -71,8 +72,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// offsets and the leader epoch in the caller's buffer, and queues the write. Never waits. A
     /// duplicate of an idempotent producer's recent batch gets its original offsets. `keys` are the
     /// batch's keys, if already extracted. A mirror topic rejects new records with kReadOnly.
+    /// The batch gets a timestamp above `above`, which must come from a node's clock.
     [[nodiscard]] Result<Admitted> append(Buffer batch, Timestamp now,
-                                          const storage::BatchKeys* keys = nullptr);
+                                          const storage::BatchKeys* keys = nullptr,
+                                          HybridTime above = {});
 
     /// Appends batches from the source log of a topic with mirror.source. They must continue this
     /// log (`record::split_copy`). Only their leader epoch is changed, in place. Never waits. The
@@ -92,6 +95,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] Admitted whole_log() const;
     /// Waits until this replica has stored the append, without waiting for others (acks=1).
     [[nodiscard]] port::Task<Result<void>> stored(Admitted admitted);
+
+    /// The timestamps of the log's batches (commit_times.h).
+    [[nodiscard]] CommitTimes& commit_times() const;
 
     /// Returns true if the partition has state for the producer. If not, its next batch may have
     /// any sequence number (KAFKA-5793).
@@ -201,7 +207,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     /// Queues one of the leader's batches unchanged (see Log::append_replicated; record::split_run
     /// has validated it). Never waits. Returns kCorrupt if it does not continue the log, and
-    /// kStorageFailed while a truncation is incomplete.
+    /// kStorageFailed while a truncation is incomplete. Call `commit_times().replicated`
+    /// afterwards.
     [[nodiscard]] Result<Admitted> append_replicated(const Buffer& batch);
     /// Durably removes all records from `end` on, including a whole batch that contains `end`. A
     /// crash before it returns may leave some or all of them. `end` must be between the high

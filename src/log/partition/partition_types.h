@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "port/disk.h"
@@ -61,6 +62,8 @@ struct Admitted {
     Offset log_start_offset;
     std::uint64_t generation = 0;  ///< The log's rollback counter at the time of the append.
     LeaderEpoch leader_epoch = kNoEpoch;
+    /// The timestamp of the batch. For a duplicate, an upper bound.
+    HybridTime time = {};
 };
 
 /// The isolation level of a read (KIP-98).

@@ -9,6 +9,7 @@
 #include "base/lru.h"
 #include "partition/cleaner_budget.h"
 #include "partition/flusher.h"
+#include "partition/hybrid_clock.h"
 #include "partition/open_files.h"
 #include "partition/shard.h"
 #include "port/ports.h"
@@ -29,6 +30,7 @@ struct ShardServices {
     const port::Ports& ports;
     ShardConfig config;
     Flusher flusher;
+    HybridClock hybrid_clock;
     OpenFiles files;
     /// A cache of sealed segments' indexes, keyed by .log path and limited in bytes.
     Lru<std::shared_ptr<const storage::SegmentIndex>> indexes;

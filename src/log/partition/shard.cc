@@ -43,6 +43,7 @@ ShardServices::ShardServices(const port::Ports& shard_ports, ShardConfig shard_c
     : ports(shard_ports),
       config(std::move(shard_config)),
       flusher(ports),
+      hybrid_clock(ports, config.data_dir),
       files(ports.disk, config.max_open_files),
       indexes(config.index_bytes),
       cleaner_budget(config.cleaner.budget != nullptr
@@ -191,6 +192,7 @@ Task<void> Shard::stop() {
     }
     while (draining.held() > 0) co_await draining.left().wait();
     partitions_.clear();
+    co_await services_->hybrid_clock.stop();
 }
 
 Task<void> Shard::retention_loop(Shard& self) {
@@ -352,6 +354,10 @@ std::uint64_t Shard::corrupt_ranges() const {
 
 Flusher& Shard::flusher() {
     return services_->flusher;
+}
+
+HybridClock& Shard::hybrid_clock() {
+    return services_->hybrid_clock;
 }
 
 std::string segment_marker_path(const std::string& data_dir, const PartitionKey& key) {

@@ -20,6 +20,7 @@ namespace dlog::partition {
 
 class CleanerBudget;
 class Flusher;
+class HybridClock;
 class RecordSource;
 struct ShardServices;
 
@@ -113,6 +114,7 @@ class Shard {
     [[nodiscard]] std::uint64_t corrupt_ranges() const;
     /// Lets other components of the core share the group commit. Valid for the shard's lifetime.
     [[nodiscard]] Flusher& flusher();
+    [[nodiscard]] HybridClock& hybrid_clock();
 
   private:
     struct Key {

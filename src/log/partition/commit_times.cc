@@ -1,0 +1,300 @@
+#include "partition/commit_times.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "partition/hybrid_clock.h"
+#include "partition/partition.h"
+#include "partition/partition_state.h"
+#include "partition/services.h"
+#include "port/clock.h"
+#include "storage/log.h"
+
+namespace dlog::partition {
+
+using port::DiskResult;
+using port::Task;
+using storage::CommitFile;
+using storage::CommitPage;
+
+namespace {
+
+/// Limits the entries in one Raft message. One batch of a compacted log can cover millions.
+constexpr std::size_t kMessageEntriesMax = 16 << 10;
+
+/// Returns the file that has the entry of `offset`, or the first file if `offset` precedes it.
+const CommitFile* file_with(const storage::CommitIndex& index, Offset offset) {
+    const auto file = std::ranges::upper_bound(index.files(), offset, {}, &CommitFile::end);
+    return file == index.files().end() ? nullptr : &*file;
+}
+
+}  // namespace
+
+void recover_commit_index(storage::Log& log, HybridClock& clock) {
+    storage::CommitIndex& index = log.commit_index();
+    index.truncate_end(log.log_end_offset());
+    clock.observe(index.latest());
+    if (index.end() == log.log_end_offset()) return;
+    // The clock has restarted at the stored ceiling, which covered these batches. If its file was
+    // deleted, only physical time is left.
+    const bool has_ceiling = clock.stored().ceiling >= index.latest();
+    const HybridTime latest = has_ceiling ? clock.bound() : clock.read();
+    clock.observe(latest);
+    // Without entries there is no lower bound, because the checkpoint may have been lost.
+    const std::vector<storage::CommitEntry>& entries = index.recent().entries;
+    const HybridTime floor =
+        entries.empty() ? HybridTime{} : clock.floor_after(entries.back().earliest);
+    index.add({.end = log.log_end_offset(),
+               .earliest = std::min(floor, latest),
+               .latest = latest,
+               .is_copy = log.config().is_copy});
+}
+
+CommitTimes::CommitTimes(PartitionState& state)
+    : state_(state),
+      log_(*state.log),
+      index_(log_.commit_index()),
+      clock_(state.services.hybrid_clock),
+      file_count_(index_.files().size()) {
+    clock_.track(index_);
+}
+
+CommitTimes::~CommitTimes() {
+    release(false);
+}
+
+void CommitTimes::release(bool keeps_files) {
+    clock_.untrack(index_, keeps_files);
+}
+
+// The functions below assign timestamps.
+
+void CommitTimes::appended(HybridTime above, bool is_copy) {
+    const HybridTime time = clock_.stamp(above);
+    DLOG_ASSERT(time >= index_.latest(), time, index_.latest());
+    index_.add(
+        {.end = log_.log_end_offset(), .earliest = time, .latest = time, .is_copy = is_copy});
+}
+
+void CommitTimes::lead() {
+    // The votes have raised the clock above the other voters' lease ceilings. This adds its own.
+    clock_.observe(clock_.bound());
+    index_.abandon_refill();
+}
+
+bool CommitTimes::is_covered() const {
+    return log_.written_offset() == log_.log_end_offset() ||
+           clock_.covers({.floor = index_.earliest_unsaved(), .ceiling = index_.latest()});
+}
+
+Task<DiskResult<void>> CommitTimes::cover() const {
+    return clock_.cover({.floor = index_.earliest_unsaved(), .ceiling = index_.latest()});
+}
+
+// The functions below serve reads at a timestamp.
+
+Task<Result<void>> CommitTimes::advance_to(HybridTime time, Instant deadline) {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    if (!state_.leadership.is_here) co_return unexpected(Error::kNotLeader);
+    const PartitionState::Work work = state_.begin_work();
+    const LeaderEpoch epoch = state_.leadership.epoch;
+    clock_.observe(time);
+    if (state_.consensus != nullptr) state_.consensus->extend_lease_ceiling(time);
+    if (const auto stored = co_await clock_.cover({.ceiling = time}); !stored) {
+        co_return unexpected(error_of(stored.error()));
+    }
+    port::Clock& timers = state_.services.ports.clock;
+    while (true) {
+        if (state_.is_closed) co_return unexpected(Error::kClosed);
+        if (!state_.leadership.is_here || state_.leadership.epoch != epoch) {
+            co_return unexpected(Error::kNotLeader);
+        }
+        const auto pending = index_.recent().find(state_.high_watermark);
+        const bool is_committed =
+            state_.high_watermark >= index_.recent().start &&
+            (pending == index_.recent().entries.end() || pending->earliest > time);
+        const bool is_granted =
+            state_.consensus == nullptr || time <= state_.consensus->lease_ceiling();
+        if (state_.leadership.knows_committed && is_committed && is_granted) co_return {};
+        if (timers.now() >= deadline) co_return unexpected(Error::kTimedOut);
+        (void)co_await state_.progress.wait_until(timers, deadline);
+    }
+}
+
+Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    const PartitionState::Work work = state_.begin_work();
+    storage::CutFinder finder(time);
+    std::optional<Offset> next;
+    std::uint64_t generation = log_.generation();
+    while (!finder.is_done()) {
+        // Start again if the log was truncated or its start was deleted during a read.
+        if (!next || generation != log_.generation() || *next < index_.start()) {
+            const auto first = std::ranges::find_if(
+                index_.files(), [time](const CommitFile& file) { return file.latest > time; });
+            next = first == index_.files().end() ? index_.recent().start : first->start;
+            generation = log_.generation();
+            finder = storage::CutFinder(time);
+        }
+        const CommitFile* const file = file_with(index_, *next);
+        if (file == nullptr) {
+            finder.add(index_.recent());
+            break;
+        }
+        const auto page = co_await read_page(*file, *next);
+        if (generation != log_.generation() || *next < index_.start()) continue;
+        if (!page) co_return unexpected(Error::kCorrupt);
+        finder.add(*page);
+        next = page->end();
+    }
+    std::vector<storage::TransactionStart> open;
+    for (const auto& [id, producer] : log_.producers().states()) {
+        if (!producer.has_open_transaction()) continue;
+        open.push_back({.first_offset = producer.transaction_start, .producer_id = id});
+    }
+    co_return Result<storage::CutResult>(std::in_place, finder.finish(open));
+}
+
+// The functions below replicate entries.
+
+std::optional<std::string> CommitTimes::entries_now(Offset from, Offset to) const {
+    if (index_.latest() == HybridTime{}) return std::string();
+    if (from < index_.recent().start) return std::nullopt;
+    const CommitPage page = index_.recent().slice(from, to, kMessageEntriesMax);
+    if (page.end() < to) return std::nullopt;
+    std::string bytes;
+    storage::put_page(bytes, page);
+    return bytes;
+}
+
+Task<std::string> CommitTimes::read_entries(Offset from, Offset to, bool may_end_early) {
+    CommitPage all{.start = from};
+    const auto add_gap = [&](Offset end, HybridTime latest) {
+        const HybridTime last = all.entries.empty() ? HybridTime{} : all.entries.back().latest;
+        all.add({.end = std::min(end, to), .earliest = {}, .latest = std::max(latest, last)});
+    };
+    const PartitionState::Work work = state_.begin_work();
+    while (!state_.is_closed && all.end() < std::min(to, index_.end()) &&
+           all.entries.size() < kMessageEntriesMax) {
+        const std::size_t left = kMessageEntriesMax - all.entries.size();
+        CommitPage part;
+        if (all.end() < index_.start()) {
+            add_gap(index_.start(), index_.latest());
+        } else if (const CommitFile* const found = file_with(index_, all.end())) {
+            const CommitFile file = *found;
+            const auto page = co_await read_page(file, all.end());
+            if (page) part = page->slice(all.end(), to, left);
+            if (!page) add_gap(file.end, file.latest);
+        } else {
+            part = index_.recent().slice(all.end(), to, left);
+        }
+        for (const storage::CommitEntry& entry : part.entries) all.add(entry);
+    }
+    if (all.end() < to && !may_end_early) add_gap(to, index_.latest());
+    std::string bytes;
+    storage::put_page(bytes, all);
+    co_return bytes;
+}
+
+void CommitTimes::replicated(ByteView entries) {
+    const Offset end = log_.log_end_offset();
+    if (index_.end() >= end) return;
+    const auto page = entries.empty() ? CommitPage{} : storage::take_page(entries);
+    if (page && !page->entries.empty()) clock_.observe(page->entries.back().latest);
+    // A leader sends no entries only if all of its batches have the timestamp 0.
+    const bool is_unstamped = page && page->entries.empty();
+    index_.add_replicated(page ? *page : CommitPage{}, end,
+                          is_unstamped ? HybridTime{} : clock_.read());
+}
+
+bool CommitTimes::refill(ByteView entries, Offset end) {
+    auto page = storage::take_page(entries);
+    if (!page || page->entries.empty()) return false;
+    clock_.observe(page->entries.back().latest);
+    page->truncate_end(end);
+    if (!index_.refill(*page)) return false;
+    log_.request_checkpoint();
+    return true;
+}
+
+// The functions below manage the files of sealed entries.
+
+std::string CommitTimes::path_of(const CommitFile& file) const {
+    return state_.dir.path() + "/" + storage::commit_file_name(file.start);
+}
+
+Task<void> CommitTimes::seal() {
+    index_.truncate_start(log_.segments().front().base_offset);
+    // The durable checkpoint of a truncated log may list a file that a new one would overwrite.
+    while (!log_.needs_checkpoint()) {
+        const Offset limit = std::min(state_.high_watermark, log_.persisted_offset());
+        auto seal = index_.plan_seal(limit, log_.producers().first_open());
+        if (!seal) break;
+        const CommitFile file = seal->file;
+        const std::uint64_t generation = log_.generation();
+        if (seal->position == 0) ++file_count_;
+        if (const auto written = co_await write_block(*std::move(seal)); !written) {
+            state_.services.ports.log.warn(
+                "cannot write a commit index file; will retry",
+                {{"file", path_of(file)}, {"error", port::disk_error_name(written.error())}});
+            break;
+        }
+        if (generation != log_.generation()) break;
+        index_.sealed(file);
+    }
+}
+
+Task<DiskResult<void>> CommitTimes::write_block(storage::CommitSeal seal) {
+    port::Disk& disk = state_.services.ports.disk;
+    DLOG_CO_TRY_ASSIGN(port::FilePtr file,
+                       co_await disk.open(path_of(seal.file), port::OpenMode::kCreate));
+    std::vector<Buffer> parts{std::move(seal.block)};
+    DLOG_CO_TRY(co_await disk.write(file, seal.position, std::move(parts)));
+    std::vector<port::FilePtr> files{std::move(file)};
+    std::vector<std::string> directories;
+    if (seal.position == 0) directories.push_back(state_.dir.path());
+    co_return co_await state_.services.flusher.sync(std::move(files), std::move(directories));
+}
+
+Task<void> CommitTimes::remove_obsolete(const storage::CommitIndex* saved) {
+    if (file_count_ <= saved->files().size()) co_return;
+    port::Disk& disk = state_.services.ports.disk;
+    // List the directory, to also find the files that a crash has left.
+    const auto names = co_await disk.list(state_.dir.path());
+    if (!names) co_return;
+    std::set<std::string> listed;
+    for (const CommitFile& file : saved->files()) {
+        listed.insert(storage::commit_file_name(file.start));
+    }
+    for (const std::string& name : *names) {
+        if (!name.ends_with(storage::kCommitFileSuffix) || listed.contains(name)) continue;
+        if (!co_await disk.remove(state_.dir.path() + "/" + name)) co_return;
+    }
+    file_count_ = listed.size();
+}
+
+Task<std::optional<CommitPage>> CommitTimes::read_page(CommitFile file, Offset from) {
+    port::Disk& disk = state_.services.ports.disk;
+    Buffer bytes = Buffer::allocate(file.size_bytes);
+    const auto opened = co_await disk.open(path_of(file), port::OpenMode::kRead);
+    DiskResult<std::size_t> size = unexpected(port::DiskError::kNotFound);
+    if (opened) size = co_await disk.read(*opened, 0, bytes.mutable_view());
+    auto page = storage::decode_commit_file(bytes.view().first(size.value_or(0)));
+    if (!page || page->start != file.start || page->end() < file.end) {
+        // Retention may have deleted the file meanwhile.
+        if (file.end <= index_.start()) co_return std::nullopt;
+        state_.services.ports.log.warn("a commit index file is unreadable or corrupt",
+                                       {{"file", path_of(file)}});
+        co_return std::nullopt;
+    }
+    page->truncate_end(file.end);
+    page->truncate_start(from);
+    co_return *std::move(page);
+}
+
+}  // namespace dlog::partition

@@ -1,0 +1,90 @@
+/// Drives a partition's commit index: it assigns and replicates timestamps, moves old entries to
+/// files, and finds cuts (docs/decisions/0039-commit-timestamps.md).
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/hybrid_time.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "partition/partition_types.h"
+#include "port/disk.h"
+#include "port/task.h"
+#include "storage/fwd.h"
+#include "storage/timestamps/commit_index.h"
+#include "storage/timestamps/cut.h"
+
+namespace dlog::partition {
+
+class HybridClock;
+struct PartitionState;
+
+/// Owned by one core. Invariant: the index ends at the log end whenever the event loop turns.
+class CommitTimes {
+  public:
+    explicit CommitTimes(PartitionState& state);
+    CommitTimes(const CommitTimes&) = delete;
+    CommitTimes& operator=(const CommitTimes&) = delete;
+    ~CommitTimes();
+
+    [[nodiscard]] const storage::CommitIndex& index() const { return index_; }
+    [[nodiscard]] HybridClock& clock() const { return clock_; }
+
+    /// Leader only: makes the log final up to `time`, which must come from a node's clock. Returns
+    /// once all batches up to `time` are committed and no leader can append another. Errors:
+    /// kNotLeader, kTimedOut, kClosed, kStorageFull, kStorageFailed.
+    [[nodiscard]] port::Task<Result<void>> advance_to(HybridTime time, Instant deadline);
+    /// Returns the cut at `time` (see storage::CutFinder), or kCorrupt if a file is unreadable.
+    [[nodiscard]] port::Task<Result<storage::CutResult>> find_cut(HybridTime time);
+
+    // The partition's Raft replica calls the functions below.
+
+    /// Encodes the entries of the batches in [from, to), for a follower. Empty if they all have the
+    /// timestamp 0. Returns nullopt if the entries are not in memory; `read_entries` has them then.
+    [[nodiscard]] std::optional<std::string> entries_now(Offset from, Offset to) const;
+    /// Entries that cannot be read become a gap. So do those beyond a size limit, which the
+    /// follower then requests as a refill, unless `may_end_early`.
+    [[nodiscard]] port::Task<std::string> read_entries(Offset from, Offset to, bool may_end_early);
+    /// Call after `append_replicated`, in the same event loop turn, with the leader's entries.
+    void replicated(ByteView entries);
+    /// Narrows the gaps before `end` with the leader's entries. Returns true if it made progress.
+    bool refill(ByteView entries, Offset end);
+
+    // The partition and its writer call the functions below.
+
+    /// Assigns a timestamp to the batches that the leader has just appended.
+    void appended(HybridTime above, bool is_copy);
+    /// Call when this replica becomes the leader.
+    void lead();
+    /// True if the unwritten batches may be written. Otherwise, await `cover` and check again.
+    [[nodiscard]] bool is_covered() const;
+    [[nodiscard]] port::Task<port::DiskResult<void>> cover() const;
+    /// Moves old entries to files, and drops those of deleted segments. Call it before each
+    /// checkpoint. After an error the entries stay in memory.
+    [[nodiscard]] port::Task<void> seal();
+    /// Deletes the files that `saved`, the index in the durable checkpoint, no longer lists.
+    [[nodiscard]] port::Task<void> remove_obsolete(const storage::CommitIndex* saved);
+    /// Call when the partition has closed.
+    void release(bool keeps_files);
+
+  private:
+    [[nodiscard]] std::string path_of(const storage::CommitFile& file) const;
+    [[nodiscard]] port::Task<port::DiskResult<void>> write_block(storage::CommitSeal seal);
+    /// Returns the sealed entries and transactions from `from` to the end of their file.
+    [[nodiscard]] port::Task<std::optional<storage::CommitPage>> read_page(storage::CommitFile file,
+                                                                           Offset from);
+
+    PartitionState& state_;
+    storage::Log& log_;
+    storage::CommitIndex& index_;
+    HybridClock& clock_;
+    /// The number of files in the directory as of the last checkpoint, plus those created since.
+    std::size_t file_count_;
+};
+
+/// Extends a recovered index to the log end, with a gap for the batches whose entries were lost.
+void recover_commit_index(storage::Log& log, HybridClock& clock);
+
+}  // namespace dlog::partition

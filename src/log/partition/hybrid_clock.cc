@@ -1,0 +1,225 @@
+#include "partition/hybrid_clock.h"
+
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "port/clock.h"
+#include "port/disk_failure.h"
+#include "port/spawn.h"
+#include "storage/timestamps/commit_index.h"
+
+namespace dlog::partition {
+
+using port::DiskResult;
+using port::Task;
+using storage::ClockWindow;
+
+namespace {
+
+/// The ceiling is stored this far ahead of physical time, and renewed when less than
+/// `kCeilingReserve` is left. So a busy core writes once per second, and tolerates a slow sync.
+constexpr Duration kCeilingAhead = seconds(3);
+constexpr Duration kCeilingReserve = seconds(2);
+constexpr Duration kLeaseCeilingAhead = milliseconds(500);
+/// A clock that is ahead of physical time gets only small margins. Otherwise each restart or
+/// election would move it further ahead.
+constexpr Duration kLogicalAhead = milliseconds(100);
+constexpr Duration kLogicalReserve = milliseconds(50);
+constexpr Duration kLogicalLeaseAhead = milliseconds(1);
+/// The floor stays this far behind, because followers receive batches with a delay.
+constexpr Duration kFloorBehind = seconds(2);
+constexpr Duration kClockOffsetLifetime = milliseconds(100);
+constexpr Duration kPeerClockWait = seconds(10);
+/// Wall clocks are clamped to the year 2223, which leaves room below kHybridTimeMax.
+constexpr std::int64_t kWallMsMax = 8'000'000'000'000;
+
+}  // namespace
+
+Task<std::expected<StoredClocks, std::string>> read_clocks(port::Disk* disk, std::string data_dir) {
+    const auto names = co_await disk->list(data_dir);
+    if (!names) {
+        co_return unexpected(port::disk_failure("Cannot read", data_dir, names.error()) + ".");
+    }
+    StoredClocks stored;
+    for (const std::string& name : *names) {
+        if (!name.ends_with(storage::kClockFileSuffix)) continue;
+        const std::string path = data_dir + "/" + name;
+        const auto file = co_await port::read_file(*disk, path, 2 * storage::kClockSlotBytes);
+        if (!file)
+            co_return unexpected(port::disk_failure("Cannot read", path, file.error()) + ".");
+        auto state = storage::decode_clock_file(file->view());
+        if (!state) {
+            co_return unexpected("The file " + path +
+                                 " is corrupt. Check that the system clock is correct, then delete "
+                                 "the file and start the node again.");
+        }
+        stored.emplace(name, *std::move(state));
+    }
+    co_return stored;
+}
+
+HybridClock::HybridClock(const port::Ports& ports, const std::string& data_dir)
+    : ports_(ports),
+      name_(std::string(storage::kClockFilePrefix) + std::to_string(ports.spawn.core().value) +
+            std::string(storage::kClockFileSuffix)),
+      dir_(data_dir) {}
+
+void HybridClock::restore(const StoredClocks& stored) {
+    DLOG_ASSERT(indexes_.empty() && !has_stored_);
+    // The number of cores may have changed, so any core may have owned this one's partitions.
+    for (const auto& [name, state] : stored) {
+        state_.inherit(state);
+        if (name == name_) state_.sequence = state.sequence;
+    }
+    observe(state_.window.ceiling);
+}
+
+void HybridClock::set_peers(PeerOffsets peers, bool expects_peers) {
+    peers_ = std::move(peers);
+    awaits_peers_until_ = expects_peers ? ports_.clock.now() + kPeerClockWait : Instant{};
+}
+
+HybridTime HybridClock::physical() {
+    const Instant now = ports_.clock.now();
+    if (now >= offset_expiry_) {
+        std::vector<Duration> offsets = peers_ ? peers_() : std::vector<Duration>();
+        if (offsets.empty() && now < awaits_peers_until_) return {};
+        const auto wall_ms = std::clamp<std::int64_t>(ports_.clock.wall_now().ms, 0, kWallMsMax);
+        offsets.push_back({milliseconds(wall_ms).ns - ports_.clock.exact_now().ns});
+        offset_ = storage::median_clock_offset(std::move(offsets));
+        offset_expiry_ = now + kClockOffsetLifetime;
+    }
+    return HybridTime(
+        std::clamp<std::int64_t>(now.ns + offset_.ns, 0, milliseconds(kWallMsMax).ns));
+}
+
+HybridTime HybridClock::stamp(HybridTime above) {
+    observe(above);
+    if (!is_enabled()) return {};
+    const Instant now = ports_.clock.now();
+    if (is_shared_ && now == turn_) return last_;
+    last_ = std::max(last_ + 1, physical());
+    turn_ = now;
+    is_shared_ = true;
+    return last_;
+}
+
+HybridTime HybridClock::read() {
+    if (is_enabled()) observe(std::max(last_, physical()));
+    return last_;
+}
+
+HybridTime HybridClock::lease_ceiling_for(HybridTime time) {
+    return std::max(physical() + kLeaseCeilingAhead.ns, time + kLogicalLeaseAhead.ns);
+}
+
+bool HybridClock::contains(const ClockWindow& needed) const {
+    return stored().floor <= needed.floor && needed.ceiling <= stored().ceiling;
+}
+
+bool HybridClock::covers(ClockWindow needed) {
+    if (bound() == HybridTime{}) return true;
+    const HybridTime due = std::max(physical() + kCeilingReserve.ns, bound() + kLogicalReserve.ns);
+    if (due > stored().ceiling) start_renewal();
+    return contains(needed);
+}
+
+Task<DiskResult<void>> HybridClock::cover(ClockWindow needed) {
+    DLOG_ASSERT(needed.ceiling <= bound(), needed.ceiling, bound());
+    if (covers(needed)) co_return {};
+    // A renewal that is already in progress may have chosen its window too early, but not the next.
+    for (int renewals = 0; renewals < 2 && !contains(needed); ++renewals) {
+        start_renewal();
+        co_await renewed_.wait();
+        if (!renewal_ && !contains(needed)) co_return renewal_;
+    }
+    co_return {};
+}
+
+void HybridClock::start_renewal() {
+    if (std::exchange(is_renewing_, true)) return;
+    ports_.spawn.spawn(renew());
+}
+
+Task<void> HybridClock::renew() {
+    // Yield, so that the window includes the other appends of this event loop turn.
+    co_await port::yield(ports_.spawn);
+    const HybridTime now = physical();
+    const HybridTime behind = std::max(std::min(now, last_) - kFloorBehind.ns, HybridTime{});
+    renewal_ = co_await store({.floor = std::min(behind, earliest_unsaved()),
+                               .ceiling = std::max({stored().ceiling, now + kCeilingAhead.ns,
+                                                    bound() + kLogicalAhead.ns})});
+    is_renewing_ = false;
+    renewed_.notify_all();
+}
+
+Task<DiskResult<void>> HybridClock::store(ClockWindow window) {
+    // Until the write succeeds, a crash may leave either window.
+    state_.window = {.floor = std::max(stored().floor, window.floor),
+                     .ceiling = std::min(stored().ceiling, window.ceiling)};
+    has_stored_ = true;
+    storage::ClockState next = state_;
+    next.sequence += 1;
+    next.window = window;
+    const DiskResult<void> written = co_await write_slot(next);
+    if (written) {
+        state_ = std::move(next);
+        co_return written;
+    }
+    file_.reset();
+    if (renewal_) {
+        ports_.log.error(
+            "cannot write the clock file; appends fail until it can be written",
+            {{"file", dir_ + "/" + name_}, {"error", port::disk_error_name(written.error())}});
+    }
+    co_return written;
+}
+
+Task<DiskResult<void>> HybridClock::write_slot(storage::ClockState state) {
+    port::Disk& disk = ports_.disk;
+    std::vector<std::string> directories;
+    if (file_ == nullptr) {
+        DLOG_CO_TRY_ASSIGN(file_, co_await disk.open(dir_ + "/" + name_, port::OpenMode::kCreate));
+        directories.push_back(dir_);
+    }
+    std::vector<Buffer> parts{storage::encode_clock_slot(state)};
+    if (state.sequence == 1) {
+        // Allocate the second slot too, so that later writes succeed on a full disk.
+        parts.push_back(Buffer::allocate(storage::kClockSlotBytes));
+        std::ranges::fill(parts.back().mutable_view(), std::uint8_t{0});
+    }
+    const std::uint64_t position = (state.sequence - 1) % 2 * storage::kClockSlotBytes;
+    DLOG_CO_TRY(co_await disk.write(file_, position, std::move(parts)));
+    // This bypasses the flusher, where it would wait for the syncs of large segments.
+    std::vector<port::FilePtr> files{file_};
+    co_return co_await disk.sync(std::move(files), std::move(directories));
+}
+
+HybridTime HybridClock::earliest_unsaved() const {
+    HybridTime earliest = pinned_floor_;
+    for (const storage::CommitIndex* index : indexes_) {
+        earliest = std::min(earliest, index->earliest_unsaved());
+    }
+    return earliest;
+}
+
+void HybridClock::untrack(const storage::CommitIndex& index, bool keeps_files) {
+    if (indexes_.erase(&index) == 0 || !keeps_files) return;
+    pinned_floor_ = std::min(pinned_floor_, index.earliest_unsaved());
+}
+
+HybridTime HybridClock::floor_after(HybridTime after) const {
+    return std::max(after, std::min(state_.floor_after(after), pinned_floor_));
+}
+
+Task<void> HybridClock::stop() {
+    while (is_renewing_) co_await renewed_.wait();
+    if (!has_stored_) co_return;
+    // After a failure the previous window stays valid.
+    (void)co_await store({.floor = earliest_unsaved(), .ceiling = bound()});
+    file_.reset();
+}
+
+}  // namespace dlog::partition

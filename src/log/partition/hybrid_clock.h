@@ -1,0 +1,129 @@
+/// The hybrid logical clock of one core (docs/decisions/0039-commit-timestamps.md).
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/hybrid_time.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "port/disk.h"
+#include "port/ports.h"
+#include "port/sync.h"
+#include "port/task.h"
+#include "storage/fwd.h"
+#include "storage/timestamps/clock_state.h"
+
+namespace dlog::partition {
+
+/// The clock files that the previous process left, by file name.
+using StoredClocks = std::map<std::string, storage::ClockState>;
+
+/// Reads the clock files of all cores. The error is a message for the operator.
+[[nodiscard]] port::Task<std::expected<StoredClocks, std::string>> read_clocks(
+    port::Disk* disk, std::string data_dir);
+
+/// Owned by one core; the clocks of a node's cores share nothing.
+///
+/// The clock's file holds a window of timestamps, which is renewed ahead of time while the core is
+/// busy, and not at all while it is idle. Invariants:
+/// - The clock never goes back, and restarts at the stored ceiling.
+/// - A batch reaches a segment file only while the stored window contains its timestamp, and the
+///   window contains it until a checkpoint does.
+class HybridClock {
+  public:
+    /// Returns, for each peer that has reported it, its wall clock minus the local monotonic clock.
+    using PeerOffsets = std::function<std::vector<Duration>()>;
+
+    HybridClock(const port::Ports& ports, const std::string& data_dir);
+    HybridClock(const HybridClock&) = delete;
+    HybridClock& operator=(const HybridClock&) = delete;
+
+    /// Call before a partition is opened.
+    void restore(const StoredClocks& stored);
+    /// In a cluster, physical time is the median of the nodes' wall clocks.
+    void set_peers(PeerOffsets peers, bool expects_peers);
+    /// Call once every node supports timestamps. Observing a timestamp has the same effect.
+    void enable() { is_enabled_ = true; }
+    [[nodiscard]] bool is_enabled() const { return is_enabled_ || last_ > HybridTime{}; }
+
+    /// Returns a timestamp for a write: above `above` and above everything observed or read. Writes
+    /// in one event loop turn share it. Returns 0 unless the clock is enabled.
+    [[nodiscard]] HybridTime stamp(HybridTime above = {});
+    /// Returns the current time. Later writes get greater timestamps.
+    [[nodiscard]] HybridTime read();
+    /// Raises the clock. `time` must come from a node's clock, never from a client.
+    void observe(HybridTime time) {
+        if (time < last_) return;
+        last_ = time;
+        is_shared_ = false;
+    }
+    /// Records a lease ceiling: a leader may serve reads up to it without telling this node.
+    void promise(HybridTime ceiling) { promised_ = std::max(promised_, ceiling); }
+    /// Returns the lease ceiling to request for a read at `time`.
+    [[nodiscard]] HybridTime lease_ceiling_for(HybridTime time);
+    /// A leader that this core votes for must stamp above this.
+    [[nodiscard]] HybridTime bound() const { return std::max(last_, promised_); }
+
+    /// The window on disk, or the part of it that a write in progress keeps.
+    [[nodiscard]] const storage::ClockWindow& stored() const { return state_.window; }
+    /// True if the stored window contains `needed`. Starts a renewal if the ceiling is near.
+    [[nodiscard]] bool covers(storage::ClockWindow needed);
+    /// Waits until the stored window contains `needed`, whose ceiling must not exceed `bound()`.
+    /// Its floor must be kHybridTimeMax, or the `earliest_unsaved()` of a tracked index.
+    [[nodiscard]] port::Task<port::DiskResult<void>> cover(storage::ClockWindow needed);
+
+    /// The stored floor stays below the unsaved entries of `index`, until `untrack`.
+    void track(const storage::CommitIndex& index) { indexes_.insert(&index); }
+    /// If the partition keeps its files, the floor stays below its unsaved entries for good.
+    void untrack(const storage::CommitIndex& index, bool keeps_files);
+    /// See `storage::ClockState::floor_after`.
+    [[nodiscard]] HybridTime floor_after(HybridTime after) const;
+
+    /// Stores the exact time, so that the next process does not start ahead. Call it after all
+    /// partitions are closed.
+    [[nodiscard]] port::Task<void> stop();
+
+  private:
+    /// Returns 0 while a starting node has not heard any peer's wall clock.
+    [[nodiscard]] HybridTime physical();
+    [[nodiscard]] HybridTime earliest_unsaved() const;
+    [[nodiscard]] bool contains(const storage::ClockWindow& needed) const;
+    void start_renewal();
+    [[nodiscard]] port::Task<void> renew();
+    [[nodiscard]] port::Task<port::DiskResult<void>> store(storage::ClockWindow window);
+    [[nodiscard]] port::Task<port::DiskResult<void>> write_slot(storage::ClockState state);
+
+    const port::Ports& ports_;
+    const std::string name_;
+    const std::string dir_;
+    bool is_enabled_ = false;
+    HybridTime last_;
+    HybridTime promised_;
+    /// True if `last_` is a write's timestamp from the turn `turn_` that no read has seen.
+    bool is_shared_ = false;
+    Instant turn_;
+
+    PeerOffsets peers_;
+    /// Until this time, the local wall clock alone is not trusted.
+    Instant awaits_peers_until_;
+    Duration offset_;
+    Instant offset_expiry_{INT64_MIN};
+
+    storage::ClockState state_;
+    std::set<const storage::CommitIndex*> indexes_;
+    HybridTime pinned_floor_ = kHybridTimeMax;
+    port::FilePtr file_;
+    bool has_stored_ = false;
+    bool is_renewing_ = false;
+    port::DiskResult<void> renewal_;  ///< The result of the last one.
+    port::Notifier renewed_;
+};
+
+}  // namespace dlog::partition
