@@ -20,6 +20,7 @@ constexpr Duration kBackoffMax = milliseconds(200);
 
 SendQueue::Load Heartbeats::Next::take() {
     DLOG_ASSERT(heartbeat_.has_value());
+    heartbeat_->wall = home_.ports.clock.wall_now();
     Load load{.frames = 1};
     load.parts.emplace_back(raft::encode_heartbeat_frame(*std::exchange(heartbeat_, std::nullopt)));
     ++home_.metrics.nodes[to_].heartbeats_sent;

@@ -11,8 +11,8 @@ namespace raft = consensus::raft;
 
 namespace {
 
-/// The maximum envelope size, excluding its epochs and their voters.
-constexpr std::size_t kEnvelopeBytesMax = 160;
+/// The maximum envelope size, excluding its epochs, their voters and its commit index entries.
+constexpr std::size_t kEnvelopeBytesMax = 200;
 constexpr std::size_t kEpochBytesMax = 32;
 constexpr std::size_t kVoterBytes = 6;
 
@@ -23,6 +23,7 @@ std::size_t text_bytes_max(const raft::Message& message) {
                  (configuration.voters.members.size() + configuration.outgoing.members.size());
     };
     if (const auto* append = std::get_if<raft::Append>(&message)) {
+        bytes += append->times.size() + append->refill.size();
         for (const raft::Epoch& epoch : append->epochs) {
             bytes += kEpochBytesMax;
             add_voters(epoch.configuration);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hybrid_time.h"
 
 namespace dlog::consensus::raft {
 
@@ -19,6 +20,14 @@ const PeerState& Peers::of(NodeId node) const {
     static const PeerState unknown;
     const auto at = states_.find(node);
     return at == states_.end() ? unknown : at->second;
+}
+
+std::vector<Duration> Peers::wall_offsets() const {
+    std::vector<Duration> offsets;
+    for (const auto& [node, state] : states_) {
+        if (state.wall_offset) offsets.push_back(*state.wall_offset);
+    }
+    return offsets;
 }
 
 FailureDetector::FailureDetector(std::uint64_t incarnation, FailureDetectorOptions options)
@@ -115,6 +124,11 @@ FailureDetector::Effects FailureDetector::received(Instant now, NodeId from,
     // A reordered heartbeat proves only that its sender is alive.
     const bool is_latest = contact.echo <= heartbeat.sent_at;
     contact.echo = std::max(contact.echo, heartbeat.sent_at);
+    if (is_latest && heartbeat.wall.ms >= 0) {
+        const std::int64_t wall_ms =
+            std::min(heartbeat.wall.ms, Duration{kHybridTimeMax.value}.ms());
+        state.wall_offset = Duration{milliseconds(wall_ms).ns - now.ns};
+    }
     if (is_latest && heartbeat.to_incarnation == incarnation_) {
         const Duration margin{heartbeat.support_for.ns / options_.clock_drift_divisor};
         const Instant until = heartbeat.echo + heartbeat.support_for - margin;
@@ -151,7 +165,10 @@ FailureDetector::Effects FailureDetector::met(NodeId from, std::uint64_t incarna
 
 void FailureDetector::restart_empty(Contact& contact, PeerState& state, std::uint64_t incarnation) {
     DLOG_ASSERT(incarnation > state.incarnation, incarnation, state.incarnation);
-    state = {.incarnation = incarnation, .support = state.support + 1, .heard_at = state.heard_at};
+    state = {.incarnation = incarnation,
+             .support = state.support + 1,
+             .heard_at = state.heard_at,
+             .wall_offset = state.wall_offset};
     contact.echo = {};
     contact.patience = {};
 }

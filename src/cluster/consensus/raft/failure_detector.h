@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -50,6 +51,8 @@ struct Heartbeat {
     Instant sent_at;
     Instant echo;
     NodePhase phase = NodePhase::kStarting;
+    /// The sender's wall clock, which the driver sets. Earlier versions send none.
+    Timestamp wall = kNoTimestamp;
     bool operator==(const Heartbeat&) const = default;
 };
 
@@ -68,6 +71,8 @@ struct PeerState {
     /// and when that promise expires on the local clock.
     std::uint64_t granted = 0;
     Instant granted_until;
+    /// The peer's wall clock minus the local monotonic clock, as of its last heartbeat.
+    std::optional<Duration> wall_offset = {};
     bool operator==(const PeerState&) const = default;
 };
 
@@ -77,6 +82,8 @@ class Peers {
   public:
     [[nodiscard]] const PeerState& of(NodeId node) const;
     void set(NodeId node, const PeerState& state) { states_[node] = state; }
+    /// Returns the known `wall_offset` of all peers, including those that are down.
+    [[nodiscard]] std::vector<Duration> wall_offsets() const;
 
   private:
     std::map<NodeId, PeerState> states_;

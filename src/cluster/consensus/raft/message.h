@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <variant>
 #include <vector>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "consensus/raft/epoch_history.h"
 #include "consensus/raft/unclean_recovery.h"
@@ -32,6 +34,8 @@ struct VoteReply {
     bool is_pre_vote = false;
     bool is_granted = false;
     RecoveryId rescue = {};
+    /// The candidate must stamp its appends above this. The Raft state machine ignores it.
+    HybridTime clock = {};
     bool operator==(const VoteReply&) const = default;
 };
 
@@ -56,6 +60,15 @@ struct Append {
     /// `previous`, and this is its id. The response echoes the id.
     std::uint64_t question = 0;
     RecoveryId rescue = {};
+    // The Raft state machine ignores the fields below (replicas/replica_times.cc).
+    /// The encoded commit index entries of the records.
+    std::string times = {};
+    /// The encoded entries that the follower requested with `AppendReply::refill_start`.
+    std::string refill = {};
+    /// With `epochs`: the leader's clock.
+    HybridTime clock = {};
+    /// If not 0, the lease ceiling that the leader requests.
+    HybridTime lease_ceiling = {};
     bool operator==(const Append&) const = default;
 };
 
@@ -79,6 +92,11 @@ struct AppendReply {
     /// The follower lost its disk and has not caught up yet.
     bool is_refilling = false;
     RecoveryId rescue = {};
+    // The Raft state machine ignores the fields below (replicas/replica_times.cc).
+    /// The lease ceiling that the follower has granted in this term.
+    HybridTime lease_ceiling = {};
+    /// The first offset whose timestamp the follower lacks, if any.
+    Offset refill_start = kNoOffset;
     bool operator==(const AppendReply&) const = default;
 };
 
@@ -118,7 +136,8 @@ using Message =
 /// True for an Append that only announces the commit position and needs no response.
 [[nodiscard]] inline bool is_news(const Message& message) {
     const auto* append = std::get_if<Append>(&message);
-    return append != nullptr && append->previous == append->end && append->question == 0;
+    return append != nullptr && append->previous == append->end && append->question == 0 &&
+           append->lease_ceiling == HybridTime{};
 }
 
 }  // namespace dlog::consensus::raft

@@ -37,6 +37,7 @@ WireMessage to_wire(const VoteReply& reply) {
     wire.term = reply.term.value;
     wire.is_pre_vote = reply.is_pre_vote;
     wire.is_granted = reply.is_granted;
+    wire.clock = reply.clock.value;
     return wire;
 }
 
@@ -53,6 +54,10 @@ WireMessage to_wire(const Append& append) {
     wire.held_by_all = append.held_by_all.value;
     wire.synced_by_quorum = append.synced_by_quorum.value;
     wire.question = static_cast<std::int64_t>(append.question);
+    wire.times = as_bytes(append.times);
+    wire.refill = as_bytes(append.refill);
+    wire.clock = append.clock.value;
+    wire.lease_ceiling = append.lease_ceiling.value;
     put_epochs(append.epochs, wire.epochs);
     return wire;
 }
@@ -72,6 +77,8 @@ WireMessage to_wire(const AppendReply& reply) {
     wire.synced = reply.synced.value;
     wire.support = static_cast<std::int64_t>(reply.support);
     wire.is_refilling = reply.is_refilling;
+    wire.lease_ceiling = reply.lease_ceiling.value;
+    wire.refill_start = reply.refill_start.value;
     return wire;
 }
 
@@ -105,10 +112,11 @@ std::optional<Message> from_wire(const VoteRequestRecord& wire) {
 }
 
 std::optional<Message> from_wire(const VoteReplyRecord& wire) {
-    if (!is_term(wire.term)) return {};
+    if (!is_term(wire.term) || !is_hybrid_time(wire.clock)) return {};
     return VoteReply{.term = LeaderEpoch(wire.term),
                      .is_pre_vote = wire.is_pre_vote,
-                     .is_granted = wire.is_granted};
+                     .is_granted = wire.is_granted,
+                     .clock = HybridTime(wire.clock)};
 }
 
 std::optional<Message> from_wire(const AppendRecord& wire) {
@@ -119,22 +127,28 @@ std::optional<Message> from_wire(const AppendRecord& wire) {
                   .log_start = Offset(wire.log_start),
                   .held_by_all = Offset(wire.held_by_all),
                   .synced_by_quorum = Offset(wire.synced_by_quorum),
-                  .question = static_cast<std::uint64_t>(wire.question)};
+                  .question = static_cast<std::uint64_t>(wire.question),
+                  .times = std::string(as_text(wire.times)),
+                  .refill = std::string(as_text(wire.refill)),
+                  .clock = HybridTime(wire.clock),
+                  .lease_ceiling = HybridTime(wire.lease_ceiling)};
     const bool is_in_bounds =
         is_term(wire.term) && is_position(wire.previous_term, wire.previous_offset) &&
         is_position(wire.end_term, wire.end_offset) &&
         is_position(wire.commit_term, wire.commit_offset) && wire.log_start >= 0 &&
-        wire.held_by_all >= 0 && wire.synced_by_quorum >= 0;
+        wire.held_by_all >= 0 && wire.synced_by_quorum >= 0 && is_hybrid_time(wire.clock) &&
+        is_hybrid_time(wire.lease_ceiling);
     if (!is_in_bounds || !take_epochs(wire.epochs, append.epochs)) return {};
     return append;
 }
 
 std::optional<Message> from_wire(const AppendReplyRecord& wire) {
-    const bool is_in_bounds = is_term(wire.term) &&
-                              is_position(wire.rejected_term, wire.rejected_offset) &&
-                              is_position(wire.received_term, wire.received_offset) &&
-                              is_position(wire.persisted_term, wire.persisted_offset) &&
-                              wire.log_start >= 0 && wire.synced >= 0;
+    const bool is_in_bounds =
+        is_term(wire.term) && is_position(wire.rejected_term, wire.rejected_offset) &&
+        is_position(wire.received_term, wire.received_offset) &&
+        is_position(wire.persisted_term, wire.persisted_offset) && wire.log_start >= 0 &&
+        wire.synced >= 0 && is_hybrid_time(wire.lease_ceiling) &&
+        wire.refill_start >= kNoOffset.value;
     if (!is_in_bounds) return {};
     return AppendReply{.term = LeaderEpoch(wire.term),
                        .is_accepted = wire.is_accepted,
@@ -145,7 +159,9 @@ std::optional<Message> from_wire(const AppendReplyRecord& wire) {
                        .log_start = Offset(wire.log_start),
                        .synced = Offset(wire.synced),
                        .support = static_cast<std::uint64_t>(wire.support),
-                       .is_refilling = wire.is_refilling};
+                       .is_refilling = wire.is_refilling,
+                       .lease_ceiling = HybridTime(wire.lease_ceiling),
+                       .refill_start = Offset(wire.refill_start)};
 }
 
 std::optional<Message> from_wire(const InstallRecord& wire) {
@@ -195,6 +211,7 @@ void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat) {
     wire.sent_at = heartbeat.sent_at.ns;
     wire.echo = heartbeat.echo.ns;
     wire.phase = static_cast<std::int8_t>(heartbeat.phase);
+    wire.wall_ms = heartbeat.wall.ms;
     const auto written = protocol::write_record(writer, std::variant<HeartbeatRecord>(wire));
     DLOG_ASSERT(written.has_value());
 }
@@ -214,7 +231,8 @@ Result<Heartbeat> decode_heartbeat(ByteView bytes) {
                      .support_for = {wire.support_for},
                      .sent_at = {wire.sent_at},
                      .echo = {wire.echo},
-                     .phase = static_cast<NodePhase>(wire.phase)};
+                     .phase = static_cast<NodePhase>(wire.phase),
+                     .wall = {wire.wall_ms}};
 }
 
 }  // namespace dlog::consensus::raft

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/random.h"
+#include "consensus/raft/frame.h"
 #include "consensus/raft/wire_epochs.h"
 
 namespace dlog::consensus::raft {
@@ -159,6 +160,27 @@ TEST_CASE("heartbeats come back as they were, and none makes a lease of years") 
     bad = heartbeat;
     bad.phase = static_cast<NodePhase>(3);
     CHECK(!decode_heartbeat(bytes(bad).view()));
+}
+
+TEST_CASE("timestamps survive the encoding of Raft messages, and invalid ones are rejected") {
+    const auto again = [](const Message& message) {
+        const Buffer frame =
+            encode_envelopes(std::vector{Envelope{.group = {}, .message = message}});
+        return decode_envelopes(frame.view().subspan(kFrameHeadBytes), 0);
+    };
+    const LeaderEpoch term(3);
+    for (const Message& message : std::vector<Message>{
+             VoteReply{.term = term, .is_granted = true, .clock = HybridTime(7)},
+             Append{.term = term,
+                    .times = "ab",
+                    .refill = "c",
+                    .clock = HybridTime(8),
+                    .lease_ceiling = HybridTime(9)},
+             AppendReply{
+                 .term = term, .lease_ceiling = HybridTime(9), .refill_start = Offset(0)}}) {
+        CHECK(again(message).value().at(0).message == message);
+    }
+    CHECK(!again(VoteReply{.term = term, .clock = kHybridTimeMax}));
 }
 
 }  // namespace
