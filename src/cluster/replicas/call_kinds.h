@@ -23,6 +23,7 @@ enum CallKind : std::uint16_t {
     // Handled by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
+    kBatchTimesCall = 203,  ///< coordinators/batch_times
     // Handled by the module that the name or comment indicates.
     kSqlCall = 300,
     kTreeCall = 301,         ///< ledger/replica_trees
@@ -51,6 +52,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kSurveyCall:
         case kJoinCall:
         case kMarkersCall:
+        case kBatchTimesCall:
         case kSqlCall:
         case kTreeCall:
         case kCountersignCall:

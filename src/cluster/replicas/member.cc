@@ -1,6 +1,7 @@
 #include "replicas/member.h"
 
 #include "base/log.h"
+#include "partition/hybrid_clock.h"
 #include "partition/shard.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -34,7 +35,11 @@ Member::Member(Environment environment, const Config& config, JournalPart journa
                 .listener = *this,
                 .catch_up = config.catch_up,
                 .data_dir = config.data_dir},
-      replicas_(environment.shard, services_) {}
+      replicas_(environment.shard, services_) {
+    environment.shard.hybrid_clock().set_peers(
+        [&links = environment.links] { return links.peers().wall_offsets(); },
+        config.nodes.size() > 1);
+}
 
 void Member::received(NodeId from, const GroupId& group, consensus::raft::Message message,
                       Buffer records) {

@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "consensus/raft/frame.h"
+#include "partition/commit_times.h"
+#include "partition/hybrid_clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "record/batch.h"
@@ -234,7 +236,7 @@ void Replica::received(NodeId from, raft::Message message, Buffer records) {
                                       {"to_offset", append->end.end}});
             return;
         }
-        event.received = *std::move(run);
+        event.received = {.batches = *std::move(run), .times = append->times};
     }
     event.input = raft::Received{.from = from, .message = std::move(message)};
     feed(std::move(event));
@@ -382,7 +384,7 @@ void Replica::check_promise() {
 }
 
 void Replica::feed(raft::Input input) {
-    feed(Event{.input = std::move(input), .received = {}, .records = {}});
+    feed(Event{.input = std::move(input)});
 }
 
 void Replica::feed(Event event) {
@@ -412,14 +414,18 @@ void Replica::perform(raft::Effects effects, Event event) {
         services_.ports.spawn.spawn(persist_ballot(shared_from_this(), *effects.ballot));
     }
     if (effects.install) {
-        changes_.push_back({.what = *std::move(effects.install), .batches = {}});
+        changes_.push_back({.what = *std::move(effects.install)});
         start_changing();
     }
     for (raft::Outgoing& outgoing : effects.messages) {
         add_bounds(outgoing.message);
-        const raft::Append* append = as_append(outgoing.message);
+        add_times(outgoing.to, outgoing.message);
+        auto* const append = std::get_if<raft::Append>(&outgoing.message);
         std::vector<Buffer> beside;
-        if (append != nullptr && has_records(*append)) beside = std::exchange(event.records, {});
+        if (append != nullptr && has_records(*append)) {
+            beside = std::exchange(event.records, {});
+            append->times = std::move(event.times);
+        }
         services_.outbox.send(outgoing.to, id_, std::move(outgoing.message), std::move(beside));
     }
     for (const raft::Load& load : effects.loads) {
@@ -473,6 +479,12 @@ Task<void> Replica::persist_ballot(std::shared_ptr<Replica> self, raft::Ballot b
 Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
     const port::Gate::Hold hold = self->work_.enter();
     auto records = co_await self->read(load);
+    if (records) {
+        partition::CommitTimes& commits = self->partition_->commit_times();
+        auto times = commits.entries_now(load.from.end, records->end);
+        if (!times) times = co_await commits.read_entries(load.from.end, records->end, false);
+        records->times = *std::move(times);
+    }
     port::Clock& clock = self->services_.ports.clock;
     const auto follower = self->group_.followers().find(load.to);
     const bool is_behind = follower != self->group_.followers().end() &&
@@ -542,19 +554,19 @@ void Replica::loaded(const raft::Load& load, Records records) {
                                      .from = load.from,
                                      .end = records.end,
                                      .bytes = records.size_bytes},
-               .received = {},
-               .records = std::move(records.parts)});
+               .records = std::move(records.parts),
+               .times = std::move(records.times)});
 }
 
-void Replica::change(raft::WriteLog write, record::BatchRun batches) {
+void Replica::change(raft::WriteLog write, Entries entries) {
     const bool is_next = changes_.empty() && !is_journal_ahead_ && write.epochs.empty() &&
                          write.keep == applied_.end() &&
                          write.keep.end == partition_->log_end_offset();
     if (is_next) {
-        if (!append(write, std::move(batches))) lost();
+        if (!append(write, std::move(entries))) lost();
         return;
     }
-    changes_.push_back({.what = std::move(write), .batches = std::move(batches)});
+    changes_.push_back({.what = std::move(write), .entries = std::move(entries)});
     start_changing();
 }
 
@@ -576,7 +588,7 @@ Task<void> Replica::change_loop(std::shared_ptr<Replica> self) {
         const bool is_done =
             install != nullptr
                 ? co_await self->restart_empty(*install)
-                : co_await self->make(std::get<raft::WriteLog>(change.what), change.batches);
+                : co_await self->make(std::get<raft::WriteLog>(change.what), change.entries);
         if (self->closing_.is_raised()) break;
         // Back off even if the change is now obsolete, since its replacement uses the same disk.
         if (!is_done) (void)co_await self->closing_.pause_for(clock, kDiskRetry);
@@ -590,7 +602,7 @@ Task<void> Replica::change_loop(std::shared_ptr<Replica> self) {
 }
 
 /// Applies one log change. Returns false on a disk error or if the change became obsolete.
-Task<bool> Replica::make(raft::WriteLog write, record::BatchRun batches) {
+Task<bool> Replica::make(raft::WriteLog write, Entries entries) {
     const std::uint64_t life = life_;
     DLOG_ASSERT(applied_.contains(write.keep), write.keep.term, write.keep.end);
     if (write.keep.end < partition_->log_end_offset() || partition_->has_unsynced_truncation()) {
@@ -604,25 +616,35 @@ Task<bool> Replica::make(raft::WriteLog write, record::BatchRun batches) {
         applied_.truncate(write.keep);
         stored_ = std::min(stored_, write.keep);
     }
+    // New voters have not granted the earlier leaders' lease ceilings, so they store the clock,
+    // which is above those, before they join.
+    if (!write.epochs.empty() && (write.epochs.back().configuration != applied_.configuration() ||
+                                  applied_.configuration().is_joint())) {
+        partition::HybridClock& clock = partition_->commit_times().clock();
+        const auto stored = co_await clock.cover({.ceiling = clock.bound()});
+        if (!stored || life != life_ || closing_.is_raised()) co_return false;
+    }
     if (is_journal_ahead_ || !write.epochs.empty()) {
         const auto noted = co_await services_.journal.note(
             raft::EpochsNote{.group = id_, .keep = write.keep, .epochs = write.epochs});
         if (!noted || life != life_ || closing_.is_raised()) co_return false;
         is_journal_ahead_ = false;
     }
-    if (append(write, std::move(batches))) co_return true;
+    if (append(write, std::move(entries))) co_return true;
     lost();
     co_return false;
 }
 
 /// Requires that the log ends where the change begins, and that the journal has its epochs.
-bool Replica::append(const raft::WriteLog& write, record::BatchRun batches) {
+bool Replica::append(const raft::WriteLog& write, Entries entries) {
+    record::BatchRun& batches = entries.batches;
     std::string_view error = record::trim_run(batches, write.from) ? "" : "overlapping batches";
     for (const record::RunBatch& batch : batches) {
         if (!error.empty()) break;
         const auto appended = partition_->append_replicated(batch.bytes);
         if (!appended) error = error_name(appended.error());
     }
+    partition_->commit_times().replicated(as_bytes(entries.times));
     if (!error.empty() || partition_->log_end_offset() != write.end.end) {
         services_.ports.log.error("failed to append the leader's records",
                                   {{"topic", partition_->key().topic},
@@ -682,8 +704,7 @@ void Replica::lost() {
     }
     changes_.clear();
     changes_.push_back(
-        {.what = raft::WriteLog{.keep = left, .epochs = {}, .from = left.end, .end = left},
-         .batches = {}});
+        {.what = raft::WriteLog{.keep = left, .epochs = {}, .from = left.end, .end = left}});
     start_changing();
     feed(raft::Lost{.end = left});
 }

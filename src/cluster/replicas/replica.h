@@ -153,6 +153,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] Instant promise_reads() override;
     [[nodiscard]] bool has_other_replicas() const override;
     [[nodiscard]] std::size_t live_replicas() const override;
+    [[nodiscard]] HybridTime lease_ceiling() const override;
+    void extend_lease_ceiling(HybridTime time) override;
 
     /// Notifies the other voters that this replica lost records that it had acknowledged. The
     /// leader then probes for the end of its log.
@@ -167,14 +169,20 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// The retry interval after a disk error.
     static constexpr Duration kDiskRetry = milliseconds(200);
 
+    /// The batches of an Append, and their encoded commit index entries.
+    struct Entries {
+        record::BatchRun batches;
+        std::string times;
+    };
     struct Change {
         std::variant<consensus::raft::WriteLog, consensus::raft::Install> what;
-        record::BatchRun batches;
+        Entries entries = {};
     };
     struct Event {
         consensus::raft::Input input;
-        record::BatchRun received;    ///< the batches of an Append
-        std::vector<Buffer> records;  ///< the records that a Load read
+        Entries received = {};
+        std::vector<Buffer> records = {};  ///< the records that a Load read
+        std::string times = {};            ///< their commit index entries
     };
     class Alarm final : public port::Timer {
       public:
@@ -200,17 +208,18 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
         std::vector<Buffer> parts;
         std::uint64_t size_bytes = 0;
         Offset end;
+        std::string times;
     };
     static port::Task<void> load(std::shared_ptr<Replica> self, consensus::raft::Load load);
     [[nodiscard]] port::Task<std::optional<Records>> read(consensus::raft::Load load);
     [[nodiscard]] port::Task<std::optional<Records>> read_whole(partition::ReadRequest request);
     void loaded(const consensus::raft::Load& load, Records records);
 
-    void change(consensus::raft::WriteLog write, record::BatchRun batches);
+    void change(consensus::raft::WriteLog write, Entries entries);
     static port::Task<void> change_loop(std::shared_ptr<Replica> self);
-    [[nodiscard]] port::Task<bool> make(consensus::raft::WriteLog write, record::BatchRun batches);
+    [[nodiscard]] port::Task<bool> make(consensus::raft::WriteLog write, Entries entries);
     [[nodiscard]] port::Task<bool> restart_empty(consensus::raft::Install install);
-    [[nodiscard]] bool append(const consensus::raft::WriteLog& write, record::BatchRun batches);
+    [[nodiscard]] bool append(const consensus::raft::WriteLog& write, Entries entries);
     void start_changing();
     [[nodiscard]] consensus::raft::LogPosition applied_to(Offset end) const;
     [[nodiscard]] Offset stable_end() const;
@@ -225,6 +234,22 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] bool tells_syncs() const;
     [[nodiscard]] Offset synced_by(NodeId node) const;
     void count_syncs();
+
+    // replica_times.cc
+    struct TermTimes {
+        LeaderEpoch term = kNoEpoch;
+        HybridTime promised = {};   ///< The lease ceiling that this follower grants.
+        HybridTime requested = {};  ///< The lease ceiling that this leader needs.
+        std::map<NodeId, HybridTime> granted = {};
+        std::map<NodeId, std::string> refills = {};  ///< For the next Append to each follower.
+    };
+    [[nodiscard]] TermTimes& term_times();
+    void add_times(NodeId to, consensus::raft::Message& message);
+    void hear_leader_times(const consensus::raft::Append& append);
+    void hear_follower_times(NodeId from, const consensus::raft::AppendReply& reply);
+    static port::Task<void> grant_lease_ceiling(std::shared_ptr<Replica> self);
+    static port::Task<void> load_refill(std::shared_ptr<Replica> self, NodeId to, Offset from,
+                                        Offset end);
 
     GroupServices& services_;
     partition::PartitionPtr partition_;
@@ -262,6 +287,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// The last durable position that was reported to the state machine.
     consensus::raft::LogPosition stored_;
     Offset expected_;
+    TermTimes times_;
+    bool is_granting_ = false;
     /// Incremented to invalidate the log changes that are in progress.
     std::uint64_t life_ = 0;
 };

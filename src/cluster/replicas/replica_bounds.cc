@@ -7,6 +7,8 @@
 #include <variant>
 
 #include "consensus/quorum/quorums.h"
+#include "partition/commit_times.h"
+#include "partition/hybrid_clock.h"
 #include "port/spawn.h"
 #include "replicas/replica.h"
 
@@ -36,11 +38,17 @@ void Replica::receive_bounds(const raft::Received& received) {
         held_by_all_ = {};
     }
     if (const auto* append = std::get_if<raft::Append>(&received.message)) {
-        if (append->term == heard_in_ && group_.leader() == received.from) hear_leader(*append);
+        if (append->term == heard_in_ && group_.leader() == received.from) {
+            hear_leader(*append);
+            hear_leader_times(*append);
+        }
     } else if (const auto* reply = std::get_if<raft::AppendReply>(&received.message)) {
         const bool follows = group_.role() == raft::Role::kLeader && reply->term == heard_in_ &&
                              reply->is_accepted && group_.history().contains(reply->received);
         if (follows) hear_follower(received.from, *reply);
+        if (follows) hear_follower_times(received.from, *reply);
+    } else if (const auto* vote = std::get_if<raft::VoteReply>(&received.message)) {
+        partition_->commit_times().clock().observe(vote->clock);
     }
 }
 

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "consensus/quorum/configuration.h"
+#include "partition/commit_times.h"
+#include "partition/hybrid_clock.h"
 #include "partition/shard.h"
 #include "port/spawn.h"
 #include "record/builder.h"
@@ -251,6 +253,53 @@ TEST_CASE("a leader counts syncs only where a quorum has synced a position of it
     CHECK(answer(own, Offset(30)) == Offset(30));
     // Node 3 has never responded.
     CHECK(harness.replica().held_by_all() == Offset(0));
+}
+
+std::string times_of(std::int64_t start, std::int64_t end, HybridTime earliest, HybridTime latest) {
+    std::string bytes;
+    storage::put_page(bytes,
+                      {.start = Offset(start),
+                       .entries = {{.end = Offset(end), .earliest = earliest, .latest = latest}}});
+    return bytes;
+}
+
+template <class Reply>
+const Reply& last_sent(ReplicaHarness& harness) {
+    return std::get<Reply>(harness.program().sent.back().message);
+}
+
+TEST_CASE("a follower stores its clock before it acknowledges, and requests the entries of a gap") {
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    const HybridTime time(4'000'000'000'000'000'000);
+    raft::Append first = first_words(1, {});
+    first.end.end = Offset(10);
+    first.times = times_of(0, 10, time - 5, time);
+    harness.hear(NodeId(2), first, records_of(1, Offset(0), 10));
+    harness.world.run_for(milliseconds(100));
+    CHECK(last_sent<raft::AppendReply>(harness).persisted == first.end);
+    CHECK(harness.program().shard.hybrid_clock().stored().ceiling >= time);
+    CHECK(last_sent<raft::AppendReply>(harness).refill_start == Offset(0));
+    harness.hear(NodeId(2), raft::Append{.term = first.term,
+                                         .previous = first.end,
+                                         .end = first.end,
+                                         .refill = times_of(0, 10, time - 1, time - 1)});
+    CHECK(last_sent<raft::AppendReply>(harness).refill_start == kNoOffset);
+    CHECK(harness.partition().commit_times().index().latest() == time - 1);
+}
+
+TEST_CASE("a follower grants a lease ceiling once it is stored, and its vote carries it") {
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    raft::Append first = first_words(1, {});
+    first.lease_ceiling = HybridTime(4'000'000'000'000'000'000);
+    harness.hear(NodeId(2), first);
+    harness.world.run_for(milliseconds(100));
+    CHECK(last_sent<raft::AppendReply>(harness).lease_ceiling == first.lease_ceiling);
+    CHECK(harness.program().shard.hybrid_clock().stored().ceiling >= first.lease_ceiling);
+    harness.hear(NodeId(3), raft::VoteRequest{
+                                .term = LeaderEpoch(9), .log_end = first.end, .is_handover = true});
+    CHECK(last_sent<raft::VoteReply>(harness).clock >= first.lease_ceiling);
 }
 
 }  // namespace
