@@ -94,8 +94,10 @@ class BatchWriter {
         return append(record::build_end_marker({.producer_id = end.producer.id,
                                                 .producer_epoch = end.producer.epoch,
                                                 .coordinator_epoch = end.coordinator_epoch,
-                                                .is_commit = end.is_commit},
-                                               now_));
+                                                .is_commit = end.is_commit,
+                                                .commit_time = end.commit_time},
+                                               now_),
+                      end.commit_time);
     }
     [[nodiscard]] ErrorCode flush() {
         if (builder_.record_count() == 0) return ErrorCode::kNone;
@@ -106,8 +108,8 @@ class BatchWriter {
     [[nodiscard]] const std::optional<partition::Admitted>& last() const { return last_; }
 
   private:
-    [[nodiscard]] ErrorCode append(Buffer batch) {
-        auto admitted = log_.append(std::move(batch), now_);
+    [[nodiscard]] ErrorCode append(Buffer batch, HybridTime above = {}) {
+        auto admitted = log_.append(std::move(batch), now_, nullptr, above);
         if (!admitted) return coordinator_error_of(admitted.error());
         last_ = *std::move(admitted);
         return ErrorCode::kNone;

@@ -36,7 +36,8 @@ PlacedMarker placed(const LedPartition& led, const Ended& ended, TopicId topic,
             .marker = {.producer_id = ended.producer.id,
                        .producer_epoch = ended.producer.epoch,
                        .coordinator_epoch = led.epoch.value,
-                       .is_commit = ended.is_commit},
+                       .is_commit = ended.is_commit,
+                       .commit_time = ended.commit_time},
             .version = ended.client_version};
 }
 

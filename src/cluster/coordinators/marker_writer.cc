@@ -40,7 +40,8 @@ Task<ErrorCode> end_offsets(node::Core* owner, const PlacedMarker* one) {
         coordination::EndTransaction{.end = {.producer = {.id = one->marker.producer_id,
                                                           .epoch = one->marker.producer_epoch},
                                              .coordinator_epoch = one->marker.coordinator_epoch,
-                                             .is_commit = one->marker.is_commit}});
+                                             .is_commit = one->marker.is_commit,
+                                             .commit_time = one->marker.commit_time}});
     // Kafka's transaction coordinator does not expect group coordinator errors.
     co_return answer ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
@@ -57,7 +58,8 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
         one->marker.producer_epoch);
     if (topic->topic->name == kOffsetsTopicName) co_return co_await end_offsets(owner, one);
     const Timestamp now = owner->ports.clock.wall_now();
-    const auto admitted = log->append(record::build_end_marker(one->marker, now), now);
+    const auto admitted = log->append(record::build_end_marker(one->marker, now), now, nullptr,
+                                      one->marker.commit_time);
     if (!admitted) co_return node::error_code_of(admitted.error());
     const auto committed = co_await log->committed(*admitted, deadline);
     co_return committed ? ErrorCode::kNone : node::error_code_of(committed.error());

@@ -56,7 +56,8 @@ Task<std::vector<ErrorCode>> send_markers_call(node::Core* core, NodeId node,
                                 .producer_epoch = one.marker.producer_epoch.value,
                                 .coordinator_epoch = one.marker.coordinator_epoch,
                                 .is_commit = one.marker.is_commit,
-                                .transaction_version = one.version});
+                                .transaction_version = one.version,
+                                .commit_time = one.marker.commit_time.value});
     }
     std::vector<ErrorCode> errors(markers.size(), ErrorCode::kNetworkException);
     const auto reply = co_await links_of(core).call(node, replicas::kMarkersCall,
@@ -106,13 +107,14 @@ Task<std::optional<Buffer>> answer_markers_call(node::Core& core, Buffer questio
     if (!call || core.view == nullptr) co_return std::nullopt;
     std::vector<PlacedMarker> markers;
     for (const auto& one : call->markers) {
-        if (one.partition < 0) co_return std::nullopt;
+        if (one.partition < 0 || !is_hybrid_time(one.commit_time)) co_return std::nullopt;
         markers.push_back({.topic = one.topic_id,
                            .partition = PartitionId(one.partition),
                            .marker = {.producer_id = ProducerId(one.producer_id),
                                       .producer_epoch = ProducerEpoch(one.producer_epoch),
                                       .coordinator_epoch = one.coordinator_epoch,
-                                      .is_commit = one.is_commit},
+                                      .is_commit = one.is_commit,
+                                      .commit_time = HybridTime(one.commit_time)},
                            .version = one.transaction_version});
     }
     const Duration wait = std::clamp(milliseconds(call->wait_ms), Duration{}, kWaitMax);

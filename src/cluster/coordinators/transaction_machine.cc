@@ -4,6 +4,7 @@
 
 #include "coordinators/transactions.h"
 #include "node/core.h"
+#include "partition/hybrid_clock.h"
 
 namespace dlog::coordinators {
 
@@ -19,6 +20,15 @@ std::expected<void, std::string> TransactionMachine::replay(const record::BatchH
                                                             const record::Record& one) {
     if (batch.is_control()) return {};
     return coordinator_.replay(one.key.value_or(ByteView{}), one.value);
+}
+
+TransactionMachine::Effects TransactionMachine::step(const Input& input) {
+    const auto* const end = std::get_if<coordination::transaction::End>(&input);
+    coordination::transaction::Now at = now();
+    // The decision is appended on this core, so its timestamp is not below the commit timestamp.
+    at.hybrid = core_.shard.hybrid_clock().stamp(
+        end != nullptr ? end->batches_until.value_or(HybridTime{}) : HybridTime{});
+    return coordinator_.step(at, input);
 }
 
 void TransactionMachine::written(Effects effects) {

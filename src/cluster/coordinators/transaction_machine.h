@@ -30,7 +30,7 @@ class TransactionMachine {
     [[nodiscard]] std::expected<void, std::string> replay(const record::BatchHeader& batch,
                                                           const record::Record& one);
     [[nodiscard]] Effects begin() { return coordinator_.begin(now()); }
-    [[nodiscard]] Effects step(const Input& input) { return coordinator_.step(now(), input); }
+    [[nodiscard]] Effects step(const Input& input);
     [[nodiscard]] Effects tick() { return step(coordination::transaction::Tick{}); }
     /// Does nothing, because `MarkerSender` skips the markers of deleted topics.
     [[nodiscard]] Effects topics_changed(const std::vector<coordination::DeletedTopic>& /*gone*/) {

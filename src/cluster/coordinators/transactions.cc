@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "control/producer_ids.h"
+#include "coordinators/batch_times.h"
 #include "coordinators/group_metrics.h"
 #include "coordinators/partition_of.h"
 #include "coordinators/state_topic.h"
@@ -35,7 +36,9 @@ Task<void> Transactions::stop() {
 }
 
 std::vector<node::Call> Transactions::calls() {
-    return {{replicas::kJoinCall, answer_join_call}, {replicas::kMarkersCall, answer_markers_call}};
+    return {{replicas::kJoinCall, answer_join_call},
+            {replicas::kMarkersCall, answer_markers_call},
+            {replicas::kBatchTimesCall, serve_batch_times_call}};
 }
 
 void Transactions::measure(node::MetricSums& sums) const {
@@ -101,6 +104,14 @@ Task<TransactionResult> call_transaction(node::Core* home, std::string_view tran
         TransactionResult answer = co_await node::on(home, owner, [&](node::Core& there) {
             return there.part<Transactions>().ask(partition, input);
         });
+        if (auto* wants =
+                answer ? std::get_if<transaction::WantsBatchTimes>(&answer->message) : nullptr) {
+            const auto until = co_await latest_batch_time(home, std::move(wants->partitions));
+            // The transaction stays open, and clients retry on this error.
+            if (!until) co_return std::unexpected(ErrorCode::kConcurrentTransactions);
+            std::get<transaction::End>(input).batches_until = until;
+            continue;
+        }
         if (!wants_producer_id(answer)) co_return answer;
         const auto fresh = co_await control::next_producer_id(*home);
         if (!fresh) co_return std::unexpected(fresh.error());

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordination/decision.h"
@@ -55,6 +56,7 @@ struct TransactionEnd {
     Producer producer;
     std::int32_t coordinator_epoch = 0;
     bool is_commit = false;
+    HybridTime commit_time = {};
 };
 
 // Each input event has its own struct. A request for several groups is split into one input per

@@ -107,7 +107,8 @@ void Coordinator::end(Step& step, const Ids::value_type& entry) {
                                   .producer = state.producer,
                                   .is_commit = state.state == State::kPrepareCommit,
                                   .client_version = state.client_version,
-                                  .partitions = state.partitions});
+                                  .partitions = state.partitions,
+                                  .commit_time = state.commit_time});
 }
 
 void Coordinator::handle(Step& step, const Add& add) {

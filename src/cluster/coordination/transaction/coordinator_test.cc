@@ -308,5 +308,29 @@ TEST_CASE("transactions are listed by state, producer, duration and name") {
     CHECK(list({.transactional_id_pattern = "("}) == "error");
 }
 
+TEST_CASE(
+    "a commit needs its batches' timestamps, and a new coordinator keeps the commit timestamp") {
+    World world;
+    world.hybrid = HybridTime(500);
+    const Producer producer = world.start("t").producer;
+    REQUIRE(world.add("t", producer, kOrders) == ErrorCode::kNone);
+    End end{.transactional_id = "t",
+            .producer = producer,
+            .is_commit = true,
+            .client_version = kEpochBumpVersion};
+    CHECK(world.ask<WantsBatchTimes>(end).partitions == kOrders);
+    CHECK(world.state("t") == "Ongoing");
+    end.batches_until = HybridTime(499);
+    CHECK(world.ask<Outcome>(end).commit_time == HybridTime(500));
+    world.hybrid = HybridTime(900);
+    world.restart();
+    REQUIRE(world.ended.size() == 1);
+    CHECK(world.ended[0].commit_time == HybridTime(500));
+    world.mark_all();
+    REQUIRE(world.add("t", raised(producer), kOrders) == ErrorCode::kNone);
+    CHECK(world.end("t", raised(producer), false).error == ErrorCode::kNone);
+    CHECK(world.ended.at(0).commit_time == HybridTime{});
+}
+
 }  // namespace
 }  // namespace dlog::coordination::transaction::test

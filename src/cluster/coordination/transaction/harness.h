@@ -92,13 +92,14 @@ class World {
     }
     void step(const Input& input) {
         reply.reset();
-        take(coordinator->step({.instant = instant, .wall = wall}, input));
+        take(coordinator->step({.instant = instant, .wall = wall, .hybrid = hybrid}, input));
     }
 
     Settings settings;
     std::size_t record_bytes_max = 1 << 20;
     Instant instant{1};
     Timestamp wall{1'700'000'000'000};
+    HybridTime hybrid;
     Instant wake_at = kNever;
     std::unique_ptr<Coordinator> coordinator;
     std::vector<LogRecord> log;

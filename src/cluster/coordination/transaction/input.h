@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordination/decision.h"
@@ -65,6 +66,9 @@ struct End {
     bool is_commit = false;
     std::int16_t client_version = 0;
     std::optional<ProducerId> fresh = {};
+    /// No batch of the transaction has a later timestamp. It must come from a node's clock. If a
+    /// commit needs it and has none, the reply is WantsBatchTimes and nothing changes.
+    std::optional<HybridTime> batches_until = {};
 };
 struct Describe {
     Ticket ticket = 0;
@@ -90,8 +94,13 @@ struct Outcome {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     /// The id and epoch that the producer must use from now on.
     Producer producer = {};
+    /// Set by the End that commits the transaction.
+    HybridTime commit_time = {};
 };
 struct WantsProducerId {};
+struct WantsBatchTimes {
+    Partitions partitions;
+};
 /// The reply to Verify: either an error, or the partitions that are not in the transaction.
 struct Verified {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
@@ -100,7 +109,7 @@ struct Verified {
 
 struct Reply {
     Ticket ticket = 0;
-    std::variant<Outcome, WantsProducerId, Verified,
+    std::variant<Outcome, WantsProducerId, WantsBatchTimes, Verified,
                  protocol::DescribeTransactionsResponse::TransactionState,
                  protocol::ListTransactionsResponse>
         message;
@@ -114,6 +123,7 @@ struct Ended {
     bool is_commit = false;
     std::int16_t client_version = 0;
     Partitions partitions;
+    HybridTime commit_time = {};
 };
 
 /// The records to write and the replies to send after the coordinator has handled one input. Its
@@ -133,6 +143,9 @@ struct Effects {
 struct Now {
     Instant instant;
     Timestamp wall;
+    /// The timestamp for a commit in this step: above the `batches_until` of every End so far. It
+    /// is 0 until the cluster assigns timestamps.
+    HybridTime hybrid = {};
 };
 
 }  // namespace dlog::coordination::transaction

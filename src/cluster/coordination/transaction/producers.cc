@@ -134,17 +134,23 @@ void Coordinator::handle(Step& step, const End& end) {
     }
     if (verdict.error != ErrorCode::kNone) return reply(Outcome{verdict.error});
     if (!verdict.is_to_end) return reply(Outcome{.producer = state.producer});
+    const HybridTime commit_time = end.is_commit ? step.now.hybrid : HybridTime{};
+    if (commit_time > HybridTime{}) {
+        if (!end.batches_until) return reply(WantsBatchTimes{.partitions = state.partitions});
+        DLOG_ASSERT(commit_time > *end.batches_until, commit_time, *end.batches_until);
+    }
     ProducerId next = kNoProducer;
     if (is_raising && is_exhausted(state.producer.epoch)) {
         if (!end.fresh) return reply(WantsProducerId{});
         next = *end.fresh;
     }
     state.prepare(end.is_commit, end.client_version, next, step.now.wall);
+    state.commit_time = commit_time;
     write(step, *entry);
     this->end(step, *entry);
     Producer going_on = state.producer;
     if (next != kNoProducer) going_on = {.id = next, .epoch = ProducerEpoch(0)};
-    reply(Outcome{.producer = going_on});
+    reply(Outcome{.producer = going_on, .commit_time = commit_time});
 }
 
 void Coordinator::fence(Step& step, Ids::value_type& entry) {

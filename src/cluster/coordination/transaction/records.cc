@@ -24,6 +24,7 @@ std::expected<Transaction, std::string> state_in(const TransactionLogValue& valu
     }
     if (value.producer_id < 0 || value.producer_epoch < -1)
         return std::unexpected("negative producer id or epoch");
+    if (!is_hybrid_time(value.commit_time)) return std::unexpected("invalid commit timestamp");
     Transaction state{.producer = {.id = ProducerId(value.producer_id),
                                    .epoch = ProducerEpoch(value.producer_epoch)},
                       .previous_id = ProducerId(value.previous_producer_id),
@@ -32,7 +33,8 @@ std::expected<Transaction, std::string> state_in(const TransactionLogValue& valu
                       .state = static_cast<State>(value.transaction_status),
                       .started = Timestamp{value.transaction_start_timestamp_ms},
                       .updated = Timestamp{value.transaction_last_update_timestamp_ms},
-                      .client_version = value.client_transaction_version};
+                      .client_version = value.client_transaction_version,
+                      .commit_time = HybridTime(value.commit_time)};
     if (!value.transaction_partitions) return state;
     for (const auto& topic : *value.transaction_partitions) {
         state.partitions[topic.topic].insert(topic.partition_ids.begin(),
@@ -55,6 +57,7 @@ LogRecord record_of(std::string_view transactional_id, const Transaction& state)
         .transaction_last_update_timestamp_ms = state.updated.ms,
         .transaction_start_timestamp_ms = state.started.ms,
         .client_transaction_version = state.client_version,
+        .commit_time = state.commit_time.value,
     };
     if (state.state != State::kEmpty) {
         auto& topics = value.transaction_partitions.emplace();

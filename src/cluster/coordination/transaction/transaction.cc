@@ -83,6 +83,7 @@ void Transaction::complete(Timestamp now) {
     previous_id = producer.id;
     if (next_id != kNoProducer) producer = {.id = next_id, .epoch = ProducerEpoch(0)};
     next_id = kNoProducer;
+    commit_time = {};
     partitions.clear();
     updated = now;
 }

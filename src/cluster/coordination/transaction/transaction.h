@@ -47,6 +47,8 @@ struct Transaction {
     Timestamp started = kNoTimestamp;
     Timestamp updated;
     std::int16_t client_version = 0;
+    /// Set in kPrepareCommit, so that a new coordinator writes the same one into the markers.
+    HybridTime commit_time = {};
 
     [[nodiscard]] bool is_ending() const {
         return state == State::kPrepareCommit || state == State::kPrepareAbort;
