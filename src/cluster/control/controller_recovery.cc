@@ -15,6 +15,7 @@
 #include "metadata/unclean_recovery.h"
 #include "node/core.h"
 #include "node/data_directory.h"
+#include "partition/hybrid_clock.h"
 #include "partition/shard.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
@@ -155,7 +156,9 @@ Task<RecoveryResult<DirectorySurvey>> survey_dir(port::Ports ports, std::string 
     DirectorySurvey survey{.node = dir.meta.node_id,
                            .cluster_id = dir.meta.cluster_id,
                            .is_refilling = dir.meta.is_refilling};
+    DLOG_CO_TRY_ASSIGN(const auto clocks, co_await partition::read_clocks(&ports.disk, data_dir));
     partition::Shard shard(ports, {.data_dir = data_dir});
+    shard.hybrid_clock().restore(clocks);
     const RecoveryResult<void> surveyed = co_await survey_logs(&shard, &survey);
     co_await shard.stop();
     // The task that resumed this coroutine still holds a partition, which must not outlive the

@@ -7,8 +7,10 @@
 #include "base/log.h"
 #include "control/cluster_side.h"
 #include "control/orphan_files.h"
+#include "metadata/features.h"
 #include "node/core.h"
 #include "node/cross_core.h"
+#include "partition/hybrid_clock.h"
 #include "partition/partition.h"
 
 namespace dlog::control {
@@ -141,6 +143,9 @@ port::Task<void> open_on(node::Core* home, node::Core* owner, const Changes* cha
 void switch_to(node::Core& core, const Changes& changes, node::MetadataPtr next,
                const std::vector<coordination::DeletedTopic>& deleted_topics) {
     core.view = std::move(next);
+    if (core.view->state().feature_level() >= metadata::kCommitTimesLevel) {
+        core.shard.hybrid_clock().enable();
+    }
     for (const Place& place : changes.reconfigured) {
         core.shard.set_config(place.topic->topic->id, PartitionId(place.partition),
                               place.topic->log_config);

@@ -56,8 +56,11 @@ inline constexpr std::int16_t kAuthorsLevel = 11;
 /// is recorded.
 inline constexpr std::int16_t kRequiredAuthorsLevel = 12;
 
+/// Adds timestamps: commit indexes, clock files, and commit timestamps in transaction markers.
+inline constexpr std::int16_t kCommitTimesLevel = 13;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 12;
+inline constexpr std::int16_t kLatestFeatureLevel = 13;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

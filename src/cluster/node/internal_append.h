@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "access/principal.h"
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "protocol/error_code.h"
@@ -31,6 +32,8 @@ struct InternalAppend {
     record::BatchBuilder records{record::BatchSpec()};
     /// The call updates this to the producer that wrote the batch.
     InternalProducer producer = {};
+    /// The batch gets a later timestamp. This must come from a node's clock, never from an engine.
+    HybridTime above = {};
 };
 
 struct InternalAppended {
@@ -53,6 +56,7 @@ struct InternalAppended {
     // For kCommitted: the position of the batch.
     Offset first = kNoOffset;
     LeaderEpoch epoch = kNoEpoch;
+    HybridTime time = {};
     /// Set if the topic uses LogAppendTime.
     Timestamp log_append_time = kNoTimestamp;
     /// False while an open transaction hides the records from read_committed readers.

@@ -33,6 +33,7 @@
 #include "node/metrics.h"
 #include "node/parts.h"
 #include "partition/cleaner_budget.h"
+#include "partition/hybrid_clock.h"
 #include "port/clock.h"
 #include "port/disk.h"
 #include "port/disk_failure.h"
@@ -73,6 +74,16 @@ void start_shard(node::Core& core) {
         core.shard.set_other_replicas(core.cluster_side->other_replicas());
     }
     core.shard.start();
+}
+
+port::Task<std::expected<void, std::string>> restore_clocks(node::Core* home) {
+    DLOG_CO_TRY_ASSIGN(const auto clocks,
+                       co_await partition::read_clocks(&home->ports.disk, home->config.data_dir));
+    for (node::Core* const core : home->shared.cores) {
+        co_await node::on(home, core,
+                          [&](node::Core& there) { there.shard.hybrid_clock().restore(clocks); });
+    }
+    co_return {};
 }
 
 port::Task<void> stop_keeping(node::Core& core) {
@@ -294,6 +305,7 @@ port::Task<std::expected<void, std::string>> Broker::start() {
                                              .is_clustered = !self.config.cluster_nodes.empty(),
                                              .process_id = self.config.process_id}));
     self.is_started = true;
+    DLOG_CO_TRY(co_await restore_clocks(&home));
     self.node_guard.meters = std::make_unique<guard::QuotaMeters>(home.ports.entropy.next());
     if (!self.config.cluster_nodes.empty()) DLOG_CO_TRY(co_await join_cluster());
     for (const auto& core : self.cores) co_await node::on(&home, core.get(), start_shard);

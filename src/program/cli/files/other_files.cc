@@ -13,6 +13,8 @@
 #include "node/data_directory.h"
 #include "proof/keys.h"
 #include "sealing/keyring.h"
+#include "storage/timestamps/clock_state.h"
+#include "storage/timestamps/commit_page.h"
 
 namespace dlog::cli {
 
@@ -56,6 +58,11 @@ std::string fault_of_signed_file(ByteView bytes) {
     return file ? std::string() : file.error();
 }
 
+std::string fault_of_clock(ByteView bytes) {
+    if (storage::decode_clock_file(bytes)) return {};
+    return "is corrupt; check that the system clock is correct, then delete the file";
+}
+
 std::string no_fault(ByteView /*bytes*/) {
     return {};
 }
@@ -71,11 +78,14 @@ constexpr std::array kKnownFiles = {
     KnownFile{"witness.key", "", fault_of_key},
     KnownFile{"groups-", ".journal", fault_of_journal},
     KnownFile{"", ".keyring", fault_of_keyring},
+    KnownFile{storage::kClockFilePrefix, storage::kClockFileSuffix, fault_of_clock},
     KnownFile{"edge.tree", "", fault_of_edge},
     KnownFile{"signed.tree", "", fault_of_signed_file},
     // `dlog audit` verifies these files against the records.
     KnownFile{"leaves.tree", "", no_fault},
     KnownFile{"nodes-", ".tree", no_fault},
+    // A crash may leave a torn block after the valid ones, so the node checks these when it reads.
+    KnownFile{"", storage::kCommitFileSuffix, no_fault},
 };
 
 /// If the suffix is empty, the prefix must match the whole name.

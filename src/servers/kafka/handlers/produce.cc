@@ -29,6 +29,7 @@
 #include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "partition/hybrid_clock.h"
 #include "port/turn.h"
 #include "protocol/messages/produce.h"
 #include "record/batch.h"
@@ -562,6 +563,7 @@ port::Task<node::InternalAppended> append_inner(node::Core* owner, ProducePart* 
         .outcome = Outcome::kCommitted,
         .first = admitted.base_offset,
         .epoch = admitted.leader_epoch,
+        .time = admitted.time,
         .log_append_time = admitted.log_append_time,
         .is_visible = written->last_stable_offset() >= admitted.next_offset};
 }
@@ -590,6 +592,7 @@ port::Task<node::InternalAppended> produce_inner(node::Core* home, node::Interna
     work.deadline = home->ports.clock.now() + kInnerPatience;
     node::Core& owner = home->other(part.topic->owner(part.partition));
     co_await port::hop(home->ports.spawn, owner.id());
+    owner.shard.hybrid_clock().observe(wanted->above);
     node::InternalAppended appended = co_await append_inner(&owner, &part, &work);
     // Yield even on the same core: the partition resumed this coroutine, and the caller may run for
     // a long time.
