@@ -6,8 +6,8 @@ include(${CMAKE_SOURCE_DIR}/cmake/blake3.cmake)
 # which has its own compiler option.
 foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_follower.cc
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
-        cluster/coordinators/marker_sender.cc log/storage/batches.cc log/storage/latest_records.cc log/storage/log.cc
-        log/storage/producers.cc system/reactor/net_test.cc)
+        cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc log/storage/batches.cc
+        log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc system/reactor/net_test.cc)
     list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
 endforeach()
 
@@ -170,6 +170,7 @@ dlog_mutant(marker coordinators/marker_sender.cc "if (is_written(errors[i]))" "i
 dlog_mutant(bump coordination/transaction/producers.cc ".epoch = now.epoch + 1}"
     ".epoch = is_new ? ProducerEpoch(0) : now.epoch}")
 dlog_mutant(unmet storage/latest_records.cc "if (is_met) continue;" "if (is_met || true) continue;")
+dlog_mutant(early coordinators/batch_times.cc "std::max(latest, log->commit_times().index().latest())" "HybridTime{}")
 dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(persisted_, keep)" "")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>

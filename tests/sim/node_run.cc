@@ -12,6 +12,7 @@
 #include "fault_run.h"
 #include "group_clients.h"
 #include "metadata/features.h"
+#include "node/core.h"
 #include "node/data_directory.h"
 #include "operators.h"
 #include "port/clock.h"
@@ -20,6 +21,7 @@
 #include "rule_clients.h"
 #include "run.h"
 #include "sim/world.h"
+#include "time_history.h"
 #include "transactions.h"
 
 namespace dlog::simtest {
@@ -39,8 +41,8 @@ constexpr Duration kFlushed = milliseconds(5 * kFlushMsMax);
 /// The node on all cores of its host. A start that fails is tried again, as a supervisor would.
 class BrokerProgram final : public NodeProgram {
   public:
-    BrokerProgram(sim::Host& host, node::NodeConfig config, Canary canary)
-        : host_(host), config_(std::move(config)) {
+    BrokerProgram(sim::Host& host, node::NodeConfig config, Canary canary, TimeHistory* times)
+        : host_(host), config_(std::move(config)), times_(times) {
         for (std::uint32_t core = 0; core < host.core_count(); ++core) {
             port::Ports& real = host.ports(CoreId(core));
             eager_.push_back(std::make_unique<EagerDisk>(real.disk, real.spawn));
@@ -65,12 +67,22 @@ class BrokerProgram final : public NodeProgram {
         while (!self.is_stopping_) {
             self.node_ = std::make_unique<broker::Broker>(self.ports_, self.config_);
             const auto started = co_await self.node_->start();
-            if (started) co_return;
+            if (started) co_return self.watch_times();
             self.host_.log().warn("the node did not start", {{"reason", started.error()}});
             co_await self.node_->stop();
             self.node_.reset();
             co_await port::sleep_for(self.host_.ports().clock, milliseconds(100));
         }
+    }
+
+    void watch_times() {
+        if (times_ == nullptr) return;
+        for (node::Core* const core : node_->cores())
+            host_.ports().spawn.spawn(watch_on(this, core));
+    }
+    static Task<void> watch_on(BrokerProgram* self, node::Core* core) {
+        co_await port::hop(self->host_.ports().spawn, core->id());
+        co_await self->times_->watch(core);
     }
 
     static Task<void> stop(BrokerProgram& self) {
@@ -81,6 +93,7 @@ class BrokerProgram final : public NodeProgram {
 
     sim::Host& host_;
     node::NodeConfig config_;
+    TimeHistory* times_;  ///< Null if the run does not check timestamps.
     std::vector<std::unique_ptr<EagerDisk>> eager_;
     std::vector<port::Ports> ports_;
     std::unique_ptr<broker::Broker> node_;
@@ -193,6 +206,7 @@ class NodeLevel final : public Level {
                              .applications = static_cast<std::uint32_t>(chooser.between(1, 3)),
                              .seed = chooser.next()};
         }
+        if (options.seed % 4 == 1) times_.emplace(history, "steps");
         if (options.seed % 4 == 3) {
             Random chooser(options.seed);
             counters_ = {.topic = "counters",
@@ -245,7 +259,8 @@ class NodeLevel final : public Level {
                 const bool is_old = !clients_->is_upgraded && !is_restarted;
                 config.feature_level =
                     is_old ? metadata::kFirstFeatureLevel : metadata::kLatestFeatureLevel;
-                return std::make_unique<BrokerProgram>(host, config, canary);
+                return std::make_unique<BrokerProgram>(host, config, canary,
+                                                       times_ ? &*times_ : nullptr);
             });
         }
         return {.nodes = nodes_, .others = {client_host_}};
@@ -265,6 +280,7 @@ class NodeLevel final : public Level {
                 make_and_use(*clients_, std::move(planned), random.next(), targets_));
         }
         start_groups();
+        if (times_) client_spawn().spawn(jump_clocks(this, random.next()));
         if (random.chance(1, 4)) client_spawn().spawn(change_rules(*clients_, random.next()));
         if (applications_) {
             client_spawn().spawn(run_applications(*clients_, steps_, *applications_));
@@ -345,12 +361,14 @@ class NodeLevel final : public Level {
         has_new_disks_ = true;
         node.disk().replace();
         Timestamp now = client_host_->ports().clock.wall_now();
-        now.ms += skews_.at(&node).ms();
+        // A clock that jumps may be at its lowest when the node starts.
+        now.ms += times_ ? -kSkewMsMax : skews_.at(&node).ms();
         const LeaderEpoch next = node::first_epoch(now);
         return seconds(std::max(meta->epoch.value - next.value + 1, 0));
     }
 
     [[nodiscard]] const GroupHistory& groups() const { return groups_; }
+    [[nodiscard]] std::uint64_t cut_checks() const { return times_ ? times_->cut_checks() : 0; }
     [[nodiscard]] const StepHistory& steps() const { return steps_; }
     [[nodiscard]] const CounterHistory& counters() const { return counter_history_; }
     [[nodiscard]] const ReceiptHistory& receipts() const { return receipt_history_; }
@@ -358,6 +376,18 @@ class NodeLevel final : public Level {
   private:
     [[nodiscard]] bool is_cluster() const { return node_count_ > 1; }
     [[nodiscard]] port::Spawn& client_spawn() { return client_host_->ports().spawn; }
+
+    /// Steps wall clocks in both directions, so that the cluster's time goes back too.
+    static Task<void> jump_clocks(NodeLevel* self, std::uint64_t seed) {
+        Random random(seed);
+        while (self->clients_->is_producing) {
+            sim::Host* const node = self->nodes_[random.below(self->nodes_.size())];
+            self->skews_[node] = milliseconds(random.between(-kSkewMsMax, kSkewMsMax));
+            node->set_wall_skew(self->skews_[node]);
+            co_await port::sleep_for(self->clients_->ports.clock,
+                                     milliseconds(random.between(10, 500)));
+        }
+    }
 
     static Task<void> make_and_use(Clients& clients, PlannedTopic planned, std::uint64_t seed,
                                    std::vector<Target>& targets) {
@@ -449,6 +479,7 @@ class NodeLevel final : public Level {
     std::vector<GroupPlan> groups_made_;
     StepHistory steps_{history};
     std::optional<ApplicationsPlan> applications_;
+    std::optional<TimeHistory> times_;
     CounterHistory counter_history_{history};
     std::optional<CountersPlan> counters_;
     ReceiptHistory receipt_history_{history};
@@ -474,6 +505,7 @@ RunResult run_nodes(const RunOptions& options, std::int32_t count) {
     result.commits = level.groups().commits();
     result.migrations = level.groups().migrations();
     result.transactions = level.steps().commits();
+    result.cut_checks = level.cut_checks();
     result.increments = level.counters().increments();
     result.receipts = level.receipts().receipts();
     return result;

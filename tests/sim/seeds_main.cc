@@ -66,6 +66,7 @@ struct Totals {
     std::uint64_t commits = 0;
     std::uint64_t migrations = 0;
     std::uint64_t transactions = 0;
+    std::uint64_t cut_checks = 0;
     std::uint64_t increments = 0;
     std::uint64_t receipts = 0;
 };
@@ -106,6 +107,7 @@ void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
     totals.commits += result.commits;
     totals.migrations += result.migrations;
     totals.transactions += result.transactions;
+    totals.cut_checks += result.cut_checks;
     totals.increments += result.increments;
     totals.receipts += result.receipts;
     if (result.failures.empty()) {
@@ -146,6 +148,7 @@ bool collect(int pipe_end, int status, Totals& sum) {
         sum.commits += totals.commits;
         sum.migrations += totals.migrations;
         sum.transactions += totals.transactions;
+        sum.cut_checks += totals.cut_checks;
         sum.increments += totals.increments;
         sum.receipts += totals.receipts;
     }
@@ -187,7 +190,8 @@ int run_all(const Arguments& arguments) {
         "level %s: %llu seeds, %llu failed; %llu records acknowledged, %llu read, %llu crashes, "
         "%llu reads refused as damaged, %llu records compacted away, %llu commits of groups, %llu "
         "changes of a "
-        "group's protocol, %llu transactions, %llu increments, %llu receipts\n",
+        "group's protocol, %llu transactions, %llu checks of cuts, %llu increments, %llu "
+        "receipts\n",
         arguments.level.c_str(), static_cast<unsigned long long>(arguments.seed_count),
         static_cast<unsigned long long>(sum.failed_seeds),
         static_cast<unsigned long long>(sum.acknowledged),
@@ -197,6 +201,7 @@ int run_all(const Arguments& arguments) {
         static_cast<unsigned long long>(sum.commits),
         static_cast<unsigned long long>(sum.migrations),
         static_cast<unsigned long long>(sum.transactions),
+        static_cast<unsigned long long>(sum.cut_checks),
         static_cast<unsigned long long>(sum.increments),
         static_cast<unsigned long long>(sum.receipts));
     if (arguments.expects_failure) {
@@ -212,7 +217,7 @@ constexpr std::string_view kUsage =
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
-    "undo|persisted|stable|aborted|zombie|marker|bump|unmet]\n";
+    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -242,6 +247,7 @@ constexpr NamedCanary kCanaries[] = {
     {"marker", Canary::kNone, true},
     {"bump", Canary::kNone, true},
     {"unmet", Canary::kNone, true},
+    {"early", Canary::kNone, true},
 };
 
 bool parse(int count, char** words, Arguments& arguments) {
