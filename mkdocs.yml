@@ -86,6 +86,7 @@ nav:
           - formats/index.md
           - formats/time-index.md
           - formats/checkpoint.md
+          - formats/commit-index.md
           - formats/group-journal.md
           - formats/metadata-log.md
           - formats/consumer-offsets.md
@@ -138,4 +139,5 @@ nav:
           - decisions/0036-compaction-strategies.md
           - decisions/0037-build-and-tests.md
           - decisions/0038-postgresql-grammar.md
+          - decisions/0039-commit-timestamps.md
   - FAQ: faq.md
