@@ -139,5 +139,5 @@ nav:
           - decisions/0036-compaction-strategies.md
           - decisions/0037-build-and-tests.md
           - decisions/0038-postgresql-grammar.md
-          - decisions/0039-commit-timestamps.md
+          - decisions/0040-commit-timestamps.md
   - FAQ: faq.md

@@ -1,4 +1,4 @@
-/// The timestamp type of hybrid logical clocks (docs/decisions/0039-commit-timestamps.md).
+/// The timestamp type of hybrid logical clocks (docs/decisions/0040-commit-timestamps.md).
 #pragma once
 
 #include <cstdint>

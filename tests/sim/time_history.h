@@ -1,4 +1,4 @@
-/// Checks the timestamps of whole nodes (docs/decisions/0039-commit-timestamps.md):
+/// Checks the timestamps of whole nodes (docs/decisions/0040-commit-timestamps.md):
 /// - Timestamps do not decrease along a log, and all replicas agree on them outside gaps.
 /// - Once a leader has served a read at a timestamp, no leader appends at or below it.
 /// - A commit timestamp is above the transaction's batches, equal in all its markers, and below the

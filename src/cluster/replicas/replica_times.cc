@@ -1,5 +1,5 @@
 // Timestamps that are piggybacked on Raft messages and ignored by the state machine
-// (docs/decisions/0039-commit-timestamps.md):
+// (docs/decisions/0040-commit-timestamps.md):
 //
 // 1. A vote carries the voter's clock and the lease ceilings that it has granted, and the candidate
 //    raises its clock above them. The first Append of its term passes that time on.

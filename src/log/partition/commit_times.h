@@ -1,5 +1,5 @@
 /// Drives a partition's commit index: it assigns and replicates timestamps, moves old entries to
-/// files, and finds cuts (docs/decisions/0039-commit-timestamps.md).
+/// files, and finds cuts (docs/decisions/0040-commit-timestamps.md).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-/// The hybrid logical clock of one core (docs/decisions/0039-commit-timestamps.md).
+/// The hybrid logical clock of one core (docs/decisions/0040-commit-timestamps.md).
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 /// A partition's commit index: the timestamp of each batch, and the commit timestamp of each
-/// transaction (docs/decisions/0039-commit-timestamps.md).
+/// transaction (docs/decisions/0040-commit-timestamps.md).
 #pragma once
 
 #include <cstddef>
