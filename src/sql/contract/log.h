@@ -225,6 +225,7 @@ struct TopicChange {
 /// Returns the topic as it is after the change.
 [[nodiscard]] Topic changed_topic(Topic topic, const TopicChange& change);
 
+class Locks;
 class Node;
 
 /// `kSession` covers session state other than topics: the catalog and temporary objects.
@@ -270,6 +271,10 @@ class Log {
     virtual void charge(std::int64_t /*bytes*/) {}
 
     [[nodiscard]] virtual std::unique_ptr<Writer> write() = 0;
+
+    /// Returns an empty lock set for a new transaction, without contacting the node. Null if this
+    /// log has no locks, in which case conflicting commits fail.
+    [[nodiscard]] virtual std::shared_ptr<Locks> begin_locks() { return nullptr; }
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;
     [[nodiscard]] virtual Result<void> drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> alter(const TopicPtr& topic, TopicChange change) = 0;
