@@ -109,6 +109,18 @@ TEST_CASE("large requests are refused before a row is read") {
     CHECK(table.statements.empty());
 }
 
+TEST_CASE("the templates of a query produce a bounded number of bytes for each line") {
+    Table table;
+    table.rows.push_back({10, {"a", "", "x"}});
+    const auto doubled = [&table](int times) {
+        std::string query = R"({service_name="a"})";
+        for (int i = 0; i < times; ++i) query += " | line_format `{{__line__}}{{__line__}}`";
+        return text_of(ask(table, query + " | keep b"));
+    };
+    CHECK(doubled(25) == "{} 10=" + std::string(256 << 10, 'x') + '\n');
+    CHECK(doubled(90).contains("more than 4 MiB for one log line"));
+}
+
 TEST_CASE("a result has at most 500 series, and a sum may be of more") {
     Table table;
     for (int i = 0; i < 501; ++i) table.rows.push_back({10, {"a", "", "n=" + std::to_string(i)}});

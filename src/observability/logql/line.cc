@@ -39,6 +39,12 @@ void Line::set_text(std::string text) {
     text_ = formatted_;
 }
 
+std::string Line::expand(const gotemplate::Template& format) {
+    std::string text = format.expand_line(labels_, text_, kTextBytesMax);
+    expanded_bytes_ += text.size();
+    return text;
+}
+
 void Line::set(std::string_view name, std::string_view value) {
     if (wanted_ != nullptr && !wanted_->contains(name)) return;
     const auto found = labels_.find(name);

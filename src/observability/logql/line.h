@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "template/value.h"
+#include "template/template.h"
 
 namespace dlog::logql {
 
@@ -32,6 +32,8 @@ class Line {
     static constexpr std::size_t kLabelsMax = 1'000;
     static constexpr std::size_t kNameBytesMax = 1'024;
     static constexpr std::size_t kTextBytesMax = 256 << 10;
+    /// Limits the output of all templates for one line, and so the work that a query can cause.
+    static constexpr std::size_t kExpandedBytesMax = 4 << 20;
 
     /// Keeps only the `wanted` labels, or all if it is null. The arguments must outlive the line.
     Line(std::int64_t time_ns, std::string_view text, const Labels& stream, const Names* wanted);
@@ -41,6 +43,9 @@ class Line {
     [[nodiscard]] std::int64_t time_ns() const { return time_ns_; }
     [[nodiscard]] std::string_view text() const { return text_; }
     void set_text(std::string text);
+    [[nodiscard]] std::string expand(const gotemplate::Template& format);
+    /// The total size of the results of `expand`.
+    [[nodiscard]] std::size_t expanded_bytes() const { return expanded_bytes_; }
 
     [[nodiscard]] Labels& labels() { return labels_; }
     [[nodiscard]] std::string_view label(std::string_view name) const {
@@ -60,6 +65,7 @@ class Line {
     const Labels& stream_;
     const Names* const wanted_;
     Labels labels_;
+    std::size_t expanded_bytes_ = 0;
 };
 
 }  // namespace dlog::logql

@@ -232,6 +232,11 @@ class LineReader {
         add_metadata(stream, chunk, row, line);
         for (; stage != query_.stages.end(); ++stage) {
             if (!run_stage(*stage, line)) return {};
+            if (line.expanded_bytes() > Line::kExpandedBytesMax) {
+                return unexpected(
+                    api::over_limit("line_format and label_format produce more than 4 MiB for one "
+                                    "log line: use fewer or shorter templates"));
+            }
             DLOG_TRY(api::check_cancelled(source_));
         }
         return take_(line, {api::number_at<std::int32_t>(chunk, kPartition, row),

@@ -63,18 +63,14 @@ bool run(const LabelChoice& choice, Line& line) {
     return true;
 }
 
-std::string fill(const gotemplate::Template& text, Line& line) {
-    return text.expand_line(line.labels(), line.text(), Line::kTextBytesMax);
-}
-
 bool run(const LineFormat& format, Line& line) {
-    line.set_text(fill(format.text, line));
+    line.set_text(line.expand(format.text));
     return true;
 }
 
 bool run(const LabelFormat& format, Line& line) {
     if (format.old_name.empty()) {
-        line.set(format.name, fill(format.value, line));
+        line.set(format.name, line.expand(format.value));
     } else if (const std::string value(line.label(format.old_name)); !value.empty()) {
         line.set(format.old_name, {});
         line.set(format.name, value);

@@ -34,7 +34,6 @@ class Expansion {
         DLOG_ASSERT(slots_.size() == std::size(kGivenVariables), slots_.size());
         slots_.resize(tree.slot_count);
     }
-    Expansion(std::string_view line, std::size_t bytes_max) : line_(line), bytes_max_(bytes_max) {}
 
     Result<void> run(const std::vector<Action>& actions, const Value& dot) {
         for (const Action& action : actions) DLOG_TRY(run(action, dot));
@@ -57,7 +56,7 @@ class Expansion {
         if (action.kind == Action::Kind::kAssign) return {};
         if (action.kind == Action::Kind::kPrint) {
             text_ += text_of(value);
-            if (text_.size() <= bytes_max_) return {};
+            if (text_.size() <= kTextBytesMax) return {};
             return unexpected<std::string>("the output is too long");
         }
         if (!is_true(value)) return run(action.otherwise, dot);
@@ -91,8 +90,7 @@ class Expansion {
                 value = slots_.at(term.slot);
                 break;
             case Term::Kind::kLine:
-                value = std::string(line_.substr(0, bytes_max_));
-                break;
+                DLOG_UNREACHABLE();  // Only the Loki dialect has it.
             case Term::Kind::kCall: {
                 DLOG_TRY_ASSIGN(value, call(term, dot));
             }
@@ -120,11 +118,27 @@ class Expansion {
     }
 
     std::vector<Value> slots_;
-    const std::string_view line_;
-    const std::size_t bytes_max_ = kTextBytesMax;
     std::string text_;
     std::size_t steps_ = 0;
 };
+
+/// Expands actions of the Loki dialect. It runs for every log line, so unlike `Expansion` it copies
+/// each byte only once.
+void append_line(const std::vector<Action>& actions, const Labels& labels, std::string_view line,
+                 std::size_t bytes_max, std::string& text) {
+    for (const Action& action : actions) {
+        const Term& term = action.term;
+        std::string_view value = line;
+        if (term.kind == Term::Kind::kConstant) value = std::get<std::string>(term.constant);
+        if (term.kind == Term::Kind::kDot) value = label_of(labels, term.fields.at(0));
+        if (action.kind == Action::Kind::kPrint) {
+            text += value.substr(0, bytes_max - text.size());
+        } else {
+            append_line(value.empty() ? action.otherwise : action.body, labels, line, bytes_max,
+                        text);
+        }
+    }
+}
 
 }  // namespace
 
@@ -151,10 +165,9 @@ std::string Template::expand(const TemplateData& data) const {
 std::string Template::expand_line(const Labels& labels, std::string_view line,
                                   std::size_t bytes_max) const {
     if (is_constant()) return source_.substr(0, bytes_max);
-    Expansion expansion(line, bytes_max);
-    // This dialect has no loops or functions, so it can only fail by reaching `bytes_max`.
-    (void)expansion.run(tree_->actions, &labels);
-    return expansion.take_text().substr(0, bytes_max);
+    std::string text;
+    append_line(tree_->actions, labels, line, bytes_max, text);
+    return text;
 }
 
 std::span<const std::string> Template::label_names() const {
