@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "client/fake_broker.h"
+#include "files/new_file.h"
 #include "reactor/test_support.h"
 #include "record/builder.h"
 #include "sim/world.h"
@@ -137,6 +138,21 @@ TEST_CASE("a reader moves over to the new file when the tail is full, or the fil
     scene.check_current();
     scene.end(process);
     CHECK(process.builds == 1);
+}
+
+TEST_CASE("two writers of one file do not share a temporary name, and the last one wins") {
+    const reactor::TempDirectory directory;
+    const auto written = [&directory](std::string_view bytes) {
+        auto file = files::NewFile::create(directory.file("table")).value();
+        REQUIRE(file->append(bytes));
+        REQUIRE(file->close());
+        return file;
+    };
+    const auto first = written("a");
+    const auto second = written("bb");
+    CHECK(second->publish());
+    CHECK(first->publish());
+    CHECK(std::filesystem::file_size(directory.file("table")) == 1);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <random>
 #include <utility>
 
 #include "base/assert.h"
@@ -21,10 +22,11 @@ namespace fs = std::filesystem;
 /// Writes are buffered because a text-format COPY delivers one row at a time.
 constexpr std::size_t kWriteBytes = 64 << 10;
 
-/// Spark, pyarrow and `*.parquet` ignore this name.
+/// Spark, pyarrow and `*.parquet` ignore this name. It is random, so that other writers of the
+/// directory cannot occupy it. `mkostemp` does not fit: `linkat` needs a name that does not exist.
 fs::path hidden_name(const fs::path& path) {
-    return path.parent_path() /
-           ("." + path.filename().string() + "." + std::to_string(::getpid()) + ".partial");
+    const std::string suffix = std::to_string(std::random_device{}());
+    return path.parent_path() / ("." + path.filename().string() + "." + suffix + ".partial");
 }
 
 }  // namespace
@@ -47,8 +49,6 @@ std::expected<std::unique_ptr<NewFile>, std::string> NewFile::create(const fs::p
     std::unique_ptr<NewFile> file(new NewFile(failed ? path : target));
     const fs::path dir = file->path_.has_parent_path() ? file->path_.parent_path() : ".";
     const mode_t mode = exists ? old.st_mode & 0777U : 0666U;
-    // A killed process with the same id, as is usual in a container, may have left this name.
-    ::unlink(file->hidden_.c_str());
     // An anonymous file is removed even if the process is killed. Not all file systems support it.
     file->descriptor_ = ::open(dir.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
     if (file->descriptor_ >= 0) return file;
