@@ -89,6 +89,39 @@ void add_grant(const Access& access, const access::Rule& rule, const Table& tabl
     to.may_empty = to.may_empty || gives(table.is_keyed ? Operation::kWrite : Operation::kDelete);
 }
 
+/// Keyed by table and grantee.
+using Grants = std::map<std::pair<std::string, std::string>, contract::TablePrivileges>;
+
+/// Adds the grants of one principal. `count` is the number of pairs of ACL and table seen so far.
+Result<void> add_grants(const Access& access, const Tables& tables, const std::string& principal,
+                        Grants& found, std::size_t& count) {
+    const std::string grantee = shown_name(principal);
+    for (const access::Rule& rule :
+         access.rules.matching({.resource_type = ResourceType::kTopic,
+                                .principal = principal,
+                                .permission = access::Permission::kAllow})) {
+        const bool is_prefix = rule.pattern_type == access::PatternType::kPrefixed;
+        const bool is_every = !is_prefix && rule.resource_name == access::kWildcard;
+        access::Caller caller = caller_of(principal);
+        caller.host = rule.host;
+        if ((is_every || is_prefix) && is_administrator(access, caller)) continue;
+        const std::string start = is_every ? std::string() : rule.resource_name;
+        for (auto at = tables.lower_bound(start); at != tables.end(); ++at) {
+            if (is_every || is_prefix ? !at->first.starts_with(start) : at->first != start) break;
+            if (++count > kGrantsMax) {
+                return contract::fail(sqlstate::kProgramLimitExceeded,
+                                      "there are too many grants to list",
+                                      "Use `dlog acl list` to see the ACLs.");
+            }
+            contract::TablePrivileges& privileges = found[{at->first, grantee}];
+            privileges.table = at->first;
+            privileges.grantee = grantee;
+            add_grant(access, rule, at->second, privileges);
+        }
+    }
+    return {};
+}
+
 }  // namespace
 
 std::int32_t role_oid(std::string_view name) {
@@ -157,34 +190,10 @@ Result<std::vector<contract::TablePrivileges>> list_grants(const Access& access,
     std::set<std::string> principals =
         may_see_all ? all_principals(access) : own_principals(access);
     principals.emplace(access::kEveryUser);
-    std::map<std::pair<std::string, std::string>, contract::TablePrivileges> found;
+    Grants found;
     std::size_t count = 0;
     for (const std::string& principal : principals) {
-        const std::string grantee = shown_name(principal);
-        for (const access::Rule& rule :
-             access.rules.matching({.resource_type = ResourceType::kTopic,
-                                    .principal = principal,
-                                    .permission = access::Permission::kAllow})) {
-            const bool is_prefix = rule.pattern_type == access::PatternType::kPrefixed;
-            const bool is_every = !is_prefix && rule.resource_name == access::kWildcard;
-            access::Caller caller = caller_of(principal);
-            caller.host = rule.host;
-            if ((is_every || is_prefix) && is_administrator(access, caller)) continue;
-            const std::string start = is_every ? std::string() : rule.resource_name;
-            for (auto at = tables.lower_bound(start); at != tables.end(); ++at) {
-                if (is_every || is_prefix ? !at->first.starts_with(start) : at->first != start)
-                    break;
-                if (++count > kGrantsMax) {
-                    return contract::fail(sqlstate::kProgramLimitExceeded,
-                                          "there are too many grants to list",
-                                          "Use `dlog acl list` to see the ACLs.");
-                }
-                contract::TablePrivileges& privileges = found[{at->first, grantee}];
-                privileges.table = at->first;
-                privileges.grantee = grantee;
-                add_grant(access, rule, at->second, privileges);
-            }
-        }
+        DLOG_TRY(add_grants(access, tables, principal, found, count));
     }
     std::vector<contract::TablePrivileges> grants;
     for (auto& [key, privileges] : found) grants.push_back(std::move(privileges));

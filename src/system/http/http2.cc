@@ -155,6 +155,7 @@ class Session {
     port::Gate work_;
 };
 
+// NOLINTNEXTLINE(readability-function-size): nghttp2 prescribes the seven parameters.
 ssize_t give_data(nghttp2_session* session, std::int32_t id, std::uint8_t* into, std::size_t room,
                   std::uint32_t* flags, nghttp2_data_source* source, void* /*data*/) {
     Stream& stream = *static_cast<Stream*>(source->ptr);

@@ -133,14 +133,14 @@ Result<void> Interpreter::match(const Match& written, Table& table) {
     for (std::vector<Value>& row : table.rows) {
         const Scope scope{table.names, row};
         bool is_found = false;
-        Matcher matcher(graph_, evaluator_, steps_left_);
-        DLOG_TRY(matcher.find(match, scope, [&](const Scope& found) -> Result<bool> {
+        const auto add_row = [&](const Scope& found) -> Result<bool> {
             is_found = true;
             auto& made = rows.emplace_back(row);
             for (const std::string& name : names) made.push_back(*found.find(name));
             DLOG_TRY(evaluator_.count_text(made, bytes));
             return rows.size() <= kRowsMax;
-        }));
+        };
+        DLOG_TRY(Matcher(graph_, evaluator_, steps_left_).find(match, scope, add_row));
         if (is_found || !match.is_optional) continue;
         row.resize(row.size() + names.size());
         rows.push_back(std::move(row));

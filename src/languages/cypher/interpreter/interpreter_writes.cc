@@ -210,18 +210,18 @@ Result<void> Interpreter::merge(const Merge& merge, Table& table) {
                             "cannot MERGE on property " + name + " because it is null");
         return {};
     };
+    const auto add_row = [&](const Scope& found) -> Result<bool> {
+        auto& made = rows.emplace_back();
+        for (const std::string& name : table.names) made.push_back(*found.find(name));
+        DLOG_TRY(evaluator_.count_text(made, bytes));
+        return true;
+    };
     for (auto& row : table.rows) {
         const Scope known{before, std::span(row).first(before.size())};
         for (const NodePattern& node : merge.path.nodes) DLOG_TRY(check(node.properties, known));
         for (const auto& each : merge.path.relationships) DLOG_TRY(check(each.properties, known));
         const std::size_t first = rows.size();
-        Matcher matcher(graph_, evaluator_, steps_left_);
-        DLOG_TRY(matcher.find(pattern, known, [&](const Scope& found) -> Result<bool> {
-            auto& made = rows.emplace_back();
-            for (const std::string& name : table.names) made.push_back(*found.find(name));
-            DLOG_TRY(evaluator_.count_text(made, bytes));
-            return true;
-        }));
+        DLOG_TRY(Matcher(graph_, evaluator_, steps_left_).find(pattern, known, add_row));
         const bool is_found = rows.size() > first;
         if (!is_found) {
             DLOG_TRY(create_path(merge.path, table.names, row, true));

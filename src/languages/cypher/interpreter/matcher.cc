@@ -385,6 +385,24 @@ Result<std::optional<std::vector<std::int64_t>>> Matcher::find_ends(const NodePa
     return ends;
 }
 
+/// Returns the relationships of `from` that match the pattern and are not yet in the match.
+Result<std::vector<RelationshipPtr>> Matcher::usable_relationships(const NodePtr& from,
+                                                                   const Wanted& wanted,
+                                                                   const Area* area) {
+    std::vector<RelationshipPtr> all;
+    if (area != nullptr) {
+        all = area->relationships.at(from->id);
+    } else {
+        DLOG_TRY_ASSIGN(all, graph_.relationships_of(*from, wanted.hop));
+    }
+    std::vector<RelationshipPtr> usable;
+    for (RelationshipPtr& each : all) {
+        DLOG_TRY(spend());
+        if (fits(wanted, from, each) && !is_used(each)) usable.push_back(std::move(each));
+    }
+    return usable;
+}
+
 /// Breadth-first search, restricted to `area` if it is not null.
 Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
                              const Wanted& wanted, const Area* area) {
@@ -402,41 +420,32 @@ Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
     AllReached all;
     std::vector<std::int64_t> border = {node->id};
     all[node->id] = {.node = node};
+    const auto emit_paths = [&](const Reached& end) {
+        return each_path(all, end, [&](std::vector<RelationshipPtr> way) -> Result<bool> {
+            DLOG_TRY(spend(way.size()));
+            return arrive(walk, step, std::move(way), end.node);
+        });
+    };
     for (std::size_t distance = 1; !border.empty(); ++distance) {
         if (hops.most && static_cast<std::int64_t>(distance) > *hops.most) break;
         std::vector<std::int64_t> next;
         for (const std::int64_t id : border) {
             const NodePtr from = all.at(id).node;
-            std::vector<RelationshipPtr> relationships;
-            if (area != nullptr) {
-                relationships = area->relationships.at(id);
-            } else {
-                DLOG_TRY_ASSIGN(relationships, graph_.relationships_of(*from, wanted.hop));
-            }
+            DLOG_TRY_ASSIGN(const auto relationships, usable_relationships(from, wanted, area));
             for (const RelationshipPtr& each : relationships) {
-                DLOG_TRY(spend());
-                if (!fits(wanted, from, each) || is_used(each)) continue;
                 const NodePtr& to = other_end(*each, *from);
-                const auto [place, is_new] = all.try_emplace(to->id);
-                Reached& reached = place->second;
-                if (is_new) {
-                    reached = {.node = to, .distance = distance};
-                    next.push_back(to->id);
-                }
-                if (reached.distance == distance && (is_new || finds_all))
-                    reached.ways.push_back({each, from});
+                const auto [place, is_new] =
+                    all.try_emplace(to->id, Reached{.node = to, .distance = distance});
+                if (is_new) next.push_back(to->id);
+                if (place->second.distance == distance && (is_new || finds_all))
+                    place->second.ways.push_back({each, from});
             }
         }
         // Emit the paths of this level now, so that the nearest end nodes come first.
         for (const std::int64_t id : next) {
             if (static_cast<std::int64_t>(distance) < hops.least) break;
             if (only && *only != id) continue;
-            const Reached& end = all.at(id);
-            const auto use = [&](std::vector<RelationshipPtr> way) -> Result<bool> {
-                DLOG_TRY(spend(way.size()));
-                return arrive(walk, step, std::move(way), end.node);
-            };
-            DLOG_TRY_ASSIGN(const bool goes_on, each_path(all, end, use));
+            DLOG_TRY_ASSIGN(const bool goes_on, emit_paths(all.at(id)));
             if (!goes_on) return false;
             if (only) return true;
         }

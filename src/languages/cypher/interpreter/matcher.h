@@ -89,6 +89,9 @@ class Matcher {
     Result<std::optional<std::vector<Area>>> find_areas(const NodePattern& end, const NodePtr& node,
                                                         const Wanted& wanted, bool finds_all);
     Result<std::optional<std::vector<std::int64_t>>> find_ends(const NodePattern& end);
+    Result<std::vector<RelationshipPtr>> usable_relationships(const NodePtr& from,
+                                                              const Wanted& wanted,
+                                                              const Area* area);
     Result<bool> search(Walk& walk, std::size_t step, const NodePtr& node, const Wanted& wanted,
                         const Area* area);
     Result<bool> arrive(Walk& walk, std::size_t step, std::vector<RelationshipPtr> way,
