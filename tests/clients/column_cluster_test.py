@@ -4,23 +4,18 @@ import json
 import os
 import re
 import signal
-import subprocess
 
 import confluent_kafka
 import psycopg
 import pytest
-from node import BINARY, Node, NodeCluster
+from dlog_command import dlog
+from node import Node, NodeCluster
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
 SETTINGS = {"sql-columns-cpu-percent": "100", "log-retention-check-interval-ms": "200"}
 GROUP = 125_000  # More than a row group, so they get a file at once.
 FILE = re.compile(r"[0-9a-f]{32}\.0\.(\d+)-(\d+)\.\d+\.[0-9a-f]{8}\.[0-9a-f]{8}\.parquet")
-
-
-def dlog(node: Node, *words: str) -> str:
-    command = [BINARY, *words, "--bootstrap", node.bootstrap]
-    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
 
 def create(node: Node, *settings: str) -> None:

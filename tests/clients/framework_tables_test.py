@@ -5,14 +5,13 @@ A transcript has one statement on each line, and behind it PostgreSQL's answer o
 
 import concurrent.futures
 import pathlib
-import subprocess
 
 import psycopg
 import pytest
-from node import BINARY, Node
+from dlog_command import dlog
+from node import Node
 from postgresql import PostgreSql
 from sql_clients import connect
-from waiting import PATIENCE_S
 
 TRANSCRIPTS = sorted((pathlib.Path(__file__).parent / "transcripts").glob("*.sql"))
 each_transcript = pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
@@ -42,11 +41,6 @@ def replay(connection: psycopg.Connection, path: pathlib.Path) -> str:
 def node(tmp_path_factory):
     with Node(tmp_path_factory.mktemp("node")) as running:
         yield running
-
-
-def dlog(node: Node, *words: str, text: str = "") -> str:
-    command = [BINARY, *words, "--bootstrap", node.bootstrap]
-    return subprocess.run(command, input=text, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stdout
 
 
 def topics(node: Node) -> set[str]:

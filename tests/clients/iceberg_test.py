@@ -5,12 +5,12 @@ import http.client
 import importlib.resources
 import json
 import pathlib
-import subprocess
 
 import duckdb
 import iceberg_types
 import pytest
-from node import BINARY, Node
+from dlog_command import dlog
+from node import Node
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import ForbiddenError, NoSuchTableError
 from sql_clients import connect
@@ -19,10 +19,6 @@ from waiting import PATIENCE_S, eventually
 PASSWORD = "pw-0123456789"
 TABLES = "/iceberg/v1/namespaces/public/tables"
 GROUP = 122_880  # So many records get a file at once.
-
-
-def dlog(node: Node, *words: str) -> None:
-    subprocess.run([BINARY, *words, "--bootstrap", node.bootstrap], check=True, capture_output=True, timeout=PATIENCE_S)
 
 
 def catalog_of(node: Node, user: str = "") -> RestCatalog:

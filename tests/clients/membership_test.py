@@ -8,6 +8,7 @@ import time
 
 import confluent_kafka
 import confluent_kafka.admin
+from dlog_command import dlog_at
 from drivers import console
 from node import BINARY, Node, NodeCluster
 from waiting import PATIENCE_S, eventually
@@ -60,8 +61,7 @@ def read(bootstrap: str, topic: str, count: int) -> list[int]:
 
 
 def dlog(nodes: NodeCluster, *words: str) -> str:
-    command = [str(BINARY), *words, "--bootstrap", nodes.nodes[1].bootstrap]
-    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stdout
+    return dlog_at(nodes.nodes[1].bootstrap, *words)
 
 
 def lacking(nodes: NodeCluster) -> int:

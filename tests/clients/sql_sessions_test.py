@@ -10,7 +10,8 @@ import subprocess
 import confluent_kafka
 import psycopg
 import pytest
-from node import BINARY, NodeCluster, suspend
+from dlog_command import dlog_at
+from node import NodeCluster, suspend
 from sql_clients import connect
 from sql_privileges_test import PASSWORD, Guarded
 from waiting import PATIENCE_S, eventually
@@ -62,8 +63,7 @@ def heard(connection, count: int) -> list[tuple[str, str]]:
 
 
 def dlog(guarded, *words: str, text: str = "") -> str:
-    command = [BINARY, *words, "--bootstrap", f"unix:{guarded.node.data}/dlog.sock"]
-    return subprocess.run(command, input=text, check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout
+    return dlog_at(f"unix:{guarded.node.data}/dlog.sock", *words, text=text)
 
 
 def test_a_lock_excludes_the_sessions_of_other_engines(session, beside):

@@ -1,21 +1,12 @@
 """`dlog txn`, and transactions in `dlog produce` and `dlog consume`."""
 
 import json
-import subprocess
 
 import confluent_kafka
 import pytest
 from clients_test import make
-from node import BINARY
+from dlog_command import dlog
 from waiting import PATIENCE_S
-
-
-def dlog(broker, *words: str, text: str = "", code: int = 0) -> str:
-    """What the command prints, on both outputs if it is to fail."""
-    command = [str(BINARY), *words, "--bootstrap", broker.bootstrap]
-    ran = subprocess.run(command, input=text, capture_output=True, text=True, timeout=PATIENCE_S)
-    assert ran.returncode == code, ran.stderr
-    return ran.stdout + (ran.stderr if code else "")
 
 
 def committed(broker, topic: str) -> str:

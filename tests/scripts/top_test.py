@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 
 import pytest
+from dlog_command import dlog
 from node import BINARY, Node
 from waiting import PATIENCE_S
 
@@ -160,17 +161,12 @@ class Top:
         os.close(self.slave)
 
 
-def dlog(node: Node, *words: str, lines: str = "") -> None:
-    environment = {**os.environ, "DLOG_BOOTSTRAP": node.bootstrap}
-    subprocess.run([str(BINARY), *words], input=lines, text=True, check=True, capture_output=True, env=environment)
-
-
 @pytest.fixture(scope="module")
 def node(tmp_path_factory) -> Iterator[Node]:
     with Node(tmp_path_factory.mktemp("top") / "node") as node:
         for topic, records in (("alpha", 30), ("beta", 10), ("gamma", 20)):
             dlog(node, "topic", "create", topic)
-            dlog(node, "produce", topic, lines="x\n" * records)
+            dlog(node, "produce", topic, text="x\n" * records)
         dlog(node, "group", "reset", "billing", "--topic", "alpha", "--to", "beginning")
         yield node
 

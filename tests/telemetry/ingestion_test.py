@@ -14,7 +14,8 @@ import time
 import confluent_kafka
 import grpc
 import pytest
-from node import BINARY, Node, NodeCluster, free_port
+from dlog_command import dlog
+from node import Node, NodeCluster, free_port
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceRequest,
     ExportTraceServiceResponse,
@@ -75,10 +76,6 @@ def count(node: Node, condition: str = "true") -> int:
         if not sql.execute("FROM information_schema.tables WHERE table_name = 'dlog_traces'").fetchall():
             return 0
         return sql.execute(f"SELECT count(DISTINCT span_id) FROM dlog_traces WHERE {condition}").fetchone()[0]
-
-
-def dlog(node: Node, *words: str) -> None:
-    subprocess.run([BINARY, *words, "--bootstrap", node.bootstrap], check=True, capture_output=True)
 
 
 def test_spans_from_1970_and_2100_are_a_partial_success(node):

@@ -5,10 +5,10 @@ import dataclasses
 import datetime
 import http.client
 import json
-import subprocess
 import urllib.parse
 
-from node import BINARY, Node
+from dlog_command import dlog_at
+from node import Node
 from waiting import PATIENCE_S
 
 PASSWORD = "a password for tests"
@@ -16,10 +16,7 @@ PASSWORD = "a password for tests"
 
 def dlog(node: Node, *words: str, given: str = "") -> str:
     """Runs a command as the node's owner."""
-    command = [BINARY, *words, "--bootstrap", f"unix:{node.data}/dlog.sock"]
-    done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=PATIENCE_S)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    return dlog_at(f"unix:{node.data}/dlog.sock", *words, text=given)
 
 
 def time_text(time_us: int) -> str:
