@@ -246,26 +246,20 @@ std::string TopView::title() const {
 }
 
 std::string TopView::sums() const {
-    double records_in = 0;
-    double records_out = 0;
     double grown = 0;
     double bytes_in = 0;
     double bytes_out = 0;
     std::int64_t size = 0;
-    for (const monitor::TopicRow& topic : report_.topics) {
-        records_in += topic.records_in;
-        records_out += topic.records_out;
-        grown += topic.bytes_in;
-    }
+    for (const monitor::TopicRow& topic : report_.topics) grown += topic.bytes_in;
     for (const monitor::NodeRow& node : report_.nodes) {
         bytes_in += node.bytes_in.value_or(0);
         bytes_out += node.bytes_out.value_or(0);
         size += std::max<std::int64_t>(node.size_bytes, 0);
     }
-    std::string text = "in " + decimal(records_in, 1) + " records/s, " +
+    std::string text = "in " + decimal(report_.records_in, 1) + " records/s, " +
                        speed_text(report_.has_metrics ? bytes_in : grown) + "   out ";
     if (report_.has_metrics) text += speed_text(bytes_out) + ", ";
-    text += decimal(records_out, 1) + " records/s by groups   on disk ";
+    text += decimal(report_.records_out, 1) + " records/s by groups   on disk ";
     return text + size_text(static_cast<std::uint64_t>(size));
 }
 
