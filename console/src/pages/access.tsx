@@ -118,7 +118,7 @@ const Rules = ({ rules }: { rules: Rule[] }) => (
         },
       ]}
     />
-    <Command text="dlog acl add --allow loader --produce --topic 'orders*' -b unix:data/dlog.sock" />
+    <Command text="dlog acl add --allow app --produce --topic orders -b unix:data/dlog.sock" />
   </>
 );
 
@@ -169,7 +169,7 @@ export default function AccessPage({ cluster }: PageProps) {
                 name: 'Password',
                 width: '70px',
                 isMinor: true,
-                cell: (user) => (user.signs_in_by === 'password' ? 'yes' : <span class="soft">not set</span>),
+                cell: (user) => (user.signs_in_by === 'password' ? 'set' : <span class="soft">not set</span>),
               },
             ]}
           />

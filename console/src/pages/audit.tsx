@@ -41,7 +41,7 @@ function Deeds() {
   );
   return (
     <>
-      <SearchBox hint="User, topic or action, such as: deleted orders">
+      <SearchBox hint="Search by user, topic or action">
         <Tabs name="show" now={show} all={{ '': 'Changes', all: 'All events' }} />
         {rows?.length === deedsMax && <span class="soft small">latest {count(deedsMax)}</span>}
       </SearchBox>

@@ -132,8 +132,8 @@ function timeOf({ _timestamp }: LogRecord) {
 const columns: Column<LogRecord>[] = [
   { name: 'Time, UTC', width: '116px', isData: true, cell: timeOf },
   {
-    name: 'Part.',
-    width: '32px',
+    name: 'Partition',
+    width: '56px',
     isData: true,
     isNumber: true,
     isMinor: true,

@@ -142,7 +142,7 @@ function Search({ session }: PageProps) {
           min="0"
           step="any"
           aria-label="Minimum span duration in milliseconds"
-          placeholder="Min. ms"
+          placeholder="Min. duration, ms"
           value={typedMs}
           onInput={(event) => setTypedMs(event.currentTarget.value)}
           onChange={(event) => change({ ms: event.currentTarget.value })}

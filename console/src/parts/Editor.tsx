@@ -87,7 +87,7 @@ export function Editor({ label, text, change, run, language = '', tables, positi
         autocompletion({ icons: false }),
         EditorView.lineWrapping,
         look,
-        placeholder('Press Ctrl Enter to run'),
+        placeholder('Press Ctrl+Enter to run'),
         rules.current.of([]),
         EditorView.contentAttributes.of({ 'aria-label': label }),
         EditorView.updateListener.of(
