@@ -73,6 +73,9 @@ TEST_CASE_FIXTURE(UpgradedView, "a view of an earlier version is rebuilt") {
     SUBCASE("of level 11") {
         earlier.shape = shape_with("\n1");
     }
+    SUBCASE("of level 12, with DuckDB's interval comparison") {
+        earlier.shape = shape_with("\n2");
+    }
     round_up(earlier);
     CHECK(insert_and_refresh("(0, 2.5)") == "0|1\n2|2\n");
 }

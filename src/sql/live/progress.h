@@ -15,7 +15,7 @@ namespace dlog::live {
 
 /// Increment this when the results of expressions change, so that a view does not mix the keys and
 /// states of two versions.
-inline constexpr std::int64_t kSemanticsRevision = 2;
+inline constexpr std::int64_t kSemanticsRevision = 3;
 
 /// The last record of a materialized view may be a tombstone, whose progress header is the only
 /// record of which time windows are closed. Views that close windows therefore retain tombstones
