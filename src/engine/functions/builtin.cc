@@ -20,6 +20,7 @@
 #include "functions/float_errors.h"
 #include "types/jsonb_type.h"
 #include "types/postgres_text.h"
+#include "types/sort_key.h"
 #include "types/type_names.h"
 
 namespace dlog::duck {
@@ -303,6 +304,7 @@ void add_builtins(ClientContext& context) {
     correct_functions(context);
     add_float_errors(context);
     add_jsonb_type(context);
+    add_sort_keys(context);
 }
 
 }  // namespace dlog::duck

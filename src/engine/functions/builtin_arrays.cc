@@ -8,8 +8,8 @@
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
 #include "functions/builtin.h"
-#include "types/jsonb_type.h"
 #include "types/postgres_text.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {

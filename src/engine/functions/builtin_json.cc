@@ -12,6 +12,7 @@
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
 #include "types/postgres_text.h"
+#include "types/sort_key.h"
 #include "types/values.h"
 
 namespace dlog::duck {
@@ -414,7 +415,7 @@ constexpr Builtin kJsonBuiltins[] = {
     {"jsonb_sort_key", "jsonb -> bytea",
      [](Call& call) { return Value::BLOB_RAW(builtins::sort_key(call.text(0))); }},
     {"jsonb_sort_key", "any -> bytea",
-     [](Call& call) { return Value::BLOB_RAW(jsonb_sort_key(call.value(0))); }},
+     [](Call& call) { return Value::BLOB_RAW(sort_key_of(call.value(0))); }},
     {"jsonb_key", "jsonb -> jsonb", canonical_key},
     {"json_record_field", "json text element -> element", record_field, kTakesNull},
     {"row_to_json", "any -> json", to_json},

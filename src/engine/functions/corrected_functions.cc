@@ -19,8 +19,8 @@
 #include "duck/vectors.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
-#include "functions/jsonb_aggregates.h"
-#include "types/jsonb_type.h"
+#include "functions/sort_key_aggregates.h"
+#include "types/sort_key.h"
 #include "types/type_names.h"
 
 namespace dlog::duck {
@@ -124,7 +124,7 @@ bool has_own_order(const LogicalType& type) {
 
 bool is_ordered_before(const duckdb::Value& left, const duckdb::Value& right) {
     if (left.type() == LogicalType::BIT) return left.ToString() < right.ToString();
-    if (needs_sort_key(left.type())) return jsonb_sort_key(left) < jsonb_sort_key(right);
+    if (needs_sort_key(left.type())) return sort_key_of(left) < sort_key_of(right);
     return left.GetValueUnsafe<duckdb::dtime_tz_t>() < right.GetValueUnsafe<duckdb::dtime_tz_t>();
 }
 

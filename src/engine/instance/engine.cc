@@ -18,9 +18,9 @@
 #include "duck/spill_space.h"
 #include "functions/builtin.h"
 #include "functions/document_functions.h"
-#include "functions/jsonb_aggregates.h"
 #include "functions/numeric_aggregates.h"
 #include "functions/numeric_operators.h"
+#include "functions/sort_key_aggregates.h"
 #include "graphs/cypher_functions.h"
 #include "graphs/cypher_statement.h"
 #include "graphs/model_statement.h"
@@ -269,7 +269,7 @@ class DuckEngine : public contract::Engine {
         connection.context->RunFunctionInTransaction([&] {
             define_numeric_operators(*connection.context);
             define_numeric_aggregates(*connection.context);
-            define_jsonb_aggregates(*connection.context);
+            define_sort_key_aggregates(*connection.context);
         });
         // To read one FSST-compressed string, DuckDB sums the lengths of all preceding ones. The
         // setting has no effect before the database is open.

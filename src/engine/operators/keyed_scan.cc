@@ -19,13 +19,14 @@
 #include "base/sorted.h"
 #include "duck/errors.h"
 #include "functions/corrected_functions.h"
-#include "functions/jsonb_aggregates.h"
+#include "functions/sort_key_aggregates.h"
 #include "operators/assigned_values.h"
 #include "operators/fixed_values.h"
 #include "operators/index_scan.h"
 #include "operators/key_conditions.h"
 #include "operators/plan_privileges.h"
 #include "operators/row_locks.h"
+#include "operators/subqueries.h"
 #include "operators/temporary_savepoints.h"
 #include "operators/upserts.h"
 #include "rowstore/ordered_lookup.h"
@@ -384,10 +385,12 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);
     check_aggregates(*statement.plan);
-    correct_jsonb_aggregates(input.context, *statement.plan);
+    correct_sort_key_aggregates(input.context, *statement.plan);
     correct_text_casts(input.context, *statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
+    // This comes last, because it puts an operator between filters and their scans.
+    correct_subqueries(input.binder, *statement.plan);
 }
 
 // ---- Single-row lookup without a plan

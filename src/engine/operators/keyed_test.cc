@@ -104,7 +104,8 @@ TEST_CASE("a transaction sees a table's columns as they were at its first look")
 
 TEST_CASE("conditions on a key choose rows, not what their records said before") {
     const auto engine = *open_engine({});
-    TestingSession sql(std::make_shared<TestingLog>(), *engine);
+    const auto log = std::make_shared<TestingLog>();
+    TestingSession sql(log, *engine);
     CHECK(sql("CREATE TABLE pairs (a INT, b VARCHAR, n INT, PRIMARY KEY (a, b))") == "");
     CHECK(sql("INSERT INTO pairs VALUES (1, 'x', 1), (1, 'y', 2), (2, 'x', 3)") == "");
     CHECK(sql("UPDATE pairs SET n = n + 10 WHERE a = 1 AND b = 'x'") == "");
@@ -114,9 +115,10 @@ TEST_CASE("conditions on a key choose rows, not what their records said before")
     CHECK(sql("DELETE FROM pairs WHERE a = 1 AND b = 'x'") == "");
     CHECK(sql("SELECT n FROM pairs WHERE a = 1 AND b = 'x'") == "");
     CHECK(sql("SELECT n FROM pairs WHERE b = 'x'") == "3\n");
-    // These are two different keys, although the numbers are equal.
+    // A producer can write two keys whose numbers are equal.
     CHECK(sql("CREATE TABLE zeros (x DOUBLE PRIMARY KEY)") == "");
-    CHECK(sql("INSERT INTO zeros VALUES (0.0), ('-0.0'::DOUBLE)") == "");
+    CHECK(sql("INSERT INTO zeros VALUES (0.0)") == "");
+    log->append("zeros", 0, {{.topic = nullptr, .key = "-0.0", .value = "{}"}});
     CHECK(sql("SELECT count(*) FROM zeros WHERE x = 0") == "2\n");
 }
 

@@ -29,6 +29,7 @@
 #include "session/transaction_block.h"
 #include "tables/table_expressions.h"
 #include "tables/written_rows.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {
@@ -326,7 +327,7 @@ class Checker {
                 std::string reason;
                 if (!each[i].DefaultTryCastAs(type, cast, &reason) || cast != each[i])
                     raise(ddl::missing_key(table, key, shown_key(each)));
-                each[i] = std::move(cast);
+                each[i] = canonical_value(cast);  // A primary key is looked up by its text.
             }
         }
     }

@@ -12,7 +12,7 @@
 #include "tables/transaction.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
-#include "types/jsonb_type.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,10 +29,7 @@ std::string canonical_text(const Value& value) {
     const bool is_float =
         type == duckdb::LogicalTypeId::FLOAT || type == duckdb::LogicalTypeId::DOUBLE;
     if (is_float && value.GetValue<double>() == 0) return "0";
-    if (type == duckdb::LogicalTypeId::INTERVAL)
-        return Value::INTERVAL(normalized(value.GetValue<duckdb::interval_t>())).ToString();
-    if (contains_jsonb(value.type())) return with_canonical_numbers(value).ToString();
-    return value.ToString();
+    return canonical_value(value).ToString();
 }
 
 std::string literal(const Value& value) {

@@ -12,6 +12,7 @@
 #include "base/ascii.h"
 #include "session/group_by.h"
 #include "types/jsonb_type.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {
@@ -191,9 +192,7 @@ class MergePlanner {
 }  // namespace
 
 bool compares_as_text(const duckdb::LogicalType& type) {
-    return !duckdb::TypeVisitor::Contains(type, [](const duckdb::LogicalType& part) {
-        return part.id() == duckdb::LogicalTypeId::INTERVAL || is_jsonb(part);
-    });
+    return !needs_sort_key(type);
 }
 
 std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNode& select,

@@ -161,8 +161,9 @@ class LivePlanner {
         query_ = std::move(parsed->Cast<duckdb::SelectStatement>().node);
         session_.bind(*query_, [&](duckdb::Planner& planner) {
             plan_.types = planner.types;
-            plan_.stored_types = stored_types_of(*planner.plan, planner.types);
-            plan_.unstorable_column = find_unstorable_column(*planner.plan, planner.types);
+            ColumnOrigins origins(*planner.plan);
+            plan_.stored_types = stored_types_of(origins, *planner.plan, planner.types);
+            plan_.unstorable_column = find_unstorable_column(origins, *planner.plan, planner.types);
             contents_.add(*planner.plan);
         });
         // A continuous query computes each row only once, so the passing of time does not affect

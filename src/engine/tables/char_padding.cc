@@ -574,12 +574,12 @@ void tag_declared_types(duckdb::LogicalOperator& plan) {
     if (plan.type != Operator::LOGICAL_CREATE_TABLE || plan.children.empty()) return;
     duckdb::CreateTableInfo& table = plan.Cast<duckdb::LogicalCreateTable>().info->Base();
     const auto names = table.columns.GetColumnNames();
-    if (const auto place =
-            find_unstorable_column(*plan.children[0], table.columns.GetColumnTypes()))
-        reject_unstorable_column(names.at(*place));
-    const auto types = stored_types_of(*plan.children[0], table.columns.GetColumnTypes());
-    const auto bindings = plan.children[0]->GetColumnBindings();
     ColumnOrigins origins(*plan.children[0]);
+    if (const auto place =
+            find_unstorable_column(origins, *plan.children[0], table.columns.GetColumnTypes()))
+        reject_unstorable_column(names.at(*place));
+    const auto types = stored_types_of(origins, *plan.children[0], table.columns.GetColumnTypes());
+    const auto bindings = plan.children[0]->GetColumnBindings();
     for (std::size_t i = 0; i < std::min(types.size(), bindings.size()); ++i) {
         const std::string declared = origins.type_of(bindings[i]);
         if (ddl::is_padded(types[i]))

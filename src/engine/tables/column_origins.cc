@@ -114,8 +114,8 @@ bool is_field_selection(const Expression& expression) {
 }
 
 std::optional<std::size_t> find_unstorable_column(
-    LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types) {
-    ColumnOrigins origins(query);
+    ColumnOrigins& origins, LogicalOperator& query,
+    const duckdb::vector<duckdb::LogicalType>& types) {
     const auto bindings = query.GetColumnBindings();
     for (std::size_t i = 0; i < std::min(types.size(), bindings.size()); ++i) {
         duckdb::BoundColumnRefExpression column(types[i], bindings[i]);
@@ -463,10 +463,9 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
     return lengths.size() > 1 && !first.empty() ? std::string(kAnyChar) : first;
 }
 
-std::vector<std::string> stored_types_of(LogicalOperator& query,
+std::vector<std::string> stored_types_of(ColumnOrigins& origins, LogicalOperator& query,
                                          const duckdb::vector<duckdb::LogicalType>& types) {
     constexpr std::string_view kText = "VARCHAR";
-    ColumnOrigins origins(query);
     const auto bindings = query.GetColumnBindings();
     std::vector<std::string> stored;
     for (std::size_t i = 0; i < types.size(); ++i) {

@@ -75,12 +75,14 @@ class ColumnOrigins {
 
 /// The declared types for a table that stores the query's columns, whose types are `types`.
 [[nodiscard]] std::vector<std::string> stored_types_of(
-    duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
+    ColumnOrigins& origins, duckdb::LogicalOperator& query,
+    const duckdb::vector<duckdb::LogicalType>& types);
 
 /// Records have no padding, so a table cannot store a mix of `char(n)` lengths, or a row with a
 /// `char(n)` field. Returns the position of the query's first such column.
 [[nodiscard]] std::optional<std::size_t> find_unstorable_column(
-    duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
+    ColumnOrigins& origins, duckdb::LogicalOperator& query,
+    const duckdb::vector<duckdb::LogicalType>& types);
 [[noreturn]] void reject_unstorable_column(const std::string& name);
 
 /// Returns an empty string if the table has no such column, and for most types in a temporary table

@@ -13,6 +13,7 @@
 #include "duck/vectors.h"
 #include "tables/row_records.h"
 #include "types/jsonb_type.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {
@@ -287,8 +288,8 @@ RowKeys::RowKeys(const KeyedTable& table) : table_(table), columns_(table.key_co
     for (const std::size_t column : columns_) {
         names_ += (names_.empty() ? "" : ", ") +
                   table.topic()->fields[field_index(table.sources()[column])].name;
-        if (contains_jsonb(table.GetColumn(duckdb::LogicalIndex(column)).Type()))
-            jsonb_columns_.push_back(column);
+        const LogicalType& type = table.GetColumn(duckdb::LogicalIndex(column)).Type();
+        if (contains_jsonb(type) || has_inexact_equality(type)) checked_columns_.push_back(column);
     }
 }
 
@@ -316,7 +317,7 @@ std::vector<std::optional<std::string>> RowKeys::read(duckdb::DataChunk& rows) c
 }
 
 void RowKeys::check_new(const duckdb::DataChunk& rows, idx_t row) const {
-    for (const std::size_t column : jsonb_columns_)
+    for (const std::size_t column : checked_columns_)
         expect_canonical_key(rows.GetValue(column, row));
 }
 

@@ -123,7 +123,7 @@ class RowKeys {
   private:
     const KeyedTable& table_;
     std::vector<std::size_t> columns_;
-    std::vector<std::size_t> jsonb_columns_;
+    std::vector<std::size_t> checked_columns_;
     std::string names_;
 };
 

@@ -6,12 +6,15 @@
 #include <duckdb/common/type_visitor.hpp>
 
 #include "base/json_text.h"
+#include "base/sqlstate.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
 #include "types/numeric.h"
+#include "types/sort_key.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -83,13 +86,21 @@ void append_unwrapped(std::string_view json, const LogicalType& type, std::strin
     }
 }
 
-/// DuckDB's cast would round the numbers of nested documents, so they pass through it as strings.
+/// DuckDB's cast would round the numbers of nested documents, and print a long decimal without its
+/// leading zero, which is invalid JSON. Both pass through it as strings.
 void cast_nested_to_json(duckdb::ClientContext& context, duckdb::Vector& from, duckdb::Vector& to,
                          idx_t count) {
     const LogicalType& type = from.GetType();
-    if (!contains_json_type(type)) return duckdb::VectorOperations::Cast(context, from, to, count);
-    const auto as_text = [](const LogicalType& part) {
-        return part.IsJSONType() ? LogicalType(LogicalType::VARCHAR) : part;
+    const auto needs_text = [](const LogicalType& part) {
+        return part.IsJSONType() ||
+               (part.id() == LogicalTypeId::DECIMAL &&
+                duckdb::DecimalType::GetWidth(part) > kExactDigits &&
+                duckdb::DecimalType::GetWidth(part) == duckdb::DecimalType::GetScale(part));
+    };
+    if (!duckdb::TypeVisitor::Contains(type, needs_text))
+        return duckdb::VectorOperations::Cast(context, from, to, count);
+    const auto as_text = [&](const LogicalType& part) {
+        return needs_text(part) ? LogicalType(LogicalType::VARCHAR) : part;
     };
     duckdb::Vector texts(duckdb::TypeVisitor::VisitReplace(type, as_text), count);
     duckdb::Vector wrapped(LogicalType::JSON(), count);
@@ -101,6 +112,42 @@ void cast_nested_to_json(duckdb::ClientContext& context, duckdb::Vector& from, d
         append_unwrapped(cells.at(row).value_or("null"), type, json);
         set_text(to, row, json);
         duckdb::FlatVector::SetNull(to, row, !cells.at(row));
+    }
+}
+
+/// Whether `expect_readable` can reject a value of this type.
+bool has_unreadable_values(const LogicalType& type) {
+    return duckdb::TypeVisitor::Contains(type, [&](const LogicalType& part) {
+        return part.id() == LogicalTypeId::INTERVAL || part.id() == LogicalTypeId::TIME_TZ ||
+               (part.id() == LogicalTypeId::TIMESTAMP_TZ && type.IsNested());
+    });
+}
+
+/// Rejects a value whose text DuckDB would not parse, or would parse as another value.
+void expect_readable(const duckdb::Value& value) {
+    if (value.IsNull()) return;
+    const LogicalType& type = value.type();
+    const auto expect = [&](bool fits, const char* hint) {
+        if (!fits)
+            raise(sqlstate::kDatetimeFieldOverflow,
+                  postgres_name(type) + " value is out of range for a table", hint);
+    };
+    if (type.IsNested()) {
+        for (const duckdb::Value& part : parts_of(value)) expect_readable(part);
+    } else if (type.id() == LogicalTypeId::INTERVAL) {
+        const auto micros = duckdb::IntervalValue::Get(value).micros;
+        expect(std::abs(micros / duckdb::Interval::MICROS_PER_HOUR) < 1'000'000'000,
+               "The hours can have at most nine digits. Use justify_hours().");
+    } else if (type.id() == LogicalTypeId::TIME_TZ) {
+        const auto past_hour_s =
+            std::abs(value.GetValueUnsafe<duckdb::dtime_tz_t>().offset()) % 3600;
+        expect(past_hour_s == 0 || past_hour_s >= 60,
+               "A time zone offset with seconds must have minutes too.");
+    } else if (type.id() == LogicalTypeId::TIMESTAMP_TZ) {
+        // ICU prints nested values, and counts milliseconds in a double.
+        const auto time = value.GetValueUnsafe<duckdb::timestamp_t>();
+        expect(!duckdb::Timestamp::IsFinite(time) || std::abs(time.value / 1000) < 1LL << 53,
+               "In an array or a row, the year must be before 287396.");
     }
 }
 
@@ -146,6 +193,8 @@ void JsonColumn::read(duckdb::ClientContext& context, duckdb::Vector& vector, id
         width_ = static_cast<std::uint8_t>(duckdb::GetTypeIdSize(type.InternalType()));
         return vector.ToUnifiedFormat(count, cells_);
     }
+    if (has_unreadable_values(type))
+        for (idx_t row = 0; row < count; ++row) expect_readable(vector.GetValue(row));
     cast_ = std::make_unique<duckdb::Vector>(
         type.IsNested() ? LogicalType::JSON() : LogicalType(LogicalType::VARCHAR), count);
     if (type.IsNested())

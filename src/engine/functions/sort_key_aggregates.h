@@ -1,5 +1,4 @@
-/// Aggregates that compare their input, for types that contain JSONB. DuckDB's compare the JSON
-/// text.
+/// Aggregates that compare their input, for types that need a sort key (`types/sort_key.h`).
 #pragma once
 
 #include "duck/duckdb.h"
@@ -10,10 +9,10 @@ namespace dlog::duck {
 inline constexpr const char* kSortKeyAlias = "__sort_key";
 
 /// Makes min(), max(), mode() and percentile_disc() compare by sort key. Needs a transaction.
-void define_jsonb_aggregates(duckdb::ClientContext& context);
+void define_sort_key_aggregates(duckdb::ClientContext& context);
 
 /// Makes count(DISTINCT) count sort keys. If a plan would output a group's sort key (of any type)
 /// instead of its value, rewrites it to output the value, or throws.
-void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
+void correct_sort_key_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-#include "functions/jsonb_aggregates.h"
+#include "functions/sort_key_aggregates.h"
 
 #include <algorithm>
 #include <cmath>
@@ -19,7 +19,7 @@
 #include "duck/plan_expressions.h"
 #include "functions/builtin.h"
 #include "functions/numeric_aggregates.h"
-#include "types/jsonb_type.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {
@@ -155,7 +155,7 @@ void update_pick(duckdb::Vector* arguments, duckdb::AggregateInputData& input,
         if (value.IsNull()) continue;
         duckdb::UnifiedVectorFormat::GetData<PickState*>(cells)[cells.sel->get_index(row)]
             ->get()
-            .add(pick_data(input).pick, jsonb_sort_key(value), value, 1);
+            .add(pick_data(input).pick, sort_key_of(value), value, 1);
     }
 }
 
@@ -188,7 +188,7 @@ void count_keys(duckdb::ClientContext& context, AggregateFunction& function,
                 BoundArguments& arguments) {
     if (function.name != "count" || arguments.empty() || !needs_sort_key(arguments[0]->return_type))
         return;
-    arguments[0] = bind_jsonb_sort_key(context, std::move(arguments[0]));
+    arguments[0] = bind_sort_key(context, std::move(arguments[0]));
 }
 
 /// If the grouping expression is a sort key, returns the underlying value. Otherwise returns null.
@@ -251,7 +251,7 @@ void read_group_value(duckdb::ColumnBinding& binding, const std::vector<BareKey>
 
 }  // namespace
 
-void define_jsonb_aggregates(duckdb::ClientContext& context) {
+void define_sort_key_aggregates(duckdb::ClientContext& context) {
     for (const auto& [name, pick] : {std::pair("min", Pick::kMin),
                                      {"max", Pick::kMax},
                                      {"mode", Pick::kMode},
@@ -266,7 +266,7 @@ void define_jsonb_aggregates(duckdb::ClientContext& context) {
     }
 }
 
-void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+void correct_sort_key_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
     // A prepared statement's plan was corrected when it was bound, and has been optimized since.
     if (plan.type == Operator::LOGICAL_EXECUTE) return;
     std::vector<BareKey> bare_keys;
