@@ -12,6 +12,7 @@ LONGEST_FILES = [
     "clients/compaction_test.py",
     "console/pages_test.py",
     "clients/groups_test.py",
+    "transactions/shop_test.py",
     "live/equality_test.py",
     "docs/commands_test.py",
     "copies/table_file_test.py",

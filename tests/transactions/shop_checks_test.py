@@ -1,0 +1,130 @@
+"""Every check of the shop accepts a correct history, and rejects one with its own kind of violation."""
+
+import pytest
+from histories import ABORTED, COMMITTED, UNKNOWN
+from shop.checks import CHECKS
+from shop.history import History, Operation, Source, outcome_of_error
+from shop.workloads.accounts import ACCOUNTS, OPENING_BALANCE, TOTAL, Books, Transfer
+from shop.workloads.jobs import Claim
+from shop.workloads.migrations import PRICES
+from shop.workloads.orders import OrderBook
+
+FIRST, SECOND, FAILED, IN_DOUBT = (Transfer(number, number, 0, 10) for number in (1, 2, 3, 4))
+
+
+def books(*transfers: Transfer, off_by: int = 0) -> Books:
+    balances = dict.fromkeys(range(ACCOUNTS), OPENING_BALANCE)
+    balances[0] += off_by
+    for transfer in transfers:
+        balances[transfer.payer] -= transfer.amount
+        balances[transfer.payee] += transfer.amount
+    return Books(tuple(balances.items()), frozenset(transfer.id for transfer in transfers))
+
+
+def write(kind: str, value, outcome: str = COMMITTED, begin: float = 1, **fields) -> Operation:
+    return Operation(kind, value, begin, begin + 1, outcome, is_read_committed=True, **fields)
+
+
+def read(kind: str, value, source: Source = Source.STATEMENT, begin: float = 10) -> Operation:
+    return Operation(kind, value, begin, begin + 1, COMMITTED, source=source)
+
+
+def correct_history() -> History:
+    """It also has what a check might reject by mistake: unknown outcomes, concurrent reads and old copies."""
+    operations = [
+        write("transfer", FIRST), write("transfer", SECOND, begin=3), write("transfer", FAILED, ABORTED),
+        write("transfer", IN_DOUBT, UNKNOWN), write("order change", [], ABORTED, begin=30, sqlstate="40001"),
+        read("books", books(FIRST), begin=3.5), read("books", books(FIRST, SECOND, IN_DOUBT)),
+        read("books", books(), Source.TIME_TRAVEL), read("books", books(FIRST), Source.FAILOVER),
+        read("order id", 1), read("order id", 2),
+        write("job", 1), write("job", 2, UNKNOWN), write("job", 3, UNKNOWN), write("job", 4, ABORTED),
+        write("claim", Claim(7, 1)), write("claim", Claim(8, 1), ABORTED), write("claim", Claim(9, 2), UNKNOWN),
+        write("claim", Claim(10)), read("jobs", {1: 7, 2: 9}, Source.FINAL),
+        write("add column", "a"), write("add column", "b", ABORTED), read("columns", ["a"], Source.FINAL),
+        read("stock", ({1}, {1})),
+    ]
+    for source in Source:
+        operations += [
+            read("books", books(FIRST, SECOND), source), read("orders", OrderBook(((1, 1),), ((1, 1, 5),)), source),
+            read("sequence position", (1, 2), source), read("branches", {0: 410, 1: 390}, source),
+            read("company", [TOTAL], source), read("prices", PRICES, source), read("imports", {"idle"}, source),
+        ]
+    return History(operations, calm_periods=[(0, 20)])
+
+
+TORN = books(FIRST, SECOND, off_by=10)
+ORPHAN = OrderBook((), ((1, 1, 5),))
+COPY_VIOLATIONS = [("books", TORN), ("books", books(SECOND)), ("orders", ORPHAN), ("sequence position", (2, 2))]
+PLANTED = {
+    "read_committed_has_no_serialization_failures_without_faults": [write("job", 5, ABORTED, sqlstate="40001")],
+    "no_statement_fails_with_an_internal_error": [write("job", 5, ABORTED, begin=30, sqlstate="XX000")],
+    "a_statement_sees_whole_transfers": [
+        read("books", TORN),
+        read("books", Books(books(FIRST).balances, books(FIRST, SECOND).ledger)),
+        read("books", Books(books().balances[1:], frozenset())),
+    ],
+    "a_repeatable_read_transaction_sees_whole_transfers": [read("books", TORN, Source.REPEATABLE_READ)],
+    "no_acknowledged_transfer_is_lost": [read("books", books(FIRST), Source.FINAL)],
+    "no_failed_transfer_is_visible_anywhere": [
+        read("books", books(Transfer(99, 1, 2, 3))), *(read("books", books(FAILED), source) for source in Source),
+    ],
+    "a_read_on_any_node_sees_all_acknowledged_transfers": [read("books", books(FIRST), begin=4.5)],
+    "no_balance_is_negative": [read("books", books(off_by=-101))],
+    "constraints_hold": [
+        read("orders", ORPHAN),
+        read("orders", OrderBook(((1, 1), (2, 1)), ())),
+        read("orders", OrderBook(((1, 1), (1, 2)), ())),
+        read("orders", OrderBook(((1, 1),), ((1, 1, 0),))),
+    ],
+    "sequence_values_are_unique": [read("order id", 2)],
+    "each_job_is_taken_once": [
+        write("claim", Claim(11, 1)), read("jobs", {1: None}, Source.FINAL), read("jobs", {1: 7, 2: 8}, Source.FINAL),
+    ],
+    "the_queue_has_the_acknowledged_jobs_and_no_failed_ones": [write("job", 5), write("job", 1, ABORTED)],
+    "a_view_shows_whole_transfers": [read("branches", {0: 410, 1: 400})],
+    "refreshed_views_equal_their_queries": [
+        read("branches", {0: 400, 1: 400}, Source.FINAL), read("company", [], Source.FINAL),
+    ],
+    "a_view_over_views_shows_only_states_that_existed": [read("company", [TOTAL + 10]), read("company", [])],
+    "time_travel_shows_only_states_that_existed": [
+        read("books", state, Source.TIME_TRAVEL) for state in (TORN, books(SECOND))
+    ],
+    "a_restore_shows_whole_transactions": [read("books", TORN, Source.RESTORE), read("orders", ORPHAN, Source.RESTORE)],
+    "a_restore_to_any_time_shows_a_state_that_existed": [read(*bad, Source.POINT_IN_TIME) for bad in COPY_VIOLATIONS],
+    "a_forced_failover_shows_a_state_that_existed": [read(*bad, Source.FAILOVER) for bad in COPY_VIOLATIONS],
+    "renaming_a_column_is_atomic": [read("prices", dict.fromkeys(PRICES))],
+    "concurrent_alters_take_effect_exactly_if_they_succeed": [
+        write("add column", "c"), write("add column", "a", ABORTED),
+    ],
+    "an_open_kafka_transaction_blocks_no_reader_and_hides_no_commit": [
+        read("stock", ({2}, {1})), read("stock", ({2}, {2, -1})), write("stock", None, ABORTED, sqlstate="57014"),
+    ],
+    "the_open_transaction_of_a_lost_node_is_aborted": [read("imports", {"abandoned"}, Source.FINAL)],
+}
+PROGRESS = "clients_make_progress_during_and_after_faults"
+
+
+def test_every_check_accepts_a_correct_history():
+    assert [problem for check in CHECKS.values() for problem in check.problems(correct_history())] == []
+
+
+@pytest.mark.parametrize("name", sorted(CHECKS.keys() - {PROGRESS}))
+def test_a_check_finds_each_planted_violation(name):
+    for operation in PLANTED[name]:
+        history = correct_history()
+        history.operations.append(operation)
+        assert CHECKS[name].problems(history), operation
+
+
+def test_a_stall_is_a_violation():
+    assert CHECKS[PROGRESS].problems(History(stalls=["after kill of node 1"]))
+
+
+def test_a_check_does_not_pass_without_reads():
+    with pytest.raises(AssertionError, match="the history has no forced failover of books"):
+        CHECKS["a_forced_failover_shows_a_state_that_existed"].problems(History())
+
+
+def test_only_an_unanswered_commit_has_an_unknown_outcome():
+    assert [outcome_of_error(code, True) for code in (None, "08007", "40001")] == [UNKNOWN, UNKNOWN, ABORTED]
+    assert outcome_of_error(None, is_commit_sent=False) == ABORTED
