@@ -1,5 +1,6 @@
 """A server of PostgreSQL with a folder of its own, to compare with."""
 
+import functools
 import os
 import pathlib
 import pwd
@@ -36,10 +37,17 @@ class PostgreSql:
             folder.parent.chmod(0o755)
         data = folder / "data"
         silent = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, "cwd": folder, **become}
-        subprocess.run([PROGRAMS[-1] / "initdb", "-D", data, "-U", "ann", "-A", "trust"], check=True, **silent)
+        initdb = [PROGRAMS[-1] / "initdb", "-D", data, "-U", "ann", "-A", "trust", "--no-sync"]
+        subprocess.run(initdb, check=True, **silent)
         words = [word for name, value in (settings or {}).items() for word in ("-c", f"{name}={value}")]
         place = ["-h", "127.0.0.1", "-p", str(self.port), "-k", str(folder)]
-        self.process = subprocess.Popen([PROGRAMS[-1] / "postgres", "-D", data, *place, *words], **silent)
+        self.launch = functools.partial(subprocess.Popen, [PROGRAMS[-1] / "postgres", "-D", data, *place, *words],
+                                        **silent)
+        self.start()
+
+    def start(self) -> None:
+        """Also restarts the server after `close`, on the same port and data."""
+        self.process = self.launch()
 
     def connect(self, **options) -> psycopg.Connection:
         """Waits until the server is there."""
