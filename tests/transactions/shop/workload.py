@@ -35,10 +35,10 @@ def connect(node: Node) -> psycopg.Connection:
 
 
 def command(*words: object) -> subprocess.CompletedProcess:
-    """Runs the dlog program. Raises CommandError, with the process as its second argument, if that fails."""
+    """Runs the dlog program, and raises CommandError if that fails."""
     ran = subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)
     if ran.returncode != 0:
-        raise CommandError(ran.stderr, ran)
+        raise CommandError(ran.stderr + ran.stdout)
     return ran
 
 
