@@ -104,6 +104,11 @@ std::vector<storage::Unmet> LogKeys::judge(const storage::BatchKeys& keys) const
     return records_->judge(keys, log_.log_start_offset());
 }
 
+storage::KeyStatus LogKeys::status_of(ByteView key) {
+    DLOG_ASSERT(is_ready());
+    return records_->status_of(storage::hash_key(key, secret()), log_.log_start_offset());
+}
+
 Task<Result<void>> LogKeys::learn(Instant deadline) {
     const PartitionState::Work work = state_.begin_work();
     if (is_ready()) co_return Result<void>();

@@ -45,6 +45,8 @@ class LogKeys {
     void appended(const storage::BatchKeys* keys, Offset base, Timestamp append_time);
     /// Returns the conditions in `keys` that are not met. Requires `is_ready()`.
     [[nodiscard]] std::vector<storage::Unmet> judge(const storage::BatchKeys& keys) const;
+    /// Requires `is_ready()`.
+    [[nodiscard]] storage::KeyStatus status_of(ByteView key);
 
   private:
     /// Identifies a version of the log. While it is unchanged, each offset refers to the same

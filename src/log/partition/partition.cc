@@ -338,6 +338,9 @@ Task<Result<void>> Partition::learn_keys(Instant deadline) {
 storage::HashKey Partition::key_secret() {
     return parts_->keys.secret();
 }
+storage::KeyStatus Partition::status_of(ByteView key) {
+    return parts_->keys.status_of(key);
+}
 
 std::vector<storage::Unmet> Partition::judge(ByteView batch, const storage::BatchKeys& keys) const {
     const auto header = record::read_batch_header(batch);

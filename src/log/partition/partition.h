@@ -110,6 +110,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// duplicate, and for a batch that `append` would reject anyway.
     [[nodiscard]] std::vector<storage::Unmet> judge(ByteView batch,
                                                     const storage::BatchKeys& keys) const;
+    /// Returns the latest record of `key`, committed or not. Requires `knows_keys()`.
+    [[nodiscard]] storage::KeyStatus status_of(ByteView key);
 
     /// Returns committed batches, starting with the one that contains `request.from`, or a later
     /// one if compaction emptied those in between. Empty at the high watermark. Records that only

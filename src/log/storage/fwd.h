@@ -15,6 +15,7 @@ struct EpochStart;
 struct FileRead;
 struct FileSlice;
 struct HashKey;
+struct KeyStatus;
 struct Truncation;
 struct LostRange;
 struct Retired;

@@ -146,6 +146,15 @@ std::vector<Unmet> LatestRecords::judge(const BatchKeys& batch, Offset log_start
     return unmet;
 }
 
+KeyStatus LatestRecords::status_of(const KeyHash& key, Offset log_start) const {
+    KeyStatus status{.is_undecided = is_undecided(key, kNoProducer)};
+    if (const auto found = latest(key, kNoProducer); found && found->offset >= log_start) {
+        status.latest = found->offset;
+        status.is_deletion = found->is_deletion;
+    }
+    return status;
+}
+
 void LatestRecords::finish(const ProducerMap& producers) {
     if (winners_ != nullptr) return winners_->finish(producers);
     for (auto at = open_.begin(); at != open_.end();) {

@@ -64,6 +64,15 @@ struct Unmet {
     bool operator==(const Unmet&) const = default;
 };
 
+/// The state of a key outside any transaction.
+struct KeyStatus {
+    /// The offset of the key's latest record, which may be a tombstone, or kNoOffset.
+    Offset latest = kNoOffset;
+    bool is_deletion = false;
+    bool is_undecided = false;  ///< An open transaction has written the key.
+    bool operator==(const KeyStatus&) const = default;
+};
+
 /// A key index that is fed all batches of a log in order. An open transaction sees its own records,
 /// and other producers' conditions on its keys fail until it ends. Owned by the partition's core.
 /// The work per call is proportional to the batch: a large transaction is merged incrementally.
@@ -80,6 +89,8 @@ class LatestRecords {
     /// Returns the batch's unmet conditions in a log that starts at `log_start`. Each condition
     /// costs one lookup per open transaction.
     [[nodiscard]] std::vector<Unmet> judge(const BatchKeys& batch, Offset log_start) const;
+    /// Returns the state against which `judge` checks a condition of a non-transactional batch.
+    [[nodiscard]] KeyStatus status_of(const KeyHash& key, Offset log_start) const;
 
     /// Call after the initial log scan. `producers` identifies the open transactions, because
     /// compaction may have dropped the markers of ended ones.
