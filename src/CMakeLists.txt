@@ -82,6 +82,7 @@ dlog_module(repartition COLD)
 dlog_module(mapped TEST_LIBRARIES dlog_sim)
 
 # sql
+dlog_module(locking)
 dlog_module(contract)
 dlog_module(pgtypes)
 dlog_module(builtins)
@@ -119,6 +120,7 @@ dlog_module(wire)
 dlog_module(backend)
 dlog_module(ipc)
 dlog_module(remote)
+dlog_module(lockmanager TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(supervisor TEST_LIBRARIES dlog_sim)
 
 # servers

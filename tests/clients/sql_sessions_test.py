@@ -35,7 +35,7 @@ def session(guarded):
 @pytest.fixture
 def beside():
     """Runs a statement on another thread."""
-    pool = concurrent.futures.ThreadPoolExecutor(100)
+    pool = concurrent.futures.ThreadPoolExecutor(150)
     yield lambda connection, statement: pool.submit(outcome, connection, statement)
     pool.shutdown(wait=False)
 
@@ -111,11 +111,20 @@ def test_a_wait_ends_by_cancel_time_limit_and_deadlock(session, beside):
 def test_statements_that_wait_leave_threads_for_the_holder(session, beside):
     holder = session("bob")
     holder.execute("SELECT pg_advisory_lock(7)")
-    waiting = [beside(session("bob"), "SELECT pg_advisory_xact_lock(7)") for _ in range(64)]
-    await_waiting(holder, 64)
+    waiting = [beside(session("bob"), "SELECT pg_advisory_xact_lock(7)") for _ in range(128)]
+    await_waiting(holder, 128)
     assert outcome(session("bob"), "SELECT pg_advisory_lock(7)") == "53000"
     holder.execute("DISCARD ALL")
     assert {each.result(PATIENCE_S) for each in waiting} == {"done"}
+
+
+def test_locking_needs_the_write_privilege_and_table_locks_are_private(session):
+    root, bob = session("root"), session("bob")
+    with root.transaction():
+        root.execute("LOCK TABLE secret")
+        listed = "SELECT count(*) FROM pg_locks WHERE locktype = 'relation'"
+        assert (one(root, listed), one(bob, listed)) == (1, 0)
+    assert outcome(bob, "BEGIN; LOCK TABLE open") == "42501"
 
 
 def test_locks_are_limited_and_go_with_their_engine(guarded, session):

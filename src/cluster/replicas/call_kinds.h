@@ -30,6 +30,7 @@ enum CallKind : std::uint16_t {
     kKeyringCall = 308,
     kLookCall = 309,    ///< console/reporter
     kAlertsCall = 310,  ///< alerts/service
+    kLocksCall = 311,   ///< lockmanager/lock_manager
 };
 /// RPC types from this number on are not handled by this module, but passed to its Observer.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -57,6 +58,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kKeyringCall:
         case kLookCall:
         case kAlertsCall:
+        case kLocksCall:
             return true;
     }
     return false;

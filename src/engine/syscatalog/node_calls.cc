@@ -36,7 +36,7 @@ struct TableInfo : duckdb::TableFunctionInfo {
 };
 
 struct TableCall : duckdb::TableFunctionData {
-    NodeRows (*rows)(contract::Node& node) = nullptr;
+    NodeRows (*rows)(duckdb::ClientContext& context) = nullptr;
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<TableCall>(*this);
     }
@@ -66,7 +66,7 @@ duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_table(
     auto state = duckdb::make_uniq<TableState>();
     const auto session = SessionState::of(context);
     contract::Node* const node = session && session->log ? session->log->node() : nullptr;
-    if (node != nullptr) state->rows = input.bind_data->Cast<TableCall>().rows(*node);
+    if (node != nullptr) state->rows = input.bind_data->Cast<TableCall>().rows(context);
     return state;
 }
 

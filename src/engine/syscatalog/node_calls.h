@@ -40,7 +40,7 @@ using NodeRows = std::vector<std::vector<duckdb::Value>>;
 struct NodeTable {
     const char* name;
     std::vector<std::pair<const char*, duckdb::LogicalType>> columns;
-    NodeRows (*rows)(contract::Node& node);
+    NodeRows (*rows)(duckdb::ClientContext& context);
 };
 void add_node_table(duckdb::DatabaseInstance& database, NodeTable table);
 

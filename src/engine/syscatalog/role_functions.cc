@@ -234,7 +234,8 @@ Value name_of_role(ClientContext& context, NodeArguments arguments) {
     return valid_text_value(role ? role->name : "unknown (OID=" + arguments[0].ToString() + ")");
 }
 
-NodeRows role_rows(contract::Node& node) {
+NodeRows role_rows(duckdb::ClientContext& context) {
+    contract::Node& node = node_of(context);
     const Value no = Value::BOOLEAN(false);
     NodeRows rows;
     for (const Role& role : value_or_raise(node.roles())) {
@@ -246,7 +247,8 @@ NodeRows role_rows(contract::Node& node) {
     return rows;
 }
 
-NodeRows member_rows(contract::Node& node) {
+NodeRows member_rows(duckdb::ClientContext& context) {
+    contract::Node& node = node_of(context);
     NodeRows rows;
     for (const Role& member : value_or_raise(node.roles()))
         for (const std::int32_t role : member.member_of)
@@ -255,7 +257,8 @@ NodeRows member_rows(contract::Node& node) {
     return rows;
 }
 
-NodeRows grant_rows(contract::Node& node) {
+NodeRows grant_rows(duckdb::ClientContext& context) {
+    contract::Node& node = node_of(context);
     NodeRows rows;
     for (const TablePrivileges& grant : value_or_raise(node.grants())) {
         const std::pair<const char*, bool> privileges[] = {{"SELECT", grant.may_read},

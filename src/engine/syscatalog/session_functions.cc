@@ -16,6 +16,7 @@
 #include "duck/errors.h"
 #include "pgcatalog/catalog.h"
 #include "syscatalog/node_calls.h"
+#include "syscatalog/session_catalog.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
 
@@ -38,18 +39,6 @@ struct NodeEffects : duckdb::ClientContextState {
         return context.registered_state->GetOrCreate<NodeEffects>("dlog_node_effects");
     }
 
-    /// A statement that is retried after a conflict would otherwise take its locks twice.
-    void QueryBegin(ClientContext& context) override {
-        const std::lock_guard lock(mutex);
-        if (SessionState::of(context)->is_rerun)
-            for (const Lock& taken : locks) (void)node_of(context).unlock(taken);
-        locks.clear();
-    }
-    void TransactionCommit(duckdb::MetaTransaction& /*transaction*/,
-                           ClientContext& /*context*/) override {
-        const std::lock_guard lock(mutex);
-        locks.clear();
-    }
     void TransactionBegin(duckdb::MetaTransaction& /*transaction*/,
                           ClientContext& /*context*/) override {
         const std::lock_guard lock(mutex);
@@ -57,8 +46,8 @@ struct NodeEffects : duckdb::ClientContextState {
         sent_bytes = 0;
     }
 
+    /// Also guards `RunningStatement::undo_actions`.
     std::mutex mutex;
-    std::vector<Lock> locks;  ///< session-level locks taken by the current statement
     /// The (channel, payload) pairs that the current transaction has sent.
     std::set<std::pair<std::string, std::string>> sent;
     std::size_t sent_bytes = 0;
@@ -84,20 +73,6 @@ Lock advisory_lock_in(NodeArguments arguments, bool is_shared) {
     return {static_cast<std::int64_t>(bits(0) << 32U | bits(1)), true, is_shared};
 }
 
-std::int64_t lock_timeout_ms(ClientContext& context) {
-    constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
-        {"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-    contract::Client* const client = SessionState::of(context)->client;
-    const std::string shown = client == nullptr ? "" : client->setting("lock_timeout").value_or("");
-    std::int32_t number = 0;
-    const char* const end = shown.data() + shown.size();
-    const std::string_view unit = trim({std::from_chars(shown.data(), end, number).ptr, end});
-    if (number <= 0) return contract::Node::kNoTimeLimit;
-    for (const auto& [name, ms] : kUnits)
-        if (name == unit) return number * ms;
-    return number;
-}
-
 struct LockForm {
     const char* name;
     bool waits;
@@ -107,12 +82,17 @@ struct LockForm {
 
 Value take_lock(const LockForm& form, ClientContext& context, NodeArguments arguments) {
     const Lock lock = advisory_lock_in(arguments, form.is_shared);
-    const bool is_taken = value_or_raise(node_of(context).lock(
-        lock, form.is_for_transaction, form.waits ? lock_timeout_ms(context) : 0));
+    const std::int64_t timeout_ms = lock_timeout_ms(context);
+    const std::int64_t wait_ms = timeout_ms == 0 ? contract::Node::kNoTimeLimit : timeout_ms;
+    contract::Node& node = node_of(context);
+    const bool is_taken =
+        value_or_raise(node.lock(lock, form.is_for_transaction, form.waits ? wait_ms : 0));
     if (is_taken && !form.is_for_transaction) {
         const auto effects = NodeEffects::of(context);
         const std::lock_guard guard(effects->mutex);
-        effects->locks.push_back(lock);
+        // A restarted statement would otherwise take the lock twice.
+        SessionState::of(context)->statement.undo_actions.emplace_back(
+            [&node, lock] { (void)node.unlock(lock); });
     }
     if (!form.waits) return Value::BOOLEAN(is_taken);
     if (!is_taken) raise(sqlstate::kLockNotAvailable, "canceling statement due to lock timeout");
@@ -175,6 +155,28 @@ NodeRows advisory_lock_rows(contract::Node& node) {
     return rows;
 }
 
+/// As in PostgreSQL, a row lock is listed only while a session waits for it.
+NodeRows lock_rows_of_node(ClientContext& context) {
+    constexpr std::array kModeNames = {"RowShareLock", "RowExclusiveLock", "ShareLock",
+                                       "ShareRowExclusiveLock", "ExclusiveLock"};
+    NodeRows rows = advisory_lock_rows(node_of(context));
+    for (const SessionInfo& session : value_or_raise(node_of(context).sessions())) {
+        for (const auto& [table, mode, is_row, waits_since_ms] : session.table_locks) {
+            const auto catalog = SessionCatalog::of(context);
+            const auto* const relation = catalog->catalog().find(pgcatalog::kPublicSchema, table);
+            rows.push_back(
+                {is_row ? "tuple" : "relation", Value::INTEGER(kDatabaseOid),
+                 relation == nullptr ? Value()
+                                     : Value::INTEGER(static_cast<std::int32_t>(relation->oid)),
+                 Value(), Value(), Value(), Value(), Value(), Value(), Value(),
+                 std::to_string(session.process) + "/0", Value::INTEGER(session.process),
+                 kModeNames.at(static_cast<std::size_t>(mode)), Value::BOOLEAN(waits_since_ms == 0),
+                 Value::BOOLEAN(false), time_value(waits_since_ms * 1000)});
+        }
+    }
+    return rows;
+}
+
 // ---- notifications ----
 
 /// Returns false if the transaction has already sent this notification, since PostgreSQL drops
@@ -188,7 +190,10 @@ bool is_first(ClientContext& context, bool is_lasting, const std::string& channe
     if (effects->sent.contains({channel, payload})) return false;
     if (!is_lasting) return true;
     effects->sent_bytes += channel.size() + payload.size() + kEntryCost;
-    if (effects->sent_bytes <= kRememberedBytesMax) effects->sent.emplace(channel, payload);
+    if (effects->sent_bytes > kRememberedBytesMax) return true;
+    effects->sent.emplace(channel, payload);
+    SessionState::of(context)->statement.undo_actions.emplace_back(
+        [effects, channel, payload] { effects->sent.erase({channel, payload}); });
     return true;
 }
 
@@ -221,7 +226,7 @@ Value notify(ClientContext& context, NodeArguments arguments) {
               "Retry the transaction.");
     contract::StagedLog& staged = transaction.staged();
     value_or_raise(staged.check_write(topic));
-    if (!is_first(context, staged.step() == 0, channel, payload)) return nothing();
+    if (!is_first(context, !session->block->has_savepoints(), channel, payload)) return nothing();
     std::vector<contract::NewRecord> records = {
         {.topic = topic, .partition = 0, .key = channel, .value = payload}};
     if (session->client != nullptr)
@@ -256,6 +261,13 @@ Value host_value(const std::string& host) {
     return is_address && host != "0.0.0.0" && host != "::" ? optional_text(host) : Value();
 }
 
+/// Returns the `wait_event` of a session that waits for a lock.
+std::string_view awaited_lock_type(const SessionInfo& session) {
+    for (const contract::TableLock& lock : session.table_locks)
+        if (lock.waits_since_ms != 0) return lock.is_row ? "tuple" : "relation";
+    return "advisory";
+}
+
 std::vector<Value> activity_row(const SessionInfo& session) {
     constexpr std::array<std::string_view, 5> kStates = {
         "", "active", "idle", "idle in transaction", "idle in transaction (aborted)"};
@@ -279,7 +291,7 @@ std::vector<Value> activity_row(const SessionInfo& session) {
             optional_text(is_locked ? "Lock"
                           : is_idle ? "Client"
                                     : ""),
-            optional_text(is_locked ? "advisory"
+            optional_text(is_locked ? awaited_lock_type(session)
                           : is_idle ? "ClientRead"
                                     : ""),
             optional_text(kStates.at(static_cast<std::size_t>(activity.phase))),
@@ -290,7 +302,8 @@ std::vector<Value> activity_row(const SessionInfo& session) {
             session.is_hidden ? Value() : Value("client backend")};
 }
 
-NodeRows activity_rows(contract::Node& node) {
+NodeRows activity_rows(duckdb::ClientContext& context) {
+    contract::Node& node = node_of(context);
     NodeRows rows;
     for (const SessionInfo& session : value_or_raise(node.sessions()))
         rows.push_back(activity_row(session));
@@ -408,12 +421,12 @@ void add_session_tables(duckdb::DatabaseInstance& database) {
                                {"granted", LogicalType::BOOLEAN},
                                {"fastpath", LogicalType::BOOLEAN},
                                {"waitstart", time}},
-                              advisory_lock_rows});
+                              lock_rows_of_node});
     add_node_table(
         database,
-        {"pg_listening_channels", {{"pg_listening_channels", text}}, [](contract::Node& node) {
+        {"pg_listening_channels", {{"pg_listening_channels", text}}, [](ClientContext& context) {
              NodeRows rows;
-             for (const std::string& channel : node.channels())
+             for (const std::string& channel : node_of(context).channels())
                  rows.push_back({valid_text_value(channel)});
              return rows;
          }});

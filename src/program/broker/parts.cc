@@ -10,6 +10,7 @@
 #include "kafka/topic_traffic.h"
 #include "keyrings/keyrings.h"
 #include "ledger/ledgers.h"
+#include "lockmanager/lock_manager.h"
 #include "node/core.h"
 #include "postgres/server.h"
 #include "supervisor/service_part.h"
@@ -28,6 +29,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);
     core.parts.add<coordinators::Groups>(core);
+    core.parts.add<lockmanager::LockManager>(core);
 }
 
 void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server) {

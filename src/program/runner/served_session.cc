@@ -21,6 +21,13 @@ std::string queue_of(const std::string& user, const wire::SessionKind& kind) {
     return keeps_view ? user + "\nviews" : user;
 }
 
+remote::WaitHooks wait_hooks(QueryThreads& threads, const std::string& queue,
+                             std::function<void()> refresh_topics = {}) {
+    return {.begin = [&threads, &queue] { return threads.begin_wait(queue); },
+            .end = [&threads, &queue] { threads.end_wait(queue); },
+            .refresh_topics = std::move(refresh_topics)};
+}
+
 }  // namespace
 
 ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::string user,
@@ -31,11 +38,12 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
       queue_(queue_of(user_, kind)),
       node_(std::make_shared<remote::RemoteNode>(
           home.log, number,
-          remote::RemoteNode::Hooks{
-              .begin_wait = [this] { return home_.threads.begin_wait(queue_); },
-              .end_wait = [this] { home_.threads.end_wait(queue_); },
-              .return_socket = [this] { recall(); }})),
-      log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages, node_)),
+          remote::RemoteNode::Hooks{.waits = wait_hooks(home.threads, queue_),
+                                    .return_socket = [this] { recall(); }})),
+      log_(std::make_shared<remote::RemoteLog>(
+          home.log, number, home.pages, node_,
+          wait_hooks(home.threads, queue_,
+                     [this] { log_->trust_topics(home_.pages.topics_version(home_.core)); }))),
       conversation_(backend::make_conversation(std::move(kind), &home.apis, log_.get())) {}
 
 void ServedSession::advance(std::int64_t topics_version, Buffer input) {

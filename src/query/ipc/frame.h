@@ -23,16 +23,16 @@ namespace dlog::ipc {
 using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
                               CopiesRequest, Failed, Done, Truth, TopicList, RangeList, OffsetList,
                               Batches, CopyPiece, Recall, Appended, LockList, SessionList, RoleList,
-                              PrivilegeList, WarningList, ActivityRequest, OpenRequest>;
+                              PrivilegeList, WarningList, ActivityRequest, OpenRequest, LockGrants>;
 /// The messages from the engine to the node.
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
                  FindRanges, FindOffsets, CheckMark, ReadNext, EndRead, CheckWrite, WriteRecords,
                  EndWrite, CreateTopic, DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy,
                  EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge, TakeLock,
-                 ReleaseLock, ReleaseLocks, ListLocks, ListSessions, SignalSession, PrepareToNotify,
-                 SetListening, ListRoles, ListGrants, ListPrivileges, StageAccess, CommitAccess,
-                 ActivityList, CheckPrivilege>;
+                 ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks, ListLocks, ListSessions,
+                 SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
+                 ListPrivileges, StageAccess, CommitAccess, ActivityList, CheckPrivilege>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "locking/mode.h"
+
 namespace dlog::ipc {
 
 namespace {
@@ -68,6 +70,8 @@ SessionList to_message(std::span<const contract::SessionInfo> sessions) {
         data.start_ms = session.start_ms;
         data.waits_for_lock = session.waits_for_lock;
         data.blockers = session.blockers;
+        for (const auto& [table, mode, is_row, since_ms] : session.table_locks)
+            data.table_locks.push_back({table, static_cast<std::int8_t>(mode), is_row, since_ms});
         put_activity(session.activity, data);
     }
     return message;
@@ -86,6 +90,10 @@ std::vector<contract::SessionInfo> sessions_in(const SessionList& message) {
              .waits_for_lock = data.waits_for_lock,
              .blockers = data.blockers,
              .activity = take_activity(data)});
+        for (const auto& [table, mode, is_row, since_ms] : data.table_locks) {
+            sessions.back().table_locks.push_back(
+                {table, static_cast<locking::Mode>(mode), is_row, since_ms});
+        }
     }
     return sessions;
 }

@@ -1,6 +1,7 @@
 /// Converts the types of contract/node.h to and from IPC messages.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -9,6 +10,9 @@
 #include "ipc/messages/node.h"
 
 namespace dlog::ipc {
+
+/// The most keys in one AcquireLocks request.
+inline constexpr std::size_t kLockKeysMax = 1024;
 
 /// `Data` is any message with the three fields of a lock.
 template <class Data>

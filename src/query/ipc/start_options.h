@@ -12,8 +12,8 @@
 
 namespace dlog::ipc {
 
-/// The most statements per engine that may wait for advisory locks at once. Each holds a thread.
-inline constexpr std::size_t kWaitingStatementsMax = 64;
+/// The most statements per engine that may wait for locks at once. Each holds a thread.
+inline constexpr std::size_t kWaitingStatementsMax = 128;
 
 struct StartOptions {
     contract::Options engine;

@@ -85,10 +85,20 @@ contract::Result<void> ask_alter(NodeLink& link, std::int64_t session, const con
 }  // namespace
 
 contract::Result<std::vector<contract::TopicPtr>> RemoteLog::topics() {
+    {
+        const std::lock_guard lock(mutex_);
+        if (listed_ && listed_->first == trusted_version_) return listed_->second;
+    }
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, ipc::ListTopics()));
     is_metered_ = told.message.is_metered;
     std::vector<contract::TopicPtr> topics;
     for (const auto& topic : told.message.topics) topics.push_back(ipc::topic_in(topic));
+    const auto is_plain = [](const contract::TopicPtr& topic) { return topic->secrecy.empty(); };
+    const std::lock_guard lock(mutex_);
+    listed_.reset();
+    // As in `find`, encrypted topics are not cached.
+    if (topics.size() <= kKnownMax && std::ranges::all_of(topics, is_plain))
+        listed_.emplace(told.message.version, topics);
     return topics;
 }
 
@@ -153,9 +163,17 @@ void RemoteLog::note_read(std::span<const contract::TopicPtr> topics) {
 contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges(
     std::span<const contract::TopicPtr> topics) {
     if (has_read(topics)) {
-        if (auto shown = pages_.ranges(topics)) return *std::move(shown);
+        if (auto shown = pages_.ranges(topics, topics.size() > 1)) return *std::move(shown);
     }
     return ask_ranges(topics, -1);
+}
+
+contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges_after(
+    std::span<const contract::TopicPtr> topics, std::span<const contract::TopicPtr> earlier) {
+    if (has_read(topics)) {
+        if (auto shown = pages_.ranges(topics, true)) return *std::move(shown);
+    }
+    return Log::ranges_after(topics, earlier);
 }
 
 contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::TopicPtr& topic,
@@ -246,6 +264,10 @@ std::unique_ptr<contract::Writer> RemoteLog::write() {
     };
     return open_writer(link_, session_, ++last_number_,
                        {.may_write = may_write, .has_failed = [this] { forget_topics(); }});
+}
+
+std::shared_ptr<contract::Locks> RemoteLog::begin_locks() {
+    return waits_.begin ? open_locks(link_, session_, ++last_number_, waits_) : nullptr;
 }
 
 contract::Result<void> RemoteLog::create(contract::NewTopic topic) {

@@ -17,6 +17,7 @@
 #include "contract/log.h"
 #include "remote/node_link.h"
 #include "remote/node_pages.h"
+#include "remote/remote_locks.h"
 
 namespace dlog::remote {
 
@@ -24,9 +25,14 @@ namespace dlog::remote {
 /// calls block. `link` must outlive this object and everything it returns.
 class RemoteLog final : public contract::Log {
   public:
+    /// Without `waits`, the log has no locks.
     RemoteLog(NodeLink& link, std::int64_t session, NodePages pages,
-              std::shared_ptr<contract::Node> node = nullptr)
-        : link_(link), session_(session), pages_(pages), node_(std::move(node)) {}
+              std::shared_ptr<contract::Node> node = nullptr, WaitHooks waits = {})
+        : link_(link),
+          session_(session),
+          pages_(pages),
+          node_(std::move(node)),
+          waits_(std::move(waits)) {}
 
     /// Treats cached topic metadata of this version as valid until the next call.
     void trust_topics(std::int64_t version) { trusted_version_ = version; }
@@ -38,6 +44,9 @@ class RemoteLog final : public contract::Log {
                                       std::string_view topic) override;
     contract::Result<std::vector<std::vector<contract::OffsetRange>>> ranges(
         std::span<const contract::TopicPtr> topics) override;
+    contract::Result<std::vector<std::vector<contract::OffsetRange>>> ranges_after(
+        std::span<const contract::TopicPtr> topics,
+        std::span<const contract::TopicPtr> earlier) override;
     contract::Result<contract::OffsetRange> range_of(const contract::TopicPtr& topic,
                                                      std::int32_t partition) override;
     contract::Result<std::vector<std::int64_t>> first_at(const contract::TopicPtr& topic,
@@ -50,6 +59,7 @@ class RemoteLog final : public contract::Log {
                                                    std::int64_t least) override;
     void charge(std::int64_t bytes) override;
     std::unique_ptr<contract::Writer> write() override;
+    std::shared_ptr<contract::Locks> begin_locks() override;
     contract::Result<void> create(contract::NewTopic topic) override;
     contract::Result<void> drop(const contract::TopicPtr& topic) override;
     contract::Result<void> alter(const contract::TopicPtr& topic,
@@ -70,7 +80,8 @@ class RemoteLog final : public contract::Log {
     const std::int64_t session_;
     const NodePages pages_;
     const std::shared_ptr<contract::Node> node_;
-    /// The last id assigned to a cursor, writer or copy.
+    const WaitHooks waits_;
+    /// The last id assigned to a cursor, writer, lock set or copy.
     std::atomic<std::int64_t> last_number_ = 0;
 
     struct KnownTopic {
@@ -91,6 +102,8 @@ class RemoteLog final : public contract::Log {
     std::atomic<bool> is_metered_ = false;
     std::mutex mutex_;
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< keyed by the requested name
+    /// The last result of `topics`, and its metadata version.
+    std::optional<std::pair<std::int64_t, std::vector<contract::TopicPtr>>> listed_;
     std::map<std::string, std::int64_t> read_;  ///< topic id to metadata version when it was read
 };
 

@@ -40,14 +40,14 @@ Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transactio
     question.is_for_transaction = is_for_transaction;
     DLOG_TRY_ASSIGN(const auto at_once, pin_partition<ipc::Truth>(question));
     if (at_once.is_true || wait_ms <= 0) return at_once.is_true;
-    if (!hooks_.begin_wait()) {
+    if (!hooks_.waits.begin()) {
         return contract::fail(sqlstate::kInsufficientResources,
                               "too many statements are waiting for advisory locks",
                               "Try again later, or use pg_try_advisory_lock.");
     }
     question.wait_ms = static_cast<std::int32_t>(std::min(wait_ms, kNoTimeLimit));
     const auto later = pin_partition<ipc::Truth>(question);
-    hooks_.end_wait();
+    hooks_.waits.end();
     if (!later) return std::unexpected(later.error());
     return later->is_true;
 }

@@ -13,6 +13,7 @@
 
 #include "contract/node.h"
 #include "remote/node_link.h"
+#include "remote/remote_locks.h"
 #include "remote/request.h"
 
 namespace dlog::remote {
@@ -22,10 +23,7 @@ class RemoteNode final : public contract::Node {
   public:
     /// Callbacks through which the session's host manages its threads and its client socket.
     struct Hooks {
-        /// Called before the statement blocks on another session. Returns false if too many are
-        /// blocked.
-        std::function<bool()> begin_wait;
-        std::function<void()> end_wait;
+        WaitHooks waits;
         /// Called when the node needs the socket back to write to the client itself.
         std::function<void()> return_socket;
     };

@@ -64,8 +64,9 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
       hold_(lane_->enter()),
       number_(number),
       is_postgres_(client != nullptr),
-      log_(lane_->core(), lane_->access(), std::move(privileges), lane_->names(),
-           lane_->questions(), lane_->records(), number),
+      log_(lane_->core(), lane_->access(), std::move(privileges),
+           lane_->services().committer(lane_->core().id()), lane_->questions(), lane_->records(),
+           number),
       info_{.process =
                 is_postgres_ ? client->cancel_key.process : lane_->services().take_process_number(),
             .user = caller().principal.name,
@@ -73,7 +74,8 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
             .addresses = {.client_host = caller().host},
             .start_ms = lane_->core().ports.clock.wall_now().ms},
       node_(*lane_, log_.log(), info_,
-            is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()) {
+            is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()),
+      locks_(lane_->questions(), log_.log(), info_.process) {
     log_.on_ranges([this](const std::string& topic, std::int32_t partition) {
         lane_->show_range(topic, partition);
     });
@@ -206,6 +208,10 @@ bool EngineSession::ask(FromEngine question) {
         has_unreported_commit_ = true;
         if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
     }
+    if (LockCalls::takes(question.message)) {
+        locks_.handle(std::move(question));
+        return true;
+    }
     if (NodeCalls::takes(question.message)) return node_.ask(std::move(question));
     return log_.ask(std::move(question));
 }
@@ -242,6 +248,7 @@ void EngineSession::lose_engine() {
     if (has_unreported_commit_) loss_ = unknown_commit();
     if (!loss_) loss_ = lane_->end_error();
     if (lane_->is_stopping()) log_.end();
+    release_if_locking();
     changed_.notify_all();
     if (watcher_ != nullptr) watcher_->notify_all();
 }
@@ -257,20 +264,24 @@ void EngineSession::end(wire::Error reason) {
     if (loss_) return;
     loss_ = std::move(reason);
     interrupt(wire::Interrupt::kUnwanted);
-    // A client that stops reading may keep its connection for a long time, so release its locks
-    // now.
-    if (!is_advancing_ && node_.holds_locks())
-        lane_->core().ports.spawn.spawn(release(shared_from_this()));
+    if (!is_advancing_) release_if_locking();
     if (watcher_ != nullptr) watcher_->notify_all();
+}
+
+void EngineSession::release_if_locking() {
+    if (node_.holds_locks() || locks_.holds_locks())
+        lane_->core().ports.spawn.spawn(release(shared_from_this()));
 }
 
 port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {
     while (self->releasing_.held() > 0) co_await self->releasing_.left().wait();
     const port::Gate::Hold hold = self->releasing_.enter();
     self->log_.set_interrupted(true);
+    co_await self->locks_.close();
     co_await self->node_.close();
     co_await self->log_.close();
     // Release locks last, so that the next holder sees everything committed under them.
+    co_await self->locks_.release_locks();
     co_await self->node_.release_locks();
 }
 
@@ -280,6 +291,7 @@ void EngineSession::interrupt(wire::Interrupt reason) {
     ipc::Interrupt message;
     message.reason = static_cast<std::int8_t>(reason);
     (void)lane_->link().send({.session = number_}, message);
+    locks_.wake();
     if (std::exchange(pause_, std::nullopt)) return changed_.notify_all();
     if (!is_advancing_) return;
     if (!std::exchange(interrupt_, reason)) {
@@ -299,7 +311,8 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
         if (!goes_on()) break;
         // A commit cannot be cancelled and has its own timeouts, so do not kill the engine for it.
-        if (self->log_.is_committing() || self->node_.is_committing())
+        // The same holds for a lock request that is waiting for an RPC.
+        if (self->log_.is_committing() || self->node_.is_committing() || self->locks_.is_busy())
             self->interrupted_at_ = core.ports.clock.now();
         if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMax) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +

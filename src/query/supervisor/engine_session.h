@@ -15,6 +15,7 @@
 #include "port/task.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/privileges.h"
+#include "supervisor/requests/lock_calls.h"
 #include "supervisor/requests/log_calls.h"
 #include "supervisor/requests/node_calls.h"
 #include "wire/frames.h"
@@ -60,6 +61,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     [[nodiscard]] const Privileges& privileges() const { return log_.privileges(); }
     /// Excludes the current activity, which only the engine knows.
     [[nodiscard]] const contract::SessionInfo& info() const { return info_; }
+    [[nodiscard]] const LockCalls& locks() const { return locks_; }
     /// Terminates the session and its running statement, and sends `reason` to the client.
     void end(wire::Error reason);
     /// Called when the engine has exited.
@@ -81,6 +83,9 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     /// Inserts pending notifications before ReadyForQuery, as PostgreSQL does.
     [[nodiscard]] port::Task<void> add_notifications(wire::Response* answer);
     void notifications_changed();
+    /// Releases the locks early, because a client that stops reading may keep its connection for a
+    /// long time.
+    void release_if_locking();
     /// Releases all of the session's resources on the node. Idempotent.
     static port::Task<void> release(std::shared_ptr<EngineSession> self);
 
@@ -91,6 +96,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     LogCalls log_;
     contract::SessionInfo info_;
     NodeCalls node_;
+    LockCalls locks_;
 
     port::Notifier changed_;
     port::Notifier* watcher_ = nullptr;

@@ -28,11 +28,12 @@ port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Privileges
     std::map<std::int64_t, std::size_t> places;
     ipc::ActivityRequest question;
     for (const auto& [number, session] : lane->sessions()) {
-        const SessionInfo& info = session->info();
+        SessionInfo info = session->info();
+        session->locks().describe(info);
         if (viewer->oversees(session->privileges())) {
             places.emplace(number, all->size());
             question.sessions.push_back(number);
-            all->push_back(info);
+            all->push_back(std::move(info));
         } else if (viewer->may_at_cluster(access::Operation::kDescribe)) {
             all->push_back({.process = info.process,
                             .user = info.user,

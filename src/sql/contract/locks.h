@@ -14,20 +14,13 @@
 #include <vector>
 
 #include "contract/error.h"
+#include "locking/mode.h"
 
 namespace dlog::contract {
 
 struct Topic;
 
-/// The modes of multiple-granularity locking (Gray et al., 1976). Rows are locked in kShared or
-/// kExclusive mode, which also takes the matching intention lock on the table.
-enum class LockMode : std::int8_t {
-    kIntentionShared,
-    kIntentionExclusive,
-    kShared,
-    kSharedIntentionExclusive,
-    kExclusive,
-};
+using LockMode = locking::Mode;
 
 /// The action to take when another transaction holds a conflicting lock.
 enum class LockWait : std::int8_t {
@@ -47,6 +40,10 @@ struct LockOptions {
 
 /// The outcome of locking one key.
 struct RowGrant {
+    /// A value of `latest`: the partition's leader runs a release without locks, so the key is not
+    /// locked either.
+    static constexpr std::int64_t kUnknown = -2;
+
     /// False only with `LockWait::kSkip`.
     bool is_granted = false;
     /// The offset of the key's latest record, or `kNoRecord` if the key is absent or deleted. Every
@@ -54,12 +51,12 @@ struct RowGrant {
     std::int64_t latest = -1;
 };
 
-/// The locks of one transaction. Destroying the object releases them, without waiting. Requests are
-/// granted in arrival order. Thread-safe; calls block.
+/// The locks of one transaction. Destroying the object releases them. Requests are granted in
+/// arrival order. Thread-safe; calls block.
 ///
-/// Errors: 55P03 for `LockWait::kFail` and at the timeout, 40P01 for the victim of a deadlock, 57014
-/// after an interrupt, 42501 without the privilege to write to the table, and 53200 beyond
-/// `kRowsMax`. Locks that a failed call had already acquired stay held.
+/// Errors: 55P03 for `LockWait::kFail` and at the timeout, 40P01 for the victim of a deadlock,
+/// 57014 after an interrupt, 42501 without the privilege to write to the table, and 53200 beyond
+/// `kRowsMax` or the node's limits. Locks that a failed call had already acquired stay held.
 class Locks {
   public:
     /// The most row locks that a transaction can hold in one table. It must lock the table instead.
@@ -68,8 +65,8 @@ class Locks {
     virtual ~Locks() = default;
 
     /// Locks record keys of a keyed topic, and returns one entry per key. A key that an open Kafka
-    /// transaction has written, or whose latest record is not visible yet, counts as locked. Locking
-    /// a key again is allowed, and can upgrade its mode.
+    /// transaction has written, or whose latest record is not visible yet, counts as locked.
+    /// Locking a key again is allowed, and can upgrade its mode.
     ///
     /// With `LockWait::kSkip`, keys are tried in order until `grants_max` are granted.
     [[nodiscard]] virtual Result<std::vector<RowGrant>> lock_rows(
@@ -77,8 +74,9 @@ class Locks {
         const LockOptions& options,
         std::size_t grants_max = std::numeric_limits<std::size_t>::max()) = 0;
 
-    /// Locks every partition of a topic, keyed or not. Every later snapshot includes the commits of
-    /// the earlier holders of conflicting locks.
+    /// Locks a whole topic, keyed or not. Every later snapshot includes the commits of the earlier
+    /// holders of conflicting locks. To ensure that, a mode from kShared up also waits for the
+    /// Kafka transactions that are open in a keyed topic.
     [[nodiscard]] virtual Result<void> lock_table(const std::shared_ptr<const Topic>& topic,
                                                   const LockOptions& options) = 0;
 

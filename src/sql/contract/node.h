@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "contract/error.h"
+#include "locking/mode.h"
 
 namespace dlog::contract {
 
@@ -26,6 +27,14 @@ struct Lock {
 struct SessionLock {
     Lock lock;
     std::int32_t process = 0;
+    std::int64_t waits_since_ms = 0;  ///< 0 if the session holds it
+};
+
+/// A lock on a table that a session holds, or a lock on a table or a row that it waits for.
+struct TableLock {
+    std::string table;
+    locking::Mode mode = locking::Mode::kExclusive;
+    bool is_row = false;
     std::int64_t waits_since_ms = 0;  ///< 0 if the session holds it
 };
 
@@ -67,7 +76,8 @@ struct SessionInfo {
     Addresses addresses = {};
     std::int64_t start_ms = 0;
     bool waits_for_lock = false;
-    std::vector<std::int32_t> blockers = {};  ///< process IDs of the local sessions that block it
+    std::vector<std::int32_t> blockers = {};  ///< process IDs of the sessions that block it
+    std::vector<TableLock> table_locks = {};
     Activity activity = {};
 };
 

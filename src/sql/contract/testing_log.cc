@@ -83,28 +83,27 @@ class TestingWriter : public Writer {
                 return std::unexpected(Error{.sqlstate = "40001", .message = "it has changed"});
         }
         if (auto checked = log_.check_locked(records_); !checked) return checked;
-        std::set<std::string> scattered;
+        std::map<std::string, std::int32_t> counts;
         for (const auto& stored : log_.append_locked(std::exchange(records_, {})))
-            if (!note(*stored)) scattered.insert(stored->source.topic->id);
-        std::erase_if(appended_,
-                      [&](const Appended& run) { return scattered.contains(run.topic_id); });
+            note(*stored, counts[stored->source.topic->id]++);
         return {};
     }
 
     std::span<const Appended> appended() const override { return appended_; }
 
   private:
-    /// Returns false if an earlier record of the topic went to another partition.
-    bool note(const TestingLog::Stored& stored) {
+    void note(const TestingLog::Stored& stored, std::int32_t position) {
         const std::string& id = stored.source.topic->id;
-        auto run = std::ranges::find(appended_, id, &Appended::topic_id);
+        auto run = std::ranges::find_if(appended_, [&](const Appended& one) {
+            return one.topic_id == id && one.partition == *stored.source.partition;
+        });
         if (run == appended_.end())
             run = appended_.insert(run, {.topic_id = id,
                                          .partition = *stored.source.partition,
                                          .first = stored.view.offset,
                                          .epoch = stored.epoch});
         run->timestamps_ms.push_back(stored.view.timestamp_ms);
-        return run->partition == *stored.source.partition;
+        run->positions.push_back(position);
     }
 
     TestingLog& log_;
@@ -229,6 +228,29 @@ Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
                 Error{.sqlstate = "40001", .message = "the newest record of the key is another"});
     }
     return {};
+}
+
+Result<std::vector<std::int64_t>> TestingLog::find_latest(const Topic& topic,
+                                                          std::span<const std::string> keys) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(topic.name);
+    if (!state) return std::unexpected(state.error());
+    if (keys.empty()) return {};
+    std::map<std::string_view, std::int64_t> latest;
+    for (const std::string& key : keys) latest.emplace(key, kNoRecord);
+    const auto count = static_cast<std::int32_t>((*state)->partitions.size());
+    for (const Partition& partition : (*state)->partitions) {
+        for (const auto& stored : partition.records) {
+            const NewRecord& record = stored->source;
+            const auto found = record.key ? latest.find(*record.key) : latest.end();
+            if (found != latest.end() &&
+                partition_for_key(as_bytes(*record.key), count) == record.partition)
+                found->second = record.value ? stored->view.offset : kNoRecord;
+        }
+    }
+    std::vector<std::int64_t> offsets;
+    for (const std::string& key : keys) offsets.push_back(latest.at(key));
+    return offsets;
 }
 
 Result<TestingLog::State*> TestingLog::state_locked(std::string_view topic) {

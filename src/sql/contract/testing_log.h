@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "contract/log.h"
+#include "contract/testing_locks.h"
 
 namespace dlog::contract {
 
@@ -36,6 +38,10 @@ class TestingLog : public Log {
     /// Every later call for this topic fails with 42501.
     void forbid(std::string_view topic);
 
+    /// Later transactions get no locks, so their conflicts are found at commit.
+    void disable_locks() { has_locks_ = false; }
+    [[nodiscard]] TestingLockTable& locks() { return *locks_; }
+
     /// The number of records that cursors have returned.
     [[nodiscard]] std::int64_t records_read() const { return records_read_; }
     [[nodiscard]] std::int64_t calls_of_ranges() const { return calls_of_ranges_; }
@@ -54,6 +60,7 @@ class TestingLog : public Log {
     Result<bool> still_has(const TopicPtr& topic, std::int32_t partition,
                            const ReadMark& read) override;
     std::unique_ptr<Writer> write() override;
+    std::shared_ptr<Locks> begin_locks() override { return has_locks_ ? locks_->begin() : nullptr; }
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
     Result<void> alter(const TopicPtr& topic, TopicChange change) override;
@@ -89,7 +96,12 @@ class TestingLog : public Log {
     /// Checks each record's expected offset against the latest record of its key.
     Result<void> check_locked(const std::vector<NewRecord>& records);
     Result<State*> state_locked(std::string_view topic);
+    Result<std::vector<std::int64_t>> find_latest(const Topic& topic,
+                                                  std::span<const std::string> keys);
 
+    const std::shared_ptr<TestingLockTable> locks_ =
+        std::make_shared<TestingLockTable>(std::bind_front(&TestingLog::find_latest, this));
+    std::atomic<bool> has_locks_ = true;
     std::mutex mutex_;
     std::map<std::string, State, std::less<>> topics_;
     std::set<std::string, std::less<>> forbidden_;

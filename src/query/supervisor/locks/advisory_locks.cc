@@ -1,12 +1,14 @@
 #include "supervisor/locks/advisory_locks.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/result.h"
 #include "base/sorted.h"
 #include "base/sqlstate.h"
 #include "ipc/node_messages.h"
+#include "lockmanager/lock_manager.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -72,6 +74,26 @@ std::vector<NodeId> AdvisoryLocks::other_nodes() const {
     return nodes;
 }
 
+lockmanager::DeadlockDetector& AdvisoryLocks::deadlocks() const {
+    return core_.part<lockmanager::LockManager>().deadlocks();
+}
+
+void AdvisoryLocks::add_to(lockmanager::WaitReport& report) const {
+    constexpr std::size_t kReportedLocksMax = 100'000;
+    std::set<std::int32_t> waiting;
+    for (const auto& wait : report.waits) waiting.insert(wait.process);
+    for (const auto& [lock, process, waits_since_ms] : table_.list(kReportedLocksMax)) {
+        if (!waiting.contains(process)) continue;
+        report.advisory.push_back(
+            {process, lock.key, lock.is_pair, lock.is_shared, waits_since_ms == 0});
+    }
+    // These queues cannot be reordered, so an earlier waiter counts as a holder.
+    for (const auto& [waiter, blockers] : table_.waits()) {
+        for (const std::int32_t blocker : blockers)
+            report.edges.push_back({waiter, lockmanager::kAdvisorySequence, blocker, true});
+    }
+}
+
 port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* request,
                                                              Instant deadline) {
     port::Clock& clock = core_.ports.clock;
@@ -90,11 +112,16 @@ port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* 
             .detail =
                 "The holder of this advisory lock is waiting for a lock that this session holds."});
     }
+    lockmanager::DeadlockDetector::Watch watch(
+        deadlocks(), {request->process, lockmanager::kAdvisorySequence, clock.wall_now().ms});
     while (outcome.value_or(false) && !is_free()) {
+        watch.poll();
         (void)co_await freed_.wait_until(clock,
                                          std::min(deadline, clock.now() + kLockPollInterval));
         if (*request->is_interrupted) {
             outcome = std::unexpected(canceled());
+        } else if (watch.is_victim()) {
+            outcome = std::unexpected(watch.abort("an advisory lock"));
         } else if (clock.now() >= deadline && !is_free()) {
             outcome = false;
         }
@@ -104,6 +131,7 @@ port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* 
 
 port::Task<contract::Result<bool>> AdvisoryLocks::take(LockRequest request) {
     port::Clock& clock = core_.ports.clock;
+    deadlocks().set_advisory_locks([this](lockmanager::WaitReport& report) { add_to(report); });
     const bool has_limit = request.wait.ms() < contract::Node::kNoTimeLimit;
     const Instant deadline = has_limit ? clock.now() + request.wait : kNever;
     for (int attempt = 1;; ++attempt) {

@@ -15,6 +15,7 @@
 #include "contract/error.h"
 #include "contract/node.h"
 #include "ipc/messages/claims.h"
+#include "lockmanager/deadlock_detector.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -61,6 +62,9 @@ class AdvisoryLocks {
 
   private:
     [[nodiscard]] std::vector<NodeId> other_nodes() const;
+    [[nodiscard]] lockmanager::DeadlockDetector& deadlocks() const;
+    /// Adds the locks of waiting sessions, for the search for deadlocks across nodes and row locks.
+    void add_to(lockmanager::WaitReport& report) const;
     /// Waits until the lock appears free on this node. Returns false at the deadline.
     [[nodiscard]] port::Task<contract::Result<bool>> await_turn(const LockRequest* request,
                                                                 Instant deadline);

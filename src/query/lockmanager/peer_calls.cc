@@ -1,0 +1,21 @@
+#include "lockmanager/peer_calls.h"
+
+#include <utility>
+
+#include "peers/links.h"
+#include "replicas/call_kinds.h"
+#include "replicas/cluster.h"
+#include "replicas/member.h"
+
+namespace dlog::lockmanager {
+
+port::Task<std::expected<Buffer, peers::CallError>> call_node(node::Core* core, NodeId node,
+                                                              Buffer body) {
+    if (core->stopping.is_raised()) co_return std::unexpected(peers::CallError::kStopping);
+    const port::Gate::Hold hold = core->work.enter();
+    peers::Links& links = core->shared.cluster->at(core->id()).links();
+    co_return co_await links.call(node, replicas::kLocksCall, std::move(body),
+                                  core->ports.clock.now() + seconds(1));
+}
+
+}  // namespace dlog::lockmanager

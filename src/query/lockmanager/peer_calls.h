@@ -1,0 +1,20 @@
+/// Sends the RPCs of schema/lock_calls.kafka.
+#pragma once
+
+#include <expected>
+
+#include "base/buffer.h"
+#include "base/ids.h"
+#include "node/core.h"
+#include "peers/call_error.h"
+#include "port/task.h"
+
+namespace dlog::lockmanager {
+
+/// Returns within a second, so that the caller can honour a cancel request before the node would
+/// kill its engine. A node of a release without locks gives kUnknownKind.
+[[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> call_node(node::Core* core,
+                                                                            NodeId node,
+                                                                            Buffer body);
+
+}  // namespace dlog::lockmanager

@@ -1,0 +1,145 @@
+#include "supervisor/requests/lock_calls.h"
+
+#include <cstddef>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "ipc/log_messages.h"
+#include "ipc/node_messages.h"
+#include "locking/mode.h"
+#include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// A limit that a well-behaved engine never reaches.
+constexpr std::size_t kLockingTransactionsMax = 16;
+
+static_assert(ipc::kLockKeysMax <= lockmanager::kKeysMax);
+
+std::unexpected<contract::Error> invalid_lock_request() {
+    return contract::fail(sqlstate::kInternalError, "invalid lock request from the SQL engine");
+}
+
+}  // namespace
+
+bool LockCalls::takes(const ipc::ToNode& request) {
+    return std::holds_alternative<ipc::AcquireLocks>(request) ||
+           std::holds_alternative<ipc::UndoLocks>(request);
+}
+
+void LockCalls::handle(FromEngine request) {
+    log_.core().ports.spawn.spawn(serve_request(this, std::move(request)));
+}
+
+port::Task<void> LockCalls::serve_request(LockCalls* self, FromEngine request) {
+    const port::Gate::Hold hold = self->calls_.enter();
+    const std::size_t size = request.bytes.size() + request.payload.size();
+    self->link_.hold(size);
+    Response response;
+    if (self->calls_.is_closed()) {
+        response = contract::fail(sqlstate::kAdminShutdown, "the session has ended");
+    } else if (const auto* const wanted = std::get_if<ipc::AcquireLocks>(&request.message)) {
+        response = co_await self->acquire(wanted);
+    } else {
+        response = co_await self->undo(std::get<ipc::UndoLocks>(request.message));
+    }
+    self->link_.release(size);
+    if (request.address.call == 0) co_return;
+    (void)self->link_.send(request.address,
+                           response ? *std::move(response) : ipc::to_message(response.error()));
+}
+
+contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks& request) const {
+    const auto mode = static_cast<locking::Mode>(request.mode);
+    const auto wait = static_cast<contract::LockWait>(request.wait);
+    const bool has_valid_rows = locking::is_row_mode(mode) && request.grants_max > 0 &&
+                                request.keys.size() <= ipc::kLockKeysMax;
+    if (!locking::is_mode(request.mode) || request.wait < 0 || wait > contract::LockWait::kSkip ||
+        !(request.is_table || has_valid_rows))
+        return invalid_lock_request();
+    DLOG_TRY(log_.check_write(request.topic));
+    if (!is_there(log_.core(), request.topic, request.topic_id))
+        return std::unexpected(was_dropped(request.topic));
+    lockmanager::LockCall call{
+        .topic = log_.core().view->find(std::string_view(request.topic))->topic->id,
+        .options = {mode, wait, request.timeout_ms, static_cast<std::uint64_t>(request.step)},
+        .may_wait = request.may_wait};
+    if (!request.is_table) call.grants_max = static_cast<std::size_t>(request.grants_max);
+    return call;
+}
+
+port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* request) {
+    // The engine does not wait for a release, and this request may be for the same rows.
+    while (releases_.held() > 0) co_await releases_.left().wait();
+    DLOG_CO_TRY_ASSIGN(const lockmanager::LockCall call, check(*request));
+    if (!transactions_.contains(request->transaction)) {
+        if (transactions_.size() >= kLockingTransactionsMax) co_return invalid_lock_request();
+        lockmanager::Requester requester{.process = process_,
+                                         .user = log_.privileges().caller().principal.text(),
+                                         .is_interrupted = log_.interruption()};
+        transactions_.emplace(request->transaction,
+                              std::make_shared<Open>(log_.core().part<lockmanager::LockManager>(),
+                                                     std::move(requester)));
+    }
+    const std::shared_ptr<Open> open = transactions_.at(request->transaction);
+    if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
+    std::vector<ByteView> keys;
+    for (const auto& one : request->keys) keys.push_back(one.key);
+    auto locking = request->is_table ? open->locks.lock_table(call, request->is_keyed)
+                                     : open->locks.lock_rows(call, keys);
+    const contract::Result<lockmanager::LockProgress> progress = co_await std::move(locking);
+    open->is_busy = false;
+    if (!progress) co_return std::unexpected(progress.error());
+    ipc::LockGrants response;
+    response.must_wait = progress->must_wait;
+    response.has_remote_locks = open->locks.has_remote_locks();
+    for (const auto& [is_granted, latest] : progress->grants)
+        response.grants.push_back({is_granted, latest});
+    co_return response;
+}
+
+port::Task<LockCalls::Response> LockCalls::undo(ipc::UndoLocks request) {
+    const auto found = transactions_.find(request.transaction);
+    if (found == transactions_.end()) co_return ipc::Done();
+    const std::shared_ptr<Open> open = found->second;
+    if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
+    if (request.is_end) {
+        const port::Gate::Hold hold = releases_.enter();
+        transactions_.erase(found);
+        co_await open->locks.release();
+    } else {
+        co_await open->locks.roll_back_to(static_cast<std::uint64_t>(request.step));
+    }
+    open->is_busy = false;
+    co_return ipc::Done();
+}
+
+void LockCalls::wake() {
+    // A woken request continues within the call, so iterate over a copy.
+    const auto transactions = transactions_;
+    for (const auto& [number, open] : transactions) open->locks.wake();
+}
+
+void LockCalls::describe(contract::SessionInfo& session) const {
+    for (const auto& [number, open] : transactions_) open->locks.describe(session);
+}
+
+port::Task<void> LockCalls::close() {
+    calls_.close();
+    wake();
+    while (calls_.held() > 0) co_await calls_.left().wait();
+}
+
+port::Task<void> LockCalls::release_locks() {
+    const auto transactions = std::exchange(transactions_, {});
+    for (const auto& [number, open] : transactions) co_await open->locks.release();
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,95 @@
+"""Row locks beside advisory locks, engines and the system views. src/query/lockmanager tests failovers."""
+
+import contextlib
+import os
+import signal
+
+import pytest
+from isolation_specs import WAITS, Session
+from node import Node, NodeCluster
+from sql_clients import connect
+from waiting import eventually
+
+LOCK_ROW = "BEGIN; SELECT id FROM t WHERE id = 1 FOR UPDATE"
+
+
+@pytest.fixture
+def session():
+    """Opens sessions that end with the test."""
+    with contextlib.ExitStack() as stack:
+        yield lambda node: stack.enter_context(
+            contextlib.closing(Session(connect(node), stack.enter_context(contextlib.closing(connect(node)))))
+        )
+
+
+@pytest.fixture(scope="module")
+def node():
+    with Node() as running:
+        with connect(running) as connection:
+            connection.execute("CREATE TABLE t (id INT PRIMARY KEY)")
+            connection.execute("INSERT INTO t VALUES (1)")
+        yield running
+
+
+def run(session: Session, statement: str, expects_wait: bool = False) -> str:
+    session.send(statement)
+    return session.outcome(expects_wait)
+
+
+def result_of(session: Session) -> str:
+    eventually(lambda: session.has_returned(wait_s=0.05), "the wait ends")
+    return session.result
+
+
+def test_the_system_views_and_metrics_show_a_wait(node, session):
+    holder, waiter = session(node), session(node)
+    assert run(holder, LOCK_ROW) == "1"
+    assert run(waiter, LOCK_ROW, expects_wait=True) == WAITS
+    activity = f"SELECT wait_event, pg_blocking_pids(pid) FROM pg_stat_activity WHERE pid = {waiter.pid}"
+    assert holder.monitor.execute(activity).fetchall() == [("tuple", [holder.pid])]
+    locks = "SELECT pid, locktype, mode, granted FROM pg_locks WHERE relation = 't'::regclass"
+    assert set(holder.monitor.execute(locks)) == {
+        (holder.pid, "relation", "RowExclusiveLock", True),
+        (waiter.pid, "relation", "RowExclusiveLock", True),
+        (waiter.pid, "tuple", "ExclusiveLock", False),
+    }
+    assert (node.metric("dlog_sql_locks_held"), node.metric("dlog_sql_lock_waiters")) == (3, 1)
+    waiter.vanish()
+    eventually(lambda: node.metric("dlog_sql_locks_held"), "the vanished waiter leaves", equals=2)
+    assert run(holder, "COMMIT") == "COMMIT"
+    eventually(lambda: node.metric("dlog_sql_locks_held"), "all locks are released", equals=0)
+
+
+def test_a_deadlock_of_a_row_lock_and_an_advisory_lock_is_detected(node, session):
+    first, second = session(node), session(node)
+    assert run(first, LOCK_ROW) == "1"
+    run(second, "SELECT pg_advisory_lock(1)")
+    assert run(second, LOCK_ROW, expects_wait=True) == WAITS
+    first.send("SELECT pg_advisory_lock(1)")
+    assert result_of(first) == "error 40P01"
+    assert f"Process {first.pid} waits for an advisory lock; blocked by process {second.pid}." in first.message
+    assert result_of(second) == "1"
+    assert node.metric("dlog_sql_deadlocks_total") == 1
+
+
+def test_locks_and_waits_end_with_their_engine(node, session):
+    holder, waiter = session(node), session(node)
+    assert run(holder, LOCK_ROW) == "1"
+    assert run(waiter, LOCK_ROW, expects_wait=True) == WAITS
+    (engine,) = node.engines
+    os.kill(engine, signal.SIGKILL)
+    eventually(lambda: node.metric("dlog_sql_locks_held"), "all locks are released", equals=0)
+    assert run(session(node), f"{LOCK_ROW} NOWAIT") == "1"
+
+
+@pytest.mark.full
+def test_a_deadlock_of_advisory_locks_on_two_nodes_is_detected(tmp_path, session):
+    with NodeCluster(tmp_path) as cluster:
+        first, second = session(cluster.nodes[1]), session(cluster.nodes[2])
+        run(first, "BEGIN; SELECT pg_advisory_xact_lock(1)")
+        run(second, "BEGIN; SELECT pg_advisory_xact_lock(2)")
+        assert run(first, "SELECT pg_advisory_xact_lock(2)", expects_wait=True) == WAITS
+        second.send("SELECT pg_advisory_xact_lock(1)")
+        assert result_of(second) == "error 40P01"
+        run(second, "ROLLBACK")
+        assert not result_of(first).startswith("error")
