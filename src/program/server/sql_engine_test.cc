@@ -6,6 +6,7 @@
 #include <string>
 #include <variant>
 
+#include "locking/mode.h"
 #include "server/testing_engine.h"
 
 namespace dlog::supervisor::testing {
@@ -178,6 +179,44 @@ TEST_CASE("an engine that dies takes back what it has not committed") {
     CHECK(node.ask() == "0");
 }
 
+/// Sends a lock request for the key "k" of "t", and returns "granted", "busy" or the SQLSTATE.
+Task<std::string> lock_key(Engine* engine, std::int64_t transaction,
+                           void (*change)(ipc::AcquireLocks&) = nullptr) {
+    ipc::AcquireLocks request;
+    request.transaction = transaction;
+    request.topic = "t";
+    request.topic_id = engine->topic_id;
+    request.mode = static_cast<std::int8_t>(locking::Mode::kExclusive);
+    request.grants_max = 1;
+    request.keys.push_back({as_bytes("k")});
+    if (change != nullptr) change(request);
+    const auto response = co_await engine->call(request);
+    if (const auto* const failed = std::get_if<ipc::Failed>(&response.value().message))
+        co_return failed->sqlstate;
+    co_return std::get<ipc::LockGrants>(response->message).must_wait ? "busy" : "granted";
+}
+
+TEST_CASE("the node validates lock requests, and releases a dead engine's locks") {
+    Node node([](Engine* engine) -> Task<void> {
+        co_await begin_with_topic(engine);
+        CHECK(co_await lock_key(engine, 1) == "granted");
+        CHECK(co_await lock_key(engine, 2) == "busy");
+        CHECK(co_await lock_key(engine, 2, [](auto& one) { one.mode = 5; }) == "XX000");
+        CHECK(co_await lock_key(engine, 2, [](auto& one) { one.keys.resize(2000); }) == "XX000");
+        CHECK(co_await lock_key(engine, 2, [](auto& one) { one.topic_id = "old"; }) == "40001");
+        for (int number = 3; number <= 16; ++number) (void)co_await lock_key(engine, number);
+        CHECK(co_await lock_key(engine, 17) == "XX000");
+        engine->die();
+    });
+    (void)node.ask();
+    node.script = [](Engine* engine) -> Task<void> {
+        (void)co_await engine->await<ipc::Advance>();
+        (void)co_await engine->find_topic();
+        co_await engine->answer(co_await lock_key(engine, 1), wire::Next::kEnd);
+    };
+    CHECK(node.ask() == "granted");
+}
+
 TEST_CASE("after an engine's death during COMMIT nobody says that it failed") {
     Script script = nullptr;
     SUBCASE("while the log commits") {
@@ -205,10 +244,9 @@ TEST_CASE("a commit that a call leaves undecided is sent again, and written once
         co_await begin_with_topic(engine);
         do {
             const auto told = co_await engine->call(write_to(engine, true));
-            std::string word = "failed";
-            if (std::holds_alternative<ipc::Appended>(told.value().message)) word = "appended";
-            if (std::holds_alternative<ipc::Done>(told.value().message)) word = "sent";
-            co_await engine->answer(word);
+            const auto* const appended = std::get_if<ipc::Appended>(&told.value().message);
+            co_await engine->answer(
+                appended == nullptr ? "failed" : std::to_string(appended->runs.at(0).first));
         } while (co_await engine->await<ipc::Advance>());
     });
     const std::unique_ptr<Session> session = node.open();
@@ -216,10 +254,10 @@ TEST_CASE("a commit that a call leaves undecided is sent again, and written once
         node.run(node.advance(session.get()));
         return node.answer;
     };
-    CHECK(commit() == "appended");
+    CHECK(commit() == "0");
     node.cluster.host.disk().stall(node.ports().clock.now() + seconds(5));
-    CHECK(commit() == "sent");
-    CHECK(commit() == "appended");
+    CHECK(commit() == "1");
+    CHECK(commit() == "2");
     node::Core& core = *node.cluster.program().node->cores()[0];
     const TopicId topic = core.view->find(std::string_view("t"))->topic->id;
     CHECK(core.shard.find(topic, PartitionId(0))->high_watermark() == Offset(3));

@@ -25,7 +25,7 @@ namespace dlog::lockmanager {
 ///
 /// A lock of another node's transaction cannot leak. It is dropped when the failure detector
 /// reports that node, when the node says that the transaction has ended, and when the node does not
-/// respond to that question.
+/// respond to repeated checks.
 class LeaderLocks {
   public:
     explicit LeaderLocks(node::Core& core) : core_(core) {}
