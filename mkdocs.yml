@@ -45,6 +45,7 @@ nav:
       - Query with SQL:
           - sql.md
           - postgres.md
+          - transactions.md
           - live.md
           - flink-and-streams.md
           - columns.md
@@ -138,4 +139,5 @@ nav:
           - decisions/0036-compaction-strategies.md
           - decisions/0037-build-and-tests.md
           - decisions/0038-postgresql-grammar.md
+          - decisions/0039-group-commit.md
   - FAQ: faq.md

@@ -69,7 +69,11 @@ func TestASQLTransactionCommitsRollsBackOrConflicts(t *testing.T) {
 	failure := errors.New("the caller's own error")
 	is(t, add(func(*dlog.SQLTx) error { return failure }), failure)
 	is(t, add(func(tx *dlog.SQLTx) error { tx.Exec(ctx, "SELECT error('ignored')"); return nil }), dlog.ErrUsage)
-	is(t, add(func(*dlog.SQLTx) error { return errorOf(client.Exec(ctx, "UPDATE t SET n = 10")) }), dlog.ErrConflict)
+	is(t, client.TransactSQL(ctx, func(tx *dlog.SQLTx) error {
+		must(tx.Exec(ctx, "SELECT n FROM t"))
+		must(client.Exec(ctx, "UPDATE t SET n = 10"))
+		return errorOf(tx.Exec(ctx, "UPDATE t SET n = n + 1"))
+	}), dlog.ErrConflict)
 	is(t, add(func(*dlog.SQLTx) error { return nil }), nil)
 	equal(t, scalar(t, client, "SELECT n FROM t"), any(int64(11)))
 }

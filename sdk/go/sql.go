@@ -384,7 +384,7 @@ func (tx *SQLTx) QuerySQL(ctx context.Context, query string, arguments ...any) (
 }
 
 // TransactSQL commits the statements of run, or rolls back if it fails or panics. Call it again after [ErrConflict].
-// It fails with [ErrOutcomeUnknown] if the commit was not acknowledged.
+// The isolation level is REPEATABLE READ. It fails with [ErrOutcomeUnknown] if the commit was not acknowledged.
 func (c *Client) TransactSQL(ctx context.Context, run func(*SQLTx) error) error {
 	s, err := c.borrow(ctx, c.sessions)
 	if err != nil {
@@ -405,7 +405,7 @@ func (c *Client) TransactSQL(ctx context.Context, run func(*SQLTx) error) error 
 	}()
 	limited, cancel := c.bound(ctx, c.config.Timeout)
 	defer cancel()
-	if _, err := s.pooled.Exec(limited, "BEGIN"); err != nil {
+	if _, err := s.pooled.Exec(limited, "BEGIN ISOLATION LEVEL REPEATABLE READ"); err != nil {
 		return translate(err, "begin a transaction", reads)
 	}
 	if err := run(tx); err != nil {

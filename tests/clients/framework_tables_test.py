@@ -12,6 +12,7 @@ from dlog_command import dlog
 from node import Node
 from postgresql import PostgreSql
 from sql_clients import connect
+from waiting import eventually
 
 TRANSCRIPTS = sorted((pathlib.Path(__file__).parent / "transcripts").glob("*.sql"))
 each_transcript = pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
@@ -75,19 +76,31 @@ def race(node: Node, first: str, second: str) -> list[str]:
         return [answer(connection, "COMMIT")[0] for connection in (one, other)]
 
 
+def overlap(node: Node, first: str, second: str) -> list[str]:
+    """Runs the second statement, which may wait, while the first commits. Returns the second's response."""
+    with connect(node) as one, connect(node) as other, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        one.execute("BEGIN")
+        one.execute(first)
+        response = pool.submit(answer, other, second)
+        waiting = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+        eventually(lambda: response.done() or one.execute(waiting).fetchall(), "the statement ends or waits")
+        one.execute("COMMIT")
+        return response.result()
+
+
 def test_of_two_transactions_that_break_a_constraint_together_one_fails(node):
     with connect(node) as connection:
         connection.execute("CREATE TABLE teams (id int PRIMARY KEY, name text UNIQUE)")
         connection.execute("CREATE TABLE players (id int PRIMARY KEY, team int REFERENCES teams)")
         connection.execute("INSERT INTO teams VALUES (1, 'a'), (2, 'b'), (3, 'c')")
-    both, one = ["COMMIT", "COMMIT"], ["COMMIT", "ERROR 40001"]
-    assert race(node, "INSERT INTO teams VALUES (4, 'x')", "INSERT INTO teams VALUES (5, 'x')") == one
+    both, duplicate, dangling = ["COMMIT", "COMMIT"], ["ERROR 23505"], ["ERROR 23503"]
+    assert overlap(node, "INSERT INTO teams VALUES (4, 'x')", "INSERT INTO teams VALUES (5, 'x')") == duplicate
     assert race(node, "INSERT INTO teams VALUES (6, 'y')", "INSERT INTO teams VALUES (7, 'z')") == both
-    assert race(node, "INSERT INTO players VALUES (1, 1)", "DELETE FROM teams WHERE id = 1") == one
-    assert race(node, "DELETE FROM teams WHERE id = 2", "INSERT INTO players VALUES (2, 2)") == one
+    assert overlap(node, "INSERT INTO players VALUES (1, 1)", "DELETE FROM teams WHERE id = 1") == dangling
+    assert overlap(node, "DELETE FROM teams WHERE id = 2", "INSERT INTO players VALUES (2, 2)") == dangling
     assert race(node, "INSERT INTO players VALUES (3, 3)", "INSERT INTO players VALUES (4, 3)") == both
     assert race(node, "INSERT INTO players VALUES (5, 3)", "UPDATE teams SET name = 'd' WHERE id = 3") == both
-    assert race(node, "TRUNCATE teams CASCADE", "INSERT INTO players VALUES (6, 3)") == one
+    assert overlap(node, "TRUNCATE teams CASCADE", "INSERT INTO players VALUES (6, 3)") == dangling
 
 
 @pytest.mark.parametrize("is_altered_first", [True, False])

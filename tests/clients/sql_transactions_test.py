@@ -97,18 +97,21 @@ def test_many_rows_go_to_the_log_before_commit(ann, bob):
     assert rows(bob, "SELECT count(*) FROM many") == [(4000,)]
 
 
-def test_of_two_that_lock_a_row_one_commits(ann, bob):
+def test_the_second_to_lock_a_row_waits_and_sees_the_change(ann, bob):
     ann.execute("CREATE TABLE rooms (id BIGINT PRIMARY KEY, beds BIGINT)")
-    ann.execute("CREATE TABLE guests (name TEXT)")
     ann.execute("INSERT INTO rooms VALUES (1, 1)")
-    for connection in (ann, bob):
-        connection.execute("BEGIN")
-        assert connection.execute("SELECT beds FROM rooms WHERE id = %s FOR UPDATE", [1]).fetchall() == [(1,)]
-        connection.execute("INSERT INTO guests VALUES ('somebody')")
-    ann.execute("COMMIT")
-    with pytest.raises(errors.SerializationFailure):
-        bob.execute("COMMIT")
-    assert rows(bob, "SELECT beds, (SELECT count(*) FROM guests) FROM rooms") == [(1, 1)]
+    lock = "SELECT beds FROM rooms WHERE id = 1 FOR UPDATE"
+    ann.execute("BEGIN")
+    assert rows(ann, lock) == [(1,)]
+    for setting, error in (("lock_timeout", errors.LockNotAvailable), ("statement_timeout", errors.QueryCanceled)):
+        with pytest.raises(error), bob.transaction():
+            bob.execute(f"SET LOCAL {setting} = 200")
+            bob.execute(lock)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        second = pool.submit(rows, bob, lock)
+        ann.execute("UPDATE rooms SET beds = 0")
+        ann.execute("COMMIT")
+        assert second.result(PATIENCE_S) == [(0,)]
 
 
 def test_modes_are_shown_and_misplaced_statements_warn(ann):

@@ -50,7 +50,7 @@ def step(connection, t: Transaction, rng: random.Random) -> None:
 def transact(connection, t: Transaction, rng: random.Random) -> None:
     """Sets the outcome, but where the connection ended before COMMIT was answered."""
     try:
-        connection.execute("BEGIN")
+        connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
         for _ in range(rng.randrange(1, 5)):
             step(connection, t, rng)
     except psycopg.Error:

@@ -111,9 +111,9 @@ def test_a_failed_sql_transaction_writes_nothing(client, name):
     client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT); INSERT INTO {name} VALUES (1, 0)")
     update, select = f"UPDATE {name} SET n = n + %s", f"SELECT n FROM {name}"
     with pytest.raises(dlog.ConflictError), client.sql_transaction() as transaction:
-        transaction.execute(update, [10])
+        assert transaction.query_sql(select).scalar() == 0
         assert client.execute(update, [1]).rowcount == 1
-        assert transaction.query_sql(select).scalar() == 10
+        transaction.execute(update, [10])
     with pytest.raises(dlog.UsageError, match="cannot commit"), client.sql_transaction() as transaction:
         transaction.execute(update, [100])
         with pytest.raises(dlog.NotFoundError):

@@ -122,7 +122,7 @@ TEST_CASE("lines that name no column, or are of an unknown kind, harm nothing an
 TEST_CASE("a transaction that makes an index keeps its rows, and the indexes of others") {
     Shop shop;
     TestingSession other(shop.log);
-    REQUIRE(shop.sql("BEGIN") == "");
+    REQUIRE(shop.sql(kBeginRepeatableRead) == "");
     REQUIRE(shop.sql("SELECT count(*) FROM sales") == "0\n");
     REQUIRE(other("INSERT INTO sales (id) VALUES (1)") == "");
     REQUIRE(other("CREATE INDEX a ON sales (city)") == "");

@@ -40,6 +40,9 @@ class TransactionControl {
     /// Outside a transaction, the isolation level and the read-only mode are the session's
     /// defaults.
     [[nodiscard]] virtual bool is_serializable() const = 0;
+    /// True in a transaction block whose statements each take their own snapshot.
+    [[nodiscard]] virtual bool is_read_committed() const = 0;
+    [[nodiscard]] virtual bool has_savepoints() const = 0;
     virtual void expect_writable(const std::string& command) const = 0;
     /// Does nothing if the part has already joined. Outside a transaction block, it only calls
     /// `end`. Any thread of a running statement may call it.

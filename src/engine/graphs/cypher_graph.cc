@@ -322,7 +322,7 @@ bool StoredGraph::write(std::vector<cypher::ElementChange> changes,
     }
     if (!is_free) return false;
     context_.RunFunctionInTransaction(
-        [&] { log_transaction(context_).changes(graph_.topic).add(std::move(all)); }, false);
+        [&] { log_transaction(context_).change_rows(graph_.topic, std::move(all)); }, false);
     return true;
 }
 

@@ -340,11 +340,11 @@ TEST_CASE("statements that see a large graph at different times share its indexe
         call("large", "MATCH p = shortestPath((:N {i: 1})-[*]->(:N {i: 8191})) RETURN length(p)");
     TestingSession early(log);
     TestingSession late(log);
-    CHECK(early("BEGIN") == "");
+    CHECK(early(kBeginRepeatableRead) == "");
     CHECK(early(length) == "24\n");
     CHECK(writer(call("large", "MATCH (a:N {i: 1}), (b:N {i: 4095}) CREATE (a)-[:NEXT]->(b)")) ==
           "");
-    CHECK(late("BEGIN") == "");
+    CHECK(late(kBeginRepeatableRead) == "");
     CHECK(late("SELECT count(*) FROM large WHERE id = 1") == "1\n");
     CHECK(writer(call("large", "MATCH (:N {i: 8190})-[r:NEXT]->() DELETE r")) == "");
     CHECK(writer(length) == "");

@@ -312,7 +312,7 @@ TEST_CASE("random patterns about one entity hold now, in the past, and in an old
         past.push_back(facts);
         if (step % 20 == 0) {
             REQUIRE(old("COMMIT") == "");
-            REQUIRE(old("BEGIN") == "");
+            REQUIRE(old(kBeginRepeatableRead) == "");
             at_begin = facts;
         }
         compare_one(sql, patterns.about_one(), "", facts);

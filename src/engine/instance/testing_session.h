@@ -18,6 +18,8 @@ namespace dlog::contract {
 /// The number of rows in DuckDB's smallest row group.
 inline constexpr std::int64_t kRowGroup = 2048;
 
+inline constexpr const char* kBeginRepeatableRead = "BEGIN ISOLATION LEVEL REPEATABLE READ";
+
 /// One engine for the whole program, never destroyed: DuckDB's shutdown needs thread-local data of
 /// the main thread, which is destroyed before static objects are.
 inline Engine& testing_engine() {

@@ -1,5 +1,7 @@
 /// INSERT and CREATE TABLE AS for topics: converts rows to records and stages them. The records
 /// become visible at COMMIT.
+#include "operators/insert.h"
+
 #include <algorithm>
 
 #include <duckdb/common/types/column/column_data_collection.hpp>
@@ -29,6 +31,51 @@ std::size_t payload_bytes(const contract::NewRecord& record) {
     return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
 }
 
+/// Converts one statement's rows to records, and stages them.
+class RecordAppender {
+  public:
+    RecordAppender(ClientContext& context, LogTable& table)
+        : context_(context), table_(table), rows_(table), collector_(context, table) {}
+
+    /// Fits `rows` to their columns' types in place.
+    void add(duckdb::DataChunk& rows) {
+        fit_columns(context_, table_, rows, false);
+        rows_.read(context_, rows);
+        collector_.add_after(rows);
+        for (idx_t row = 0; row < rows.size(); ++row) {
+            bytes_ += payload_bytes(records_.emplace_back(rows_.record(row)));
+            if (records_.size() >= kRecordsAtOnce || bytes_ >= kBytesAtOnce) flush();
+        }
+    }
+
+    void finish() {
+        flush();
+        auto& transaction = LogTransaction::of(context_, table_.ParentCatalog());
+        transaction.staged().show_added();
+        // This makes the statement wait for LOCK TABLE. With several partitions it would also wait
+        // for the leaders of those that it does not write to.
+        if (table_.topic()->partition_count == 1)
+            transaction.locks().request_table(table_.topic(),
+                                              {contract::LockMode::kIntentionExclusive});
+        collector_.finish();
+    }
+
+  private:
+    void flush() {
+        if (records_.empty()) return;
+        auto& log = LogTransaction::of(context_, table_.ParentCatalog()).staged();
+        value_or_raise(log.add(std::exchange(records_, {}), !context_.transaction.IsAutoCommit()));
+        bytes_ = 0;
+    }
+
+    ClientContext& context_;
+    LogTable& table_;
+    RowRecords rows_;
+    RowCollector collector_;
+    std::vector<contract::NewRecord> records_;
+    std::size_t bytes_ = 0;
+};
+
 /// The sink of an INSERT plan. Consumes all rows, then returns the row count, or the rows
 /// themselves for RETURNING.
 class AppendOperator : public duckdb::PhysicalOperator {
@@ -52,31 +99,21 @@ class AppendOperator : public duckdb::PhysicalOperator {
         return state;
     }
 
-    duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, duckdb::DataChunk& rows,
+    duckdb::SinkResultType Sink(duckdb::ExecutionContext& /*context*/, duckdb::DataChunk& rows,
                                 duckdb::OperatorSinkInput& input) const override {
         auto& state = input.global_state.Cast<State>();
-        fit_columns(context.client, state.table, rows, false);
+        state.appender.add(rows);
+        state.count += rows.size();
         if (state.returned) state.returned->Append(rows);
-        state.rows.read(context.client, rows);
-        state.collector.add_after(rows);
-        for (idx_t row = 0; row < rows.size(); ++row) {
-            state.records.push_back(state.rows.record(row));
-            state.bytes += payload_bytes(state.records.back());
-            ++state.count;
-            if (state.records.size() >= kRecordsAtOnce || state.bytes >= kBytesAtOnce)
-                flush(context.client, state);
-        }
         return duckdb::SinkResultType::NEED_MORE_INPUT;
     }
 
     duckdb::SinkFinalizeType Finalize(duckdb::Pipeline& /*pipeline*/, duckdb::Event& /*event*/,
-                                      ClientContext& context,
+                                      ClientContext& /*context*/,
                                       duckdb::OperatorSinkFinalizeInput& input) const override {
         auto& state = input.global_state.Cast<State>();
-        flush(context, state);
-        LogTransaction::of(context, state.table.ParentCatalog()).staged().show_added();
+        state.appender.finish();
         if (state.returned) state.returned->InitializeScan(state.returning);
-        state.collector.finish();
         return duckdb::SinkFinalizeType::READY;
     }
 
@@ -96,24 +133,12 @@ class AppendOperator : public duckdb::PhysicalOperator {
 
   private:
     struct State : duckdb::GlobalSinkState {
-        State(ClientContext& context, LogTable& to) : table(to), rows(to), collector(context, to) {}
-        LogTable& table;
-        RowRecords rows;
-        RowCollector collector;
-        std::vector<contract::NewRecord> records;
-        std::size_t bytes = 0;
+        State(ClientContext& context, LogTable& table) : appender(context, table) {}
+        RecordAppender appender;
         std::size_t count = 0;
         std::optional<duckdb::ColumnDataCollection> returned;
         duckdb::ColumnDataScanState returning;
     };
-
-    static void flush(ClientContext& context, State& state) {
-        if (state.records.empty()) return;
-        auto& log = LogTransaction::of(context, state.table.ParentCatalog()).staged();
-        value_or_raise(
-            log.add(std::exchange(state.records, {}), !context.transaction.IsAutoCommit()));
-        state.bytes = 0;
-    }
 
     std::function<LogTable&(ClientContext&)> table_;
     const bool is_returning_;
@@ -132,6 +157,12 @@ void drop_defaults(duckdb::LogicalInsert& op) {
 }
 
 }  // namespace
+
+void append_rows(ClientContext& context, LogTable& table, duckdb::DataChunk& rows) {
+    RecordAppender appender(context, table);
+    appender.add(rows);
+    appender.finish();
+}
 
 duckdb::PhysicalOperator& WritableCatalog::PlanInsert(
     ClientContext& /*context*/, duckdb::PhysicalPlanGenerator& planner, duckdb::LogicalInsert& op,

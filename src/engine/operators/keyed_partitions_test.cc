@@ -123,7 +123,8 @@ TEST_CASE_FIXTURE(Spread, "a record in the wrong partition is a row without a ke
     }
 }
 
-TEST_CASE_FIXTURE(Spread, "a locked row conflicts with changes of that row alone") {
+TEST_CASE_FIXTURE(Spread, "a lost lock conflicts with changes of that row alone") {
+    log->disable_locks();
     for (int id = 1; id <= 8; ++id) {
         CAPTURE(id);
         REQUIRE(sql("BEGIN") == "");

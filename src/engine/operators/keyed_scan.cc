@@ -346,7 +346,7 @@ void return_deleted(duckdb::LogicalDelete& remove) {
 
 void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOperator>& plan,
               std::vector<LogicalOperator*>& above) {
-    place_row_locks(plan);
+    place_row_locks(input.context, plan, above);
     note_temporary_change(input.context, *plan);
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_DELETE) {
         auto& remove = plan->Cast<duckdb::LogicalDelete>();
@@ -396,10 +396,15 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
 // ---- Single-row lookup without a plan
 
 /// Caches the schema in which a session found each table. Searching all schemas is expensive, and
-/// only a DuckDB query such as CREATE TEMP TABLE or SET search_path can change the result.
+/// only a rollback, or a DuckDB query such as CREATE TEMP TABLE, can change the result.
 struct FoundSchemas : duckdb::ClientContextState {
     void QueryBegin(ClientContext& /*context*/) override { by_name.clear(); }
     void QueryEnd() override { by_name.clear(); }
+    using ClientContextState::TransactionRollback;
+    void TransactionRollback(duckdb::MetaTransaction& /*transaction*/,
+                             ClientContext& /*context*/) override {
+        by_name.clear();
+    }
 
     /// Keyed by the schema and table names in the statement. The log's schemas are never destroyed.
     std::map<std::pair<std::string, std::string>, duckdb::SchemaCatalogEntry*> by_name;
@@ -429,8 +434,8 @@ RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckd
 
 }  // namespace
 
-KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
-                             const std::string& name) {
+LogTable* find_log_table(ClientContext& context, const std::string& schema,
+                         const std::string& name) {
     if (!schema.empty() && !duckdb::StringUtil::CIEquals(schema, DEFAULT_SCHEMA) &&
         !duckdb::StringUtil::CIEquals(schema, "public"))
         return nullptr;
@@ -443,12 +448,15 @@ KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
                      ? home->LookupEntry(home->GetCatalogTransaction(context), lookup)
                      : duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup,
                                                  duckdb::OnEntryNotFound::RETURN_NULL);
-    if (!entry || entry->type != duckdb::CatalogType::TABLE_ENTRY) return nullptr;
-    auto& table = entry->Cast<duckdb::TableCatalogEntry>();
-    if (!is_keyed(table)) return nullptr;
-    if (home == nullptr && found->by_name.size() < kFoundSchemasMax)
-        found->by_name.emplace(std::pair(schema, name), &table.schema);
-    return &table.Cast<KeyedTable>();
+    auto* const table = dynamic_cast<LogTable*>(entry.get());
+    if (table != nullptr && home == nullptr && found->by_name.size() < kFoundSchemasMax)
+        found->by_name.emplace(std::pair(schema, name), &table->schema);
+    return table;
+}
+
+KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
+                             const std::string& name) {
+    return dynamic_cast<KeyedTable*>(find_log_table(context, schema, name));
 }
 
 RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
@@ -460,37 +468,41 @@ RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duc
 
 FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
-                     const std::vector<duckdb::idx_t>& columns) {
+                     const std::vector<duckdb::idx_t>& columns, bool will_lock) {
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
-    const contract::Topic& topic = *table.topic();
+    const contract::TopicPtr& topic = table.topic();
     const std::string text = record_key_of(table, key);
-    const std::int32_t home = home_of(text, topic.partition_count);
-    // An autocommit statement needs a snapshot of only the key's partition, unless constraint
-    // checks will read other rows.
-    if (topic.partition_count > 1 && context.transaction.IsAutoCommit() &&
-        topic.constraints.empty())
-        transaction.pin_partition(table.topic(), home);
-    // Needed even for a row that the transaction wrote itself: its first table access fixes the
-    // snapshot for all tables.
-    RowLookup lookup = lookup_in(context, table, columns, {&home, 1});
+    const std::int32_t home = home_of(text, topic->partition_count);
+    const bool is_autocommit = context.transaction.IsAutoCommit();
+    const bool can_renew = transaction.can_renew_snapshot();
     // An autocommit statement needs no read set: it either writes the row that it reads, or writes
     // nothing.
-    if (!context.transaction.IsAutoCommit())
-        transaction.checks().note_key_read(table.topic(), text);
-    if (const RowChange* const change = transaction.changes(table.topic()).find(text)) {
+    if (!is_autocommit) transaction.checks().note_key_read(topic, text);
+    if (const RowChange* const change = transaction.changes(topic).find(text)) {
+        // A lasting snapshot is fixed by the transaction's first table access.
+        if (!can_renew) transaction.snapshot(topic);
         if (!change->value) return {};
         KeyedRows rows(context, table, 1);
         rows.add({.offset = change->expected, .key = change->key, .value = *change->value});
         return {.row = copy_row(rows.chunk(), 0, columns)};
     }
+    // The key's partition is enough for an autocommit statement, and for a row whose lock will
+    // reveal a newer version, unless constraint checks will read other rows.
+    const bool is_pinned = topic->constraints.empty() &&
+                           (is_autocommit ? topic->partition_count > 1 : will_lock && can_renew);
+    if (is_pinned) transaction.pin_partition(topic, home);
     std::vector<duckdb::idx_t> places(columns.size());
     std::iota(places.begin(), places.end(), 0);
     FoundRow found;
-    found.is_known = lookup.find_keys({text}, Making::kAmortized,
-                                      [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
-                                          found.row = copy_row(rows, row, places);
-                                      });
-    return found;
+    const auto take = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+        found.row = copy_row(rows, row, places);
+    };
+    found.is_known =
+        lookup_in(context, table, columns, {&home, 1}).find_keys({text}, Making::kAmortized, take);
+    if (found.row || !is_pinned || is_autocommit) return found;
+    // No lock confirms that a row is absent.
+    transaction.renew_snapshot();
+    return found.is_known ? look_up_row(context, table, key, columns, false) : std::move(found);
 }
 
 std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,

@@ -21,6 +21,9 @@ void register_keyed_tables(duckdb::DBConfig& config);
 void add_changes_function(duckdb::DatabaseInstance& database);
 
 /// Returns null if the name refers to a view, a temporary table or any other object.
+LogTable* find_log_table(duckdb::ClientContext& context, const std::string& schema,
+                         const std::string& name);
+/// Like `find_log_table`, but also returns null for a table without a PRIMARY KEY.
 KeyedTable* find_keyed_table(duckdb::ClientContext& context, const std::string& schema,
                              const std::string& name);
 
@@ -32,10 +35,11 @@ struct FoundRow {
 };
 /// Finds a row by its full primary key in the transaction's snapshot, including its own writes.
 /// `key` has one value of the right type for each of `KeyedTable::key_columns`. The row begins with
-/// `columns`, which are positions in `KeyedRows::types`.
+/// `columns`, which are positions in `KeyedRows::types`. `will_lock` promises that the caller locks
+/// the row.
 FoundRow look_up_row(duckdb::ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
-                     const std::vector<duckdb::idx_t>& columns);
+                     const std::vector<duckdb::idx_t>& columns, bool will_lock = false);
 
 /// Opens a lookup on the transaction's snapshot without its own writes, or on the table as of `at`.
 /// It searches only `partitions`, or all partitions if that is empty.

@@ -68,7 +68,7 @@ TEST_CASE("a transaction sees all tables as they were at its first look") {
     log->forbid("hidden");
     CHECK(sql("INSERT INTO here VALUES (1, 'ann')") == "");
     CHECK(sql("INSERT INTO there VALUES (1, 'bob')") == "");
-    CHECK(sql("BEGIN") == "");
+    CHECK(sql(kBeginRepeatableRead) == "");
     CHECK(sql("SELECT name FROM here") == "ann\n");
     CHECK(other("UPDATE there SET name = 'eve'") == "");
     CHECK(other("SELECT name FROM there") == "eve\n");
@@ -77,11 +77,11 @@ TEST_CASE("a transaction sees all tables as they were at its first look") {
     CHECK(sql("ROLLBACK") == "");
     CHECK(sql("SELECT name FROM there") == "eve\n");
     // A transaction fails if it changes a row that was modified after its snapshot.
-    CHECK(sql("BEGIN") == "");
+    CHECK(sql(kBeginRepeatableRead) == "");
     CHECK(sql("SELECT name FROM here") == "ann\n");
     CHECK(other("UPDATE there SET name = 'dan'") == "");
-    CHECK(sql("UPDATE there SET name = name || '!'") == "");
-    CHECK(sql("COMMIT").substr(0, 5) == "40001");
+    CHECK(sql("UPDATE there SET name = name || '!'").substr(0, 5) == "40001");
+    CHECK(sql("ROLLBACK") == "");
     CHECK(sql("SELECT name FROM there") == "dan\n");
 }
 
@@ -91,7 +91,7 @@ TEST_CASE("a transaction sees a table's columns as they were at its first look")
     TestingSession other(log);
     CHECK(sql("CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)") == "");
     CHECK(sql("INSERT INTO users VALUES (1, 'ann'), (2, 'bob')") == "");
-    CHECK(sql("BEGIN") == "");
+    CHECK(sql(kBeginRepeatableRead) == "");
     CHECK(sql("SELECT * FROM users ORDER BY id") == "1|ann\n2|bob\n");
     CHECK(other("ALTER TABLE users ADD COLUMN age INTEGER") == "");
     // The case of the table name does not matter.
@@ -244,13 +244,14 @@ TEST_CASE("a transaction sees its own changes, and others do not before COMMIT")
     CHECK(sql("SELECT count(*) FROM users") == "2\n");
 }
 
-TEST_CASE("a transaction that another one has overtaken is refused; a statement runs again") {
+TEST_CASE("without locks, an overtaken transaction fails and a statement is retried") {
     const auto log = std::make_shared<TestingLog>();
+    log->disable_locks();
     TestingSession sql(log);
     TestingSession other(log);
     CHECK(sql("CREATE TABLE users (id BIGINT PRIMARY KEY, n BIGINT)") == "");
     CHECK(sql("INSERT INTO users VALUES (1, 0), (2, 0)") == "");
-    CHECK(sql("BEGIN") == "");
+    CHECK(sql(kBeginRepeatableRead) == "");
     CHECK(sql("UPDATE users SET n = n + 1 WHERE id = 1") == "");
     CHECK(other("UPDATE users SET n = n + 10") == "");
     CHECK(sql("SELECT n FROM users ORDER BY id") == "1\n0\n");

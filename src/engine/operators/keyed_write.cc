@@ -206,13 +206,13 @@ class RowWriter {
     /// Adds the buffered changes to the write set. Call this after the last chunk.
     void finish(ClientContext& context, WriteState& state) const {
         check_right(context, table_);
-        Changes& changes =
-            LogTransaction::of(context, table_.ParentCatalog()).changes(table_.topic());
+        auto& transaction = LogTransaction::of(context, table_.ParentCatalog());
+        const contract::TopicPtr& topic = table_.topic();
         // Deletes come before inserts, so that a key can move from one row to another.
-        changes.add(std::exchange(state.removed, {}));
-        changes.add(std::exchange(state.updated, {}));
-        check_new(context, changes, state);
-        changes.add(std::exchange(state.inserted, {}));
+        transaction.change_rows(topic, std::exchange(state.removed, {}));
+        transaction.change_rows(topic, std::exchange(state.updated, {}));
+        check_new(context, transaction, state);
+        transaction.change_rows(topic, std::exchange(state.inserted, {}), !layout_.merged);
         state.collector.finish();
     }
 
@@ -243,21 +243,9 @@ class RowWriter {
     /// Returns the change that deletes the row as it was read.
     RowChange deletion_of(ClientContext& context, DataChunk& chunk, idx_t row) const {
         const auto id = [&](idx_t which) { return chunk.GetValue(layout_.row_ids[which], row); };
-        RowChange old{id(1).GetValue<std::string>(), id(0).GetValue<std::int64_t>()};
-        const auto partition = id(3).GetValue<std::int32_t>();
-        // If the key's text form has escapes, the original bytes must be read from the log.
-        if (old.expected >= 0 && old.key.contains("\\x")) {
-            const auto cursor =
-                LogTransaction::of(context, table_.ParentCatalog())
-                    .log()
-                    .read({.topic = table_.topic(),
-                           .partition = partition,
-                           .range = {.first = old.expected, .end = old.expected + 1}});
-            const contract::RecordsPtr records = value_or_raise(cursor->next());
-            if (records) old.key = records->all().front().key;
-        }
-        old.misplaced = misplaced_in(*table_.topic(), partition, old.key);
-        return old;
+        return deletion_at(LogTransaction::of(context, table_.ParentCatalog()), table_.topic(),
+                           id(1).GetValue<std::string>(), id(3).GetValue<std::int32_t>(),
+                           id(0).GetValue<std::int64_t>());
     }
 
     /// Updates one row. If another client wrote a record key that does not match the key columns,
@@ -321,26 +309,32 @@ class RowWriter {
         return *state.seen;
     }
 
-    void check_new(ClientContext& context, const Changes& changes, const WriteState& state) const {
+    void check_new(ClientContext& context, LogTransaction& transaction,
+                   const WriteState& state) const {
+        const contract::TopicPtr& topic = table_.topic();
+        const Changes& changes = transaction.changes(topic);
         std::unordered_set<std::string_view> added;
         std::vector<std::string> unknown;
         for (const RowChange& row : state.inserted) {
             const RowChange* const own = changes.find(row.key);
             if (!added.insert(row.key).second || (own != nullptr && own->value))
-                reject_key(state, row.key);
+                reject_duplicate_key(*topic, row.key);
             if (own == nullptr) unknown.push_back(row.key);
         }
-        // The log rejects a duplicate key at commit, so an autocommit statement searches for the
-        // duplicate only when it is retried.
-        if (context.transaction.IsAutoCommit() && !SessionState::of(context)->is_rerun) return;
-        if (const auto found = find_row(context, table_, unknown)) reject_key(state, *found);
-    }
-
-    [[noreturn]] void reject_key(const WriteState& state, const std::string& key) const {
-        raise({.sqlstate = sqlstate::kUniqueViolation,
-               .message = "duplicate key value violates unique constraint \"" +
-                          key_index_name(*table_.topic()) + '"',
-               .detail = "Key (" + state.keys.names() + ")=(" + key + ") already exists."});
+        // The lock or the commit detects a duplicate key, so an autocommit statement searches for
+        // the duplicate only when it is retried.
+        const RunningStatement& statement = transaction.session().statement;
+        if (context.transaction.IsAutoCommit() && !statement.is_rerun) return;
+        const auto found = find_row(context, table_, unknown);
+        if (!found) return;
+        if (statement.can_restart) {
+            // Wait for a transaction that may be deleting the row.
+            TransactionLocks& locks = transaction.locks();
+            const auto grants =
+                locks.lock_rows(transaction, topic, {contract::LockMode::kShared}, {&*found, 1});
+            if (grants[0].latest == contract::kNoRecord) locks.reject_stale(*topic);
+        }
+        reject_duplicate_key(*topic, *found);
     }
 
     KeyedTable& table_;
@@ -466,6 +460,21 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
 }
 
 }  // namespace
+
+RowChange deletion_at(LogTransaction& transaction, const contract::TopicPtr& topic, std::string key,
+                      std::int32_t partition, std::int64_t offset) {
+    RowChange old{std::move(key), offset};
+    // If the key's text form has escapes, the original bytes must be read from the log.
+    if (offset >= 0 && old.key.contains("\\x")) {
+        const auto cursor = transaction.log().read({.topic = topic,
+                                                    .partition = partition,
+                                                    .range = {.first = offset, .end = offset + 1}});
+        const contract::RecordsPtr records = value_or_raise(cursor->next());
+        if (records) old.key = records->all().front().key;
+    }
+    old.misplaced = misplaced_in(*topic, partition, old.key);
+    return old;
+}
 
 void change_row(ClientContext& context, KeyedTable& table, Action action, DataChunk& row) {
     const RowWriter writer(table, {.action = action,

@@ -5,6 +5,7 @@
 
 #include "duck/duckdb.h"
 #include "tables/keyed_table.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 
@@ -14,6 +15,10 @@ enum class Action : std::uint8_t { kInsert, kUpdate, kDelete };
 /// an existing row by the row ids with which it was read (`KeyedTable::kRowIds`).
 void change_row(duckdb::ClientContext& context, KeyedTable& table, Action action,
                 duckdb::DataChunk& row);
+
+/// Returns the change that deletes a row, given the row ids with which it was read.
+[[nodiscard]] RowChange deletion_at(LogTransaction& transaction, const contract::TopicPtr& topic,
+                                    std::string key, std::int32_t partition, std::int64_t offset);
 
 /// Inserts rows in the layout that `ddl::Database::copy_rows` describes.
 void insert_copies(duckdb::ClientContext& context, KeyedTable& table,

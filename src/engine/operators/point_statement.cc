@@ -13,6 +13,7 @@
 #include "ddl/column_types.h"
 #include "duck/plain_select.h"
 #include "operators/fixed_values.h"
+#include "operators/insert.h"
 #include "operators/keyed_scan.h"
 #include "tables/keyed_rows.h"
 #include "translate/operand_types.h"
@@ -127,8 +128,9 @@ class PointStatementReader {
         const auto& table = from->Cast<duckdb::BaseTableRef>();
         name_ = table.alias.empty() ? table.table_name : table.alias;
         if (table.at_clause || !table.catalog_name.empty() ||
-            !find(table.schema_name, table.table_name) || !read_key(*condition) ||
-            to_.key.size() != table_->key_columns().size())
+            !find(table.schema_name, table.table_name) || !is_keyed(*table_) ||
+            !read_key(*condition) ||
+            to_.key.size() != table_->Cast<KeyedTable>().key_columns().size())
             return false;
         to_.action = action;
         if (!action) return true;
@@ -141,8 +143,9 @@ class PointStatementReader {
     }
 
     bool find(const std::string& schema, const std::string& name) {
-        table_ = find_keyed_table(context_, schema, name);
-        if (table_ == nullptr || table_->topic()->is_live()) return false;
+        table_ = find_log_table(context_, schema, name);
+        if (table_ == nullptr || table_->topic()->is_live() || table_->topic()->fields.empty())
+            return false;
         types_ = table_->GetTypes();
         to_.schema = schema;
         to_.table = name;
@@ -209,6 +212,13 @@ class PointStatementReader {
                                          const LogicalType& wanted) {
         const ParsedExpression* inner = &expression;
         GivenValue given;
+        if (is_current_timestamp(expression)) {
+            if (wanted != LogicalType::TIMESTAMP && wanted != LogicalType::TIMESTAMP_TZ)
+                return std::nullopt;
+            given.is_now = true;
+            given.type = LogicalType::TIMESTAMP_TZ;
+            return given;
+        }
         // For a DECIMAL column, a numeric parameter keeps the digits of its value.
         const auto* const number =
             wanted.id() == LogicalTypeId::DECIMAL ? numeric_parameter(expression) : nullptr;
@@ -239,6 +249,14 @@ class PointStatementReader {
             return std::nullopt;
         to_.parameter_types[*given.parameter] = given.type;
         return given;
+    }
+
+    /// DuckDB parses the keyword as a column.
+    bool is_current_timestamp(const ParsedExpression& expression) const {
+        if (expression.GetExpressionClass() != ExpressionClass::COLUMN_REF) return false;
+        const auto& names = expression.Cast<duckdb::ColumnRefExpression>().column_names;
+        return names.size() == 1 && StringUtil::CIEquals(names[0], "current_timestamp") &&
+               !column_named(names[0]);
     }
 
     /// Accepts `n + 1`, `n - $1` and similar, where `n` is the assigned column.
@@ -274,7 +292,7 @@ class PointStatementReader {
     ClientContext& context_;
     const duckdb::SQLStatement& statement_;
     PointStatement& to_;
-    KeyedTable* table_ = nullptr;
+    LogTable* table_ = nullptr;
     std::string name_;  ///< the table's name or alias in the statement
     duckdb::vector<LogicalType> types_;
 };
@@ -295,6 +313,10 @@ std::optional<Value> cast(ClientContext& context, const Value& value, const Logi
 
 std::optional<Value> value_as(ClientContext& context, const GivenValue& given,
                               const LogicalType& type, const std::vector<Value>& parameters) {
+    if (given.is_now) {
+        const duckdb::timestamp_tz_t now(context.ActiveTransaction().start_timestamp);
+        return cast(context, Value::TIMESTAMPTZ(now), type);
+    }
     const Value& from = given.parameter ? parameters.at(*given.parameter) : given.constant;
     const auto own = cast(context, from, given.type);
     return own ? cast(context, *own, type) : std::nullopt;
@@ -325,7 +347,7 @@ std::unique_ptr<PointStatement> PointStatement::recognize(ClientContext& context
 
 std::optional<PointStatement::PointResult> PointStatement::run(
     ClientContext& context, const std::vector<Value>& parameters) const {
-    KeyedTable* const from = find_keyed_table(context, schema, table);
+    LogTable* const from = find_log_table(context, schema, table);
     if (from == nullptr || from->topic()->fields != fields) return std::nullopt;
     const auto row_types = from->GetTypes();
     FoundRow found;
@@ -345,7 +367,7 @@ std::optional<PointStatement::PointResult> PointStatement::run(
         const auto most =
             limit ? value_as(context, *limit, LogicalType::BIGINT, parameters) : Value::BIGINT(1);
         if (!most || most->IsNull() || most->GetValue<std::int64_t>() < 1) return std::nullopt;
-        found = look_up_row(context, *from, parts, columns);
+        found = look_up_row(context, from->Cast<KeyedTable>(), parts, columns, action.has_value());
     }
     if (!found.is_known) return std::nullopt;
     if (!action) return PointResult{.row = std::move(found.row)};
@@ -360,7 +382,10 @@ std::optional<PointStatement::PointResult> PointStatement::run(
         const bool is_rounded = action == Action::kUpdate && ddl::precision_of(type);
         found.row->SetValue(column, 0, is_rounded ? fit_value(*value, type) : *value);
     }
-    change_row(context, *from, *action, *found.row);
+    if (is_keyed(*from))
+        change_row(context, from->Cast<KeyedTable>(), *action, *found.row);
+    else
+        append_rows(context, *from, *found.row);
     return PointResult{.changed_count = 1};
 }
 

@@ -1,6 +1,6 @@
 /// A fast path for SELECT, INSERT, UPDATE and DELETE of one row of a keyed table, identified by its
-/// full primary key. Most application statements are of this kind, and DuckDB takes longer to plan
-/// one than everything else takes.
+/// full primary key, and for INSERT of one row into any table. Most application statements are of
+/// this kind, and DuckDB takes longer to plan one than everything else takes.
 #pragma once
 
 #include <cstdint>
@@ -16,10 +16,11 @@
 
 namespace dlog::duck {
 
-/// A value in a statement: a constant or a parameter, optionally inside a CAST.
+/// A value in a statement: a constant or a parameter, optionally inside a CAST, or the time.
 struct GivenValue {
     duckdb::Value constant;
     std::optional<std::size_t> parameter;
+    bool is_now = false;  ///< CURRENT_TIMESTAMP
     /// The value's type before it is cast to the column's type.
     duckdb::LogicalType type;
     /// 1 adds this value to the column's old value, -1 subtracts it, and 0 assigns it.

@@ -129,14 +129,13 @@ TEST_CASE("a statement about one row begins no query of DuckDB's, and asks for o
     CHECK(sql.run("DELETE FROM users WHERE id = $1", {id}).affected == 1);
     CHECK(query_number() - number == 1);
 
-    // Within BEGIN, all tables are read as of the first access.
-    CHECK(sql("BEGIN") == "");
+    // Under REPEATABLE READ, all tables are read as of the first access.
+    CHECK(sql(kBeginRepeatableRead) == "");
     CHECK(sql("SELECT name FROM users WHERE id = $1", {id}) == "");
     CHECK(other("UPDATE others SET name = 'new' WHERE id = 1") == "");
     CHECK(sql("SELECT name FROM others WHERE id = 1") == "old\n");
-    CHECK(sql("UPDATE others SET name = 'own' WHERE id = 1") == "");
-    CHECK(sql("SELECT name FROM others WHERE id = 1") == "own\n");
-    CHECK(sql("COMMIT").substr(0, 5) == "40001");
+    CHECK(sql("UPDATE others SET name = 'own' WHERE id = 1").substr(0, 5) == "40001");
+    CHECK(sql("ROLLBACK") == "");
     CHECK(sql("SELECT name FROM others WHERE id = 1") == "new\n");
     CHECK(sql("CREATE TEMP VIEW others AS SELECT 1 AS id, 'view' AS name") == "");
     CHECK(sql("SELECT name FROM others WHERE id = 1") == "view\n");

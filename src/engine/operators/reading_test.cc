@@ -204,7 +204,7 @@ TEST_CASE("all tables of a statement are read as of one moment, beside a writer"
     }
     CHECK(wrong == 0);
 
-    CHECK(sql("BEGIN") == "");
+    CHECK(sql(kBeginRepeatableRead) == "");
     const auto first = sql("SELECT count(*) FROM a");
     for (int i = 0; i < 20; ++i) CHECK(sql("SELECT count(*) FROM a") == first);
     CHECK(sql("COMMIT") == "");

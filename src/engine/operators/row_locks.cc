@@ -1,10 +1,14 @@
 #include "operators/row_locks.h"
 
 #include <algorithm>
+#include <memory>
+#include <mutex>
+#include <numeric>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include <duckdb/execution/expression_executor.hpp>
 #include <duckdb/parser/expression/list.hpp>
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
@@ -13,15 +17,18 @@
 #include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/list.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
+#include <duckdb/planner/operator/logical_dependent_join.hpp>
 #include <duckdb/planner/operator/logical_filter.hpp>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 #include "base/quotes.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "operators/ctid.h"
+#include "operators/keyed_write.h"
 #include "tables/keyed_table.h"
 #include "tables/read_validation.h"
 #include "tables/transaction.h"
@@ -36,10 +43,15 @@ using duckdb::LogicalType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
 
-/// dlog_lock_clause('FOR UPDATE', 'table named after OF', ...)
+/// dlog_lock_clause('FOR UPDATE', 'NOWAIT', 'table named after OF', ...)
 constexpr const char* kClauseFunction = "dlog_lock_clause";
-/// Locks a row: (offset, 'topic', 'FOR UPDATE'). Returns the offset.
+/// dlog_lock_row(most, 'position key', 'topic', 'FOR UPDATE', 'NOWAIT', ...) locks a row of each
+/// listed table, and returns whether it has. It accepts `most` rows at most, unless that is
+/// negative.
 constexpr const char* kLockFunction = "dlog_lock_row";
+constexpr std::size_t kLockArgumentsPerTable = 4;
+constexpr std::string_view kNoWait = "NOWAIT";
+constexpr std::string_view kSkipLocked = "SKIP LOCKED";
 
 // ---- Step 1: rewrite the locking clauses in the SQL text
 
@@ -126,18 +138,20 @@ class Marker {
         if (strength == nullptr) return;
         if (level.obstacle != nullptr)
             reject(std::string(strength) + " is not allowed with " + level.obstacle);
-        std::string call = ' ' + std::string(kClauseFunction) + "('" + strength + '\'';
+        std::string tables;
         for (bool has_more = token_.is("of"); has_more; has_more = token_.is_sign(',')) {
             step();
-            call += ", " + in_quotes(token_.value(), '\'');
+            tables += ", " + in_quotes(token_.value(), '\'');
             step();
             if (token_.is_sign('.'))
                 raise(sqlstate::kSyntaxError,
                       std::string(strength) + " must specify unqualified relation names");
         }
-        // NOWAIT and SKIP LOCKED are ignored, because row locks never block.
-        if (!take("nowait") && take("skip") && !take("locked"))
+        const std::string wait(take("nowait") ? kNoWait : take("skip") ? kSkipLocked : "");
+        if (wait == kSkipLocked && !take("locked"))
             raise(sqlstate::kSyntaxError, "syntax error: expected LOCKED after SKIP");
+        const std::string call =
+            ' ' + std::string(kClauseFunction) + "('" + strength + "', '" + wait + '\'' + tables;
         edits_.push_back({*level.columns, *level.columns, call + "), "});
         edits_.push_back({first, position(), " "});
     }
@@ -154,19 +168,21 @@ class Marker {
 
 struct Clause {
     std::string strength;
+    std::string wait;
     std::vector<std::string> tables;  ///< empty means all tables
 };
 
 std::optional<Clause> clause_in(const duckdb::ParsedExpression& column) {
     if (column.GetExpressionClass() != ExpressionClass::FUNCTION) return std::nullopt;
     const auto& call = column.Cast<duckdb::FunctionExpression>();
-    if (call.function_name != kClauseFunction || call.children.empty()) return std::nullopt;
+    if (call.function_name != kClauseFunction || call.children.size() < 2) return std::nullopt;
     std::vector<std::string> texts;
     for (const auto& argument : call.children) {
         if (argument->GetExpressionClass() != ExpressionClass::CONSTANT) return std::nullopt;
         texts.push_back(argument->Cast<duckdb::ConstantExpression>().value.ToString());
     }
-    return Clause{.strength = texts[0], .tables = {texts.begin() + 1, texts.end()}};
+    return Clause{
+        .strength = texts[0], .wait = texts[1], .tables = {texts.begin() + 2, texts.end()}};
 }
 
 void add_sort_key(duckdb::SelectNode& select, ExpressionTree key) {
@@ -282,7 +298,8 @@ class ClauseReader {
         duckdb::QueryNode& inner = *from.Cast<duckdb::SubqueryRef>().subquery->node;
         if (inner.type != duckdb::QueryNodeType::SELECT_NODE)
             reject(clause.strength + " is not allowed with UNION/INTERSECT/EXCEPT");
-        lock(inner.Cast<duckdb::SelectNode>(), {.strength = clause.strength, .tables = {}});
+        lock(inner.Cast<duckdb::SelectNode>(),
+             {.strength = clause.strength, .wait = clause.wait, .tables = {}});
     }
 
     void lock_table(duckdb::SelectNode& select, const duckdb::BaseTableRef& table,
@@ -304,14 +321,20 @@ class ClauseReader {
         if (keyed == nullptr) return;
         const bool has_partitions = keyed->topic()->partition_count > 1;
         if (keyed->topic()->find_field("_offset") != nullptr ||
+            keyed->topic()->find_field("_key") != nullptr ||
             (has_partitions && keyed->topic()->find_field("_partition") != nullptr))
-            reject(clause.strength +
-                   " is not supported for a table that declares a column _offset or _partition");
+            reject(
+                clause.strength +
+                " is not supported for a table that declares a column _key, _offset or _partition");
         auto offset = duckdb::make_uniq<duckdb::ColumnRefExpression>("_offset", name);
+        const ExpressionTree place = has_partitions ? with_partition(*offset, kOffsetBits)
+                                                    : ExpressionTree(std::move(offset));
+        const duckdb::ColumnRefExpression key("_key", name);
         duckdb::vector<ExpressionTree> arguments;
-        arguments.push_back(has_partitions ? with_partition(*offset, kOffsetBits)
-                                           : ExpressionTree(std::move(offset)));
-        for (const std::string& text : {keyed->topic()->name, clause.strength})
+        arguments.push_back(
+            duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value::BIGINT(-1)));
+        arguments.push_back(expression_of("$1::VARCHAR || ' ' || $2", {place.get(), &key}));
+        for (const std::string& text : {keyed->topic()->name, clause.strength, clause.wait})
             arguments.push_back(duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(text)));
         add_sort_key(select, duckdb::make_uniq<duckdb::FunctionExpression>(kLockFunction,
                                                                            std::move(arguments)));
@@ -339,32 +362,203 @@ duckdb::unique_ptr<duckdb::Expression>* lock_call_in(duckdb::LogicalOperator& be
     if (!is_lock) return nullptr;
     // The call moves above the projection, so its other arguments must be constant.
     const auto& arguments = column->Cast<duckdb::BoundFunctionExpression>().children;
-    return arguments.at(1)->IsFoldable() && arguments.at(2)->IsFoldable() ? &column : nullptr;
+    const auto is_constant = [](const auto& argument) { return argument->IsFoldable(); };
+    const bool can_move = arguments.size() == 1 + kLockArgumentsPerTable &&
+                          std::all_of(arguments.begin() + 2, arguments.end(), is_constant);
+    return can_move ? &column : nullptr;
 }
 
-void lock_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
-    result.Reference(input.data[0]);
-    ClientContext& context = state.GetContext();
-    if (input.size() == 0) return;
-    SessionState::of(context)->block->expect_writable("SELECT " + input.GetValue(2, 0).ToString());
-    auto& transaction = LogTransaction::of(context);
-    const contract::TopicPtr topic = transaction.find(input.GetValue(1, 0).ToString());
-    if (!topic || !topic->is_keyed()) return;
-    value_or_raise(transaction.staged().check_write(topic));
-    const std::vector<contract::OffsetRange>& ranges = transaction.snapshot(topic);
-    duckdb::UnifiedVectorFormat cells;
-    input.data[0].ToUnifiedFormat(input.size(), cells);
-    std::vector<std::int64_t> places;
-    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
-        const duckdb::idx_t cell = cells.sel->get_index(row);
-        if (!cells.validity.RowIsValid(cell)) continue;  // An outer join found no matching row.
-        // Rows that the transaction has inserted have no record yet.
-        const auto place = duckdb::UnifiedVectorFormat::GetData<std::int64_t>(cells)[cell];
+/// Removes the locking sort keys, and returns one call that locks the rows of all their tables.
+duckdb::unique_ptr<duckdb::BoundFunctionExpression> take_lock_call(duckdb::LogicalOrder& sort) {
+    duckdb::unique_ptr<duckdb::BoundFunctionExpression> all;
+    for (auto& keys = sort.orders; !keys.empty(); keys.pop_back()) {
+        auto* const column = lock_call_in(*sort.children[0], keys.back());
+        if (column == nullptr) break;
+        // The projection now outputs the row's position and key instead of the call.
+        auto call = duckdb::unique_ptr_cast<duckdb::Expression, duckdb::BoundFunctionExpression>(
+            std::move(*column));
+        *column = std::exchange(call->children[1], std::move(keys.back().expression));
+        call->children[1]->return_type = LogicalType::VARCHAR;
+        if (all)
+            std::move(call->children.begin() + 1, call->children.end(),
+                      back_inserter(all->children));
+        else
+            all = std::move(call);
+    }
+    return all;
+}
+
+bool skips_locked_rows(ClientContext& context, const duckdb::BoundFunctionExpression& call) {
+    for (std::size_t i = kLockArgumentsPerTable; i < call.children.size();
+         i += kLockArgumentsPerTable)
+        if (duckdb::ExpressionExecutor::EvaluateScalar(context, *call.children[i]).ToString() ==
+            kSkipLocked)
+            return true;
+    return false;
+}
+
+/// Whether the operator is in a subquery that runs for each row of another query.
+bool runs_per_outer_row(const duckdb::LogicalOperator& plan,
+                        std::span<duckdb::LogicalOperator* const> above) {
+    for (std::size_t i = 0; i < above.size(); ++i) {
+        if (above[i]->type != LogicalOperatorType::LOGICAL_DEPENDENT_JOIN) continue;
+        const auto& join = above[i]->Cast<duckdb::LogicalDependentJoin>();
+        if (join.children[1].get() == (i + 1 < above.size() ? above[i + 1] : &plan) &&
+            !join.correlated_columns.empty())
+            return true;
+    }
+    return false;
+}
+
+/// Returns the number of rows that the LIMIT reads. As in PostgreSQL, OFFSET rows are locked too.
+std::int64_t rows_read_by(const duckdb::LogicalLimit& limit) {
+    constexpr duckdb::idx_t kAll = duckdb::idx_t{1} << 40;
+    const auto count = [](const duckdb::BoundLimitNode& node, duckdb::idx_t if_unset) {
+        if (node.Type() == duckdb::LimitNodeType::UNSET) return if_unset;
+        if (node.Type() != duckdb::LimitNodeType::CONSTANT_VALUE)
+            reject("SKIP LOCKED requires LIMIT and OFFSET to be constants or parameters");
+        return std::min(node.GetConstantValue(), duckdb::idx_t{kAll});
+    };
+    return static_cast<std::int64_t>(count(limit.limit_val, kAll) + count(limit.offset_val, 0));
+}
+
+// ---- Step 4: lock the rows that pass through such a filter
+
+/// Counts the rows that a call of `kLockFunction` has accepted, in all threads.
+struct AcceptedRows : duckdb::FunctionData {
+    struct Counter {
+        std::mutex mutex;
+        std::size_t count = 0;
+    };
+    std::shared_ptr<Counter> counter = std::make_shared<Counter>();
+
+    duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<AcceptedRows>(*this);
+    }
+    bool Equals(const duckdb::FunctionData& other) const override {
+        return counter == other.Cast<AcceptedRows>().counter;
+    }
+};
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_lock(
+    ClientContext& /*context*/, duckdb::ScalarFunction& /*function*/,
+    duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& /*arguments*/) {
+    return duckdb::make_uniq<AcceptedRows>();
+}
+
+/// Locks the rows of one table in one input chunk of `kLockFunction`.
+class ChunkLocker {
+  public:
+    using Rows = std::vector<duckdb::idx_t>;
+
+    /// The table's arguments begin at `column`.
+    ChunkLocker(ClientContext& context, duckdb::DataChunk& input, duckdb::idx_t column)
+        : transaction_(LogTransaction::of(context)), cells_(input.data[column]) {
+        const auto text = [&](duckdb::idx_t i) { return input.GetValue(column + i, 0).ToString(); };
+        transaction_.session().block->expect_writable("SELECT " + text(2));
+        if (text(2).ends_with("SHARE")) kind_.mode = contract::LockMode::kShared;
+        if (text(3) == kNoWait) kind_.wait = contract::LockWait::kFail;
+        if (text(3) == kSkipLocked) kind_.wait = contract::LockWait::kSkip;
+        topic_ = transaction_.find(text(1));
+        if (!topic_ || !topic_->is_keyed()) reject('"' + text(1) + "\" has no rows to lock");
+        value_or_raise(transaction_.staged().check_write(topic_));
+        ranges_ = transaction_.snapshot(topic_);
+    }
+
+    bool skips() const { return kind_.wait == contract::LockWait::kSkip; }
+
+    /// For SKIP LOCKED: locks and returns the first `most` rows that nobody else has locked.
+    Rows try_rows(const Rows& rows, std::size_t most) const {
+        std::vector<std::optional<StoredRow>> stored;
+        std::vector<std::string> keys;
+        for (const duckdb::idx_t row : rows)
+            if (stored.emplace_back(stored_at(row))) keys.push_back(stored.back()->key);
+        TransactionLocks& locks = transaction_.locks();
+        const auto grants = locks.lock_rows(transaction_, topic_, kind_, keys, most);
+        auto grant = grants.begin();
+        Rows locked;
+        for (std::size_t i = 0; i < rows.size(); ++i) {
+            const TransactionLocks::Grant own = stored[i] ? *grant++ : TransactionLocks::Grant();
+            if (own.latest && *own.latest != stored[i]->offset) locks.reject_stale(*topic_);
+            if (own.is_granted && locked.size() < most) locked.push_back(rows[i]);
+        }
+        return locked;
+    }
+
+    /// Requests the locks that `try_rows` has not acquired, and has COMMIT validate the rows.
+    void accept(const Rows& rows) const {
+        TransactionLocks& locks = transaction_.locks();
+        std::vector<std::int64_t> places;
+        for (const duckdb::idx_t row : rows) {
+            const auto stored = stored_at(row);
+            if (!stored) continue;
+            places.push_back(stored->place);
+            if (!skips()) locks.request_row(topic_, kind_, stored->key, {stored->offset});
+        }
+        const bool is_shared = kind_.mode == contract::LockMode::kShared;
+        transaction_.checks().lock_rows(topic_, places, transaction_.staged().step(), is_shared);
+    }
+
+  private:
+    struct StoredRow {
+        std::int64_t place;
+        std::int64_t offset;
+        std::string key;
+    };
+
+    /// Returns nothing for a row that needs no lock: the missing side of an outer join, a row that
+    /// the transaction has inserted, or a misplaced record.
+    std::optional<StoredRow> stored_at(duckdb::idx_t row) const {
+        const duckdb::Value cell = cells_.GetValue(row);
+        if (cell.IsNull()) return std::nullopt;
+        const std::string& text = duckdb::StringValue::Get(cell);
+        const auto place = parse_prefix<std::int64_t>(text);
         const auto partition = static_cast<std::size_t>(place >> kOffsetBits);
         const std::int64_t offset = place & ((std::int64_t{1} << kOffsetBits) - 1);
-        if (partition < ranges.size() && offset < ranges[partition].end) places.push_back(place);
+        if (partition >= ranges_.size() || offset >= ranges_[partition].end) return std::nullopt;
+        RowChange read = deletion_at(transaction_, topic_, text.substr(text.find(' ') + 1),
+                                     static_cast<std::int32_t>(partition), offset);
+        if (read.misplaced) return std::nullopt;
+        return StoredRow{.place = place, .offset = offset, .key = std::move(read.key)};
     }
-    transaction.checks().lock_rows(topic, places, transaction.staged().step());
+
+    LogTransaction& transaction_;
+    const duckdb::Vector& cells_;
+    LockKind kind_;
+    contract::TopicPtr topic_;
+    std::vector<contract::OffsetRange> ranges_;
+};
+
+void lock_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
+    // One request tries this many more rows than are needed, because others may hold some.
+    constexpr std::size_t kSpareRows = 64;
+    if (input.size() == 0) return;
+    std::vector<ChunkLocker> tables;
+    for (duckdb::idx_t i = 1; i + kLockArgumentsPerTable <= input.ColumnCount();
+         i += kLockArgumentsPerTable)
+        tables.emplace_back(state.GetContext(), input, i);
+    const duckdb::Value limit = input.GetValue(0, 0);
+    const auto most =
+        limit.IsNull() ? SIZE_MAX : static_cast<std::size_t>(limit.GetValue<std::int64_t>());
+    auto& accepted =
+        *state.expr.Cast<duckdb::BoundFunctionExpression>().bind_info->Cast<AcceptedRows>().counter;
+    const std::lock_guard lock(accepted.mutex);
+    bool* const is_locked = duckdb::FlatVector::GetData<bool>(result);
+    std::fill_n(is_locked, input.size(), false);
+    for (duckdb::idx_t next = 0; next < input.size() && accepted.count < most;) {
+        const std::size_t wanted = std::min<std::size_t>(most - accepted.count, input.size());
+        ChunkLocker::Rows rows(std::min<std::size_t>(wanted + kSpareRows, input.size() - next));
+        std::iota(rows.begin(), rows.end(), next);
+        next += rows.size();
+        for (const ChunkLocker& table : tables) {
+            if (table.skips()) rows = table.try_rows(rows, wanted);
+            // The rows after the last one that was locked have not been tried.
+            if (rows.size() == wanted) next = std::min(next, rows.back() + 1);
+        }
+        for (const ChunkLocker& table : tables) table.accept(rows);
+        for (const duckdb::idx_t row : rows) is_locked[row] = true;
+        accepted.count += rows.size();
+    }
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> reject_clause(
@@ -382,47 +576,47 @@ std::string mark_row_locks(std::string text) {
     return Marker(text).mark();
 }
 
-void read_row_locks(ClientContext& context, duckdb::SQLStatement& statement) {
-    if (!statement.query.contains(kClauseFunction)) return;
+bool read_row_locks(ClientContext& context, duckdb::SQLStatement& statement) {
+    if (!statement.query.contains(kClauseFunction)) return false;
     context.RunFunctionInTransaction([&] { ClauseReader(context).visit(statement); });
+    return true;
 }
 
-void place_row_locks(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
-    auto& sorted = plan->type == LogicalOperatorType::LOGICAL_LIMIT ? plan->children[0] : plan;
+void place_row_locks(ClientContext& context, duckdb::unique_ptr<duckdb::LogicalOperator>& plan,
+                     std::span<duckdb::LogicalOperator* const> above) {
+    const bool has_limit = plan->type == LogicalOperatorType::LOGICAL_LIMIT;
+    auto& sorted = has_limit ? plan->children[0] : plan;
     if (sorted->type != LogicalOperatorType::LOGICAL_ORDER_BY) return;
-    auto& keys = sorted->Cast<duckdb::LogicalOrder>().orders;
-    if (keys.empty() || lock_call_in(*sorted->children[0], keys.back()) == nullptr) return;
-    auto filter = duckdb::make_uniq<duckdb::LogicalFilter>();
-    for (; !keys.empty(); keys.pop_back()) {
-        auto* const column = lock_call_in(*sorted->children[0], keys.back());
-        if (column == nullptr) break;
-        // The projection now outputs the offset instead of the call.
-        auto call = std::move(*column);
-        auto& offset = call->Cast<duckdb::BoundFunctionExpression>().children[0];
-        *column = std::move(offset);
-        offset = std::move(keys.back().expression);
-        // The filter accepts all rows, because no record has this offset.
-        filter->expressions.push_back(duckdb::make_uniq<duckdb::BoundComparisonExpression>(
-            duckdb::ExpressionType::COMPARE_DISTINCT_FROM, std::move(call),
-            duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::BIGINT(INT64_MIN))));
+    auto call = take_lock_call(sorted->Cast<duckdb::LogicalOrder>());
+    if (!call) return;
+    if (sorted->Cast<duckdb::LogicalOrder>().orders.empty())
+        sorted = std::move(sorted->children[0]);
+    const bool is_below_limit = has_limit && skips_locked_rows(context, *call);
+    if (is_below_limit) {
+        if (runs_per_outer_row(*plan, above))
+            reject("SKIP LOCKED with LIMIT is not supported in a correlated subquery");
+        call->children[0] = duckdb::make_uniq<duckdb::BoundConstantExpression>(
+            duckdb::Value::BIGINT(rows_read_by(plan->Cast<duckdb::LogicalLimit>())));
     }
-    if (keys.empty()) sorted = std::move(sorted->children[0]);
-    if (plan->type != LogicalOperatorType::LOGICAL_LIMIT) {
-        // Without a barrier, DuckDB would push the filter below joins and lock rows that are not
-        // returned.
+    auto& input = is_below_limit ? sorted : plan;
+    if (is_below_limit || !has_limit) {
+        // Without a barrier, DuckDB would push the filter below sorts and joins, and lock rows that
+        // are not returned. The barrier also passes sorted rows on in one thread.
         auto barrier = duckdb::make_uniq<duckdb::LogicalLimit>(
             duckdb::BoundLimitNode(), duckdb::BoundLimitNode::ConstantValue(0));
-        barrier->children.push_back(std::move(plan));
-        plan = std::move(barrier);
+        barrier->children.push_back(std::move(input));
+        input = std::move(barrier);
     }
-    filter->children.push_back(std::move(plan));
-    plan = std::move(filter);
+    auto filter = duckdb::make_uniq<duckdb::LogicalFilter>(std::move(call));
+    filter->children.push_back(std::move(input));
+    input = std::move(filter);
 }
 
 void add_lock_functions(duckdb::DatabaseInstance& database) {
-    duckdb::ScalarFunction lock(kLockFunction,
-                                {LogicalType::BIGINT, LogicalType::VARCHAR, LogicalType::VARCHAR},
-                                LogicalType::BIGINT, lock_rows);
+    duckdb::ScalarFunction lock(kLockFunction, {LogicalType::BIGINT}, LogicalType::BOOLEAN,
+                                lock_rows, bind_lock);
+    lock.varargs = LogicalType::VARCHAR;
+    lock.SetFallible();
     lock.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     lock.SetStability(duckdb::FunctionStability::VOLATILE);
     duckdb::ScalarFunction clause(kClauseFunction, {}, LogicalType::BOOLEAN, lock_rows,

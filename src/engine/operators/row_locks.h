@@ -1,8 +1,8 @@
-/// SELECT ... FOR UPDATE and the other locking clauses: reports the rows that a query returns to
-/// the transaction's `ReadValidation`. DuckDB has no such clause, so it is carried from SQL text to
-/// plan in the three steps below.
+/// SELECT ... FOR UPDATE and the other locking clauses: locks the rows that a query returns. DuckDB
+/// has no such clause, so it is carried from SQL text to plan in the three steps below.
 #pragma once
 
+#include <span>
 #include <string>
 
 #include "duck/duckdb.h"
@@ -13,13 +13,17 @@ namespace dlog::duck {
 /// clause is invalid.
 [[nodiscard]] std::string mark_row_locks(std::string text);
 
-/// Replaces those calls by sort keys that carry the offsets of the rows to lock. Unlike columns,
-/// sort keys do not change a query's output. Throws if a clause is not allowed.
-void read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
+/// Replaces those calls by sort keys that carry the offsets and keys of the rows to lock. Unlike
+/// columns, sort keys do not change a query's output. Returns whether there may be a clause, and
+/// throws if one is not allowed.
+bool read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
 /// If the operator is a sort on those keys, or a LIMIT over such a sort, replaces the keys by a
-/// filter above it that locks the rows. Call this for each operator, top-down.
-void place_row_locks(duckdb::unique_ptr<duckdb::LogicalOperator>& plan);
+/// filter that locks the rows. The filter is above the LIMIT, except for SKIP LOCKED. Call this for
+/// each operator, top-down; `above` are its ancestors, from the root.
+void place_row_locks(duckdb::ClientContext& context,
+                     duckdb::unique_ptr<duckdb::LogicalOperator>& plan,
+                     std::span<duckdb::LogicalOperator* const> above);
 
 void add_lock_functions(duckdb::DatabaseInstance& database);
 

@@ -155,6 +155,8 @@ class IndexComparison {
               "WITH (\"min.compaction.lag.ms\" = 3153600000000)",
               "CREATE INDEX ON t (a, b)", "CREATE INDEX ON t (b DESC, a, id DESC)"})
             REQUIRE(sql_(text) == "");
+        // The transaction changes rows that have newer versions, and never commits.
+        log_->disable_locks();
     }
 
     /// In each step, another client first writes `record_count` records.
@@ -164,7 +166,7 @@ class IndexComparison {
             for (int i = 0; i < record_count; ++i) produce();
             if (step % 7 == 0) {
                 REQUIRE(old_("ROLLBACK") == "");
-                REQUIRE(old_("BEGIN") == "");
+                REQUIRE(old_(kBeginRepeatableRead) == "");
                 old_rows = rows_before(records_.size());
             }
             ask(old_, "t", old_rows);

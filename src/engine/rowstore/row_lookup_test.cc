@@ -48,7 +48,7 @@ TEST_CASE("facts are found by subject and object: now, in the past, and in an ol
         }
         if (step % 25 == 0) {
             if (step > 0) REQUIRE(old("COMMIT") == "");
-            REQUIRE(old("BEGIN") == "");
+            REQUIRE(old(kBeginRepeatableRead) == "");
         }
         const std::string end = std::to_string(random() % (log->records("f").size() + 1));
         const bool is_subject = step % 2 == 0;
@@ -105,7 +105,7 @@ TEST_CASE("rows are found by their keys after DuckDB has moved them in the file"
         // Each merge writes enough for a checkpoint, which combines half-empty row groups.
         REQUIRE(sql("INSERT INTO t SELECT range, range, repeat(md5(range::VARCHAR), 20) "
                     "FROM range(60000)") == "");
-        REQUIRE(old("BEGIN") == "");
+        REQUIRE(old(kBeginRepeatableRead) == "");
         check(old, 1);
         REQUIRE(sql("DELETE FROM t WHERE id % 2 <> 0") == "");
         check(sql, 2);
@@ -113,7 +113,7 @@ TEST_CASE("rows are found by their keys after DuckDB has moved them in the file"
         REQUIRE(old("COMMIT") == "");
         REQUIRE(sql("DELETE FROM t WHERE id % 6 <> 0") == "");
         check(sql, 6);
-        REQUIRE(old("BEGIN") == "");
+        REQUIRE(old(kBeginRepeatableRead) == "");
         check(old, 6);
         REQUIRE(sql("INSERT INTO t SELECT range, range, repeat(md5(range::VARCHAR), 20) "
                     "FROM range(60000) WHERE range % 6 <> 0") == "");

@@ -94,8 +94,7 @@ const StoreState& see(ClientContext& context, const KeyedTable& table, std::int3
                                   .topic = table.topic(),
                                   .is_unwanted = context.interrupted};
     const auto remember = [&](const StoreState& state) {
-        duckdb::Transaction::Get(context, duckdb::Catalog::GetCatalog(context, state.database));
-        transaction.remember(table.topic(), state);
+        transaction.remember(context, table.topic(), state);
     };
     // A row store that diverges from the log is marked as broken, so the retry gets a new one.
     while (!view_of(context, table, partition)->read(reader, range, remember)) {

@@ -17,7 +17,7 @@ class Tail;
 class TailRows;
 class StoreIndexes;
 
-/// The state of a row store when a transaction first accessed it. DuckDB's MVCC shows the
+/// The state of a row store when a snapshot first accessed it. DuckDB's MVCC shows the
 /// transaction `base` and `hist` as they were at that moment.
 struct StoreState {
     std::string database;
@@ -55,7 +55,7 @@ struct StoreState {
 
 /// The rows that a statement sees in one partition: the result of the records before `end`.
 struct StoreAt {
-    /// Valid for the lifetime of the transaction. It still has the history for `end`.
+    /// Valid until the snapshot is renewed. It still has the history for `end`.
     const StoreState* view = nullptr;
     std::int64_t end = 0;
 };

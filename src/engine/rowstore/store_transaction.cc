@@ -1,5 +1,10 @@
 #include "rowstore/store_transaction.h"
 
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "base/assert.h"
 #include "contract/staged_log.h"
 
@@ -32,19 +37,50 @@ const StoreState* StoreTransaction::seen(const contract::Topic& topic,
     return nullptr;
 }
 
-void StoreTransaction::remember(const TopicPtr& topic, const StoreState& state) {
+void StoreTransaction::remember(duckdb::ClientContext& client, const TopicPtr& topic,
+                                const StoreState& state) {
     DLOG_ASSERT(seen(*topic, state.partition) == nullptr, topic->name);
+    auto& database = duckdb::Catalog::GetCatalog(client, state.database).GetAttached();
+    duckdb::Transaction::Get(client, database);
+    databases_.push_back(&database);
     seen_.emplace(Partition(topic->id, state.partition), std::pair(topic, state));
+}
+
+/// DuckDB's transaction on a row store pins `base`, which the next merge replaces. It has only
+/// read, so it can end here, and the next read begins a new one.
+void StoreTransaction::forget_stores() {
+    seen_.clear();
+    duckdb::MetaTransaction& all = context.lock()->ActiveTransaction();
+    for (duckdb::AttachedDatabase* const database : std::exchange(databases_, {})) {
+        auto transaction = all.TryGetTransaction(*database);
+        if (!transaction) continue;
+        all.RemoveTransaction(*database);
+        database->GetTransactionManager().RollbackTransaction(*transaction);
+    }
 }
 
 void StoreTransaction::update_stores(RowStores& stores) {
     for (const TopicPtr& topic : staged().dropped()) stores.forget(*topic);
-    for (const contract::Appended& place : staged().appended()) {
-        auto* const changed = find_changes(place.topic_id);
+    std::map<std::string, std::vector<const contract::Appended*>> places;
+    for (const contract::Appended& place : staged().appended())
+        places[place.topic_id].push_back(&place);
+    for (const auto& [topic_id, partitions] : places) {
+        auto* const changed = find_changes(topic_id);
         if (changed == nullptr) continue;
         auto& [topic, changes] = *changed;
-        if (const auto store = stores.find(*topic, place.partition))
-            store->add_written({.place = place, .records = changes.take_written()});
+        std::vector<RowChange> written = changes.take_written();
+        std::size_t count = 0;
+        for (const contract::Appended* const place : partitions) count += place->positions.size();
+        // The positions also count any records that were written without the write set.
+        if (count != written.size()) continue;
+        for (const contract::Appended* const place : partitions) {
+            const auto store = stores.find(*topic, place->partition);
+            if (!store) continue;
+            WrittenRun run{.place = *place, .records = {}};
+            for (const std::int32_t position : place->positions)
+                run.records.push_back(std::move(written.at(static_cast<std::size_t>(position))));
+            store->add_written(std::move(run));
+        }
     }
 }
 

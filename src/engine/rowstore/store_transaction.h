@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "rowstore/row_stores.h"
 #include "tables/transaction.h"
@@ -29,18 +30,23 @@ class StoreTransaction final : public LogTransaction {
     /// Returns the snapshot taken at the first access to the partition, when DuckDB's transaction
     /// on the row store's database began. Returns null before that.
     const StoreState* seen(const contract::Topic& topic, std::int32_t partition) const;
-    void remember(const contract::TopicPtr& topic, const StoreState& state);
+    /// Begins that DuckDB transaction, and records `state` as the partition's snapshot.
+    void remember(duckdb::ClientContext& client, const contract::TopicPtr& topic,
+                  const StoreState& state);
 
   private:
     /// A topic id and a partition number.
     using Partition = std::pair<std::string, std::int32_t>;
 
+    void forget_stores() override;
     void discard_stores() override;
     void update_stores(RowStores& stores) override;
 
     // A table that the transaction has altered has one entry for each version of its columns.
     std::multimap<Partition, std::pair<contract::TopicPtr, std::shared_ptr<RowStore>>> own_stores_;
     std::multimap<Partition, std::pair<contract::TopicPtr, StoreState>> seen_;
+    /// The databases of `seen_`, which DuckDB keeps alive until the transaction ends.
+    std::vector<duckdb::AttachedDatabase*> databases_;
 };
 
 class StoreTransactionManager final : public LogTransactionManager {

@@ -63,7 +63,7 @@ TEST_CASE("what a statement wrote is not read back, and has its offset and time"
     const auto before = log->records_read();
     for (int i = 0; i < 30; ++i)
         REQUIRE(sql("UPDATE t SET n = n + 1 WHERE id = $1", {std::to_string(i % 3)}) == "");
-    REQUIRE(sql("BEGIN") == "");
+    REQUIRE(sql(kBeginRepeatableRead) == "");
     REQUIRE(sql("INSERT INTO t SELECT range, 1 FROM range(100, 200)") == "");
     REQUIRE(sql("DELETE FROM t WHERE id IN (5, 150)") == "");
     REQUIRE(sql("COMMIT") == "");
@@ -81,7 +81,7 @@ TEST_CASE("a commit's records do not hide those that others wrote before them") 
     REQUIRE(sql(kCreate) == "");
     produce(*log, 0, 10, 1);
     const auto update_after = [&](const auto& others_write) {
-        REQUIRE(sql("BEGIN") == "");
+        REQUIRE(sql(kBeginRepeatableRead) == "");
         REQUIRE(sql("UPDATE t SET n = n + 100 WHERE id = 0") == "");
         others_write();
         REQUIRE(sql("COMMIT") == "");

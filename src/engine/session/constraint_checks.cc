@@ -22,6 +22,7 @@
 #include "duck/missing_entries.h"
 #include "duck/transaction_hooks.h"
 #include "operators/keyed_scan.h"
+#include "operators/upserts.h"
 #include "session/conflict_retries.h"
 #include "session/conflict_table.h"
 #include "session/constraint_keys.h"
@@ -234,7 +235,10 @@ class Deferred : public TransactionPart, public duckdb::ClientContextState {
 /// Runs the constraint checks and referential actions after one statement.
 class Checker {
   public:
-    explicit Checker(DuckSession& session) : session_(session), context_(session.context()) {}
+    Checker(DuckSession& session, bool has_conflict_clause)
+        : session_(session),
+          context_(session.context()),
+          has_conflict_clause_(has_conflict_clause) {}
 
     /// Referential actions write more rows, which `take_written` returns afterwards.
     void look_at(const WrittenRows& rows) {
@@ -297,7 +301,7 @@ class Checker {
         // With a deferrable constraint, another row may still have a key that this row loses, so no
         // key is released.
         claim_keys(context_, rows.topic->name, unique.name, added,
-                   unique.is_deferrable ? Keys() : surplus(before, after));
+                   unique.is_deferrable ? Keys() : surplus(before, after), has_conflict_clause_);
         add({rows.topic->name, unique.name, false}, unique, std::move(added));
     }
 
@@ -399,6 +403,7 @@ class Checker {
 
     DuckSession& session_;
     ClientContext& context_;
+    const bool has_conflict_clause_;
     Checks checks_;
 };
 
@@ -474,17 +479,31 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     const std::string target = written_table_name(statement);
     if (target.empty() || checking_of(context) == Checking::kWaived) return write();
     // Most tables have no constraints, and their statements need no BEGIN and COMMIT.
-    if (session.transaction() == contract::TransactionState::kNone) {
+    const auto has_constraints = [&] {
         const contract::TopicPtr topic = value_or_raise(session.state().log->find(target));
-        if (!topic || !constraints_of(context, *topic)) return write();
+        return topic && constraints_of(context, *topic);
+    };
+    if (session.transaction() == contract::TransactionState::kNone && !has_constraints()) {
+        try {
+            return write();
+        } catch (const std::exception& thrown) {
+            // `RowCollector` rejects the write if the table got a constraint during a lock wait.
+            const contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+            if (error.sqlstate != sqlstate::kFeatureNotSupported || !has_constraints()) throw;
+        }
     }
-    run_in_transaction(session, [&] {
+    run_in_block(session, StatementKind::kQuery, [&] {
         const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
         write();
-        Checker checker(session);
+        Checker checker(session, conflict_clause_of(context, statement).action !=
+                                     duckdb::OnConflictAction::THROW);
         auto rows = take_written(context);
         if (rows) check_identities(statement, text, *rows);
-        for (; rows; rows = take_written(context)) checker.look_at(*rows);
+        for (; rows; rows = take_written(context)) {
+            // Stale rows must restart the statement before they can violate a constraint.
+            session.state().locks.acquire(LogTransaction::of(context));
+            checker.look_at(*rows);
+        }
         checker.verify_all();
     });
 }

@@ -101,6 +101,7 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_vi
     context().ClearInterrupt();
     try {
         if (auto control = prepare_transaction_statement(*this, text)) return control;
+        if (!state_->statement.is_running) block_->expire_definitions();
         // Rewrite first, because DuckDB's parser would reject or misread the original text.
         const std::string sql = mark_row_locks(handlers_.expand(normalized(text)));
         reject_long_numbers(sql);

@@ -227,7 +227,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
         check_kind(only());
     }
     statement->parsed_ = std::move(parser.statements[0]);
-    read_row_locks(context, *statement->parsed_);
+    statement->has_locking_clause_ = read_row_locks(context, *statement->parsed_);
     if (!is_transaction && statement->describe_point()) return statement;
     if (text.contains('\'')) infer_literal_types(*statement->parsed_);
     if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
@@ -434,13 +434,17 @@ std::unique_ptr<contract::Rows> DuckStatement::start(
         return std::make_unique<NoRows>(0);
     }
     const auto parameters = read(values);
-    if (!is_writing_) return start_with(parameters);
+    if (!is_writing_ && !has_locking_clause_) return start_with(parameters);
     // DuckDB materializes all RETURNING rows before it returns the first.
     std::unique_ptr<contract::Rows> rows;
-    write_checked(session_, *parsed_, text_, [&] {
-        rows.reset();
-        rows = start_with(parameters);
-    });
+    const auto run_checked = [&] {
+        write_checked(session_, *parsed_, text_, [&] {
+            rows.reset();
+            rows = start_with(parameters);
+        });
+    };
+    has_locking_clause_ ? run_in_block(session_, StatementKind::kLocking, run_checked)
+                        : run_checked();
     return rows;
 }
 
@@ -511,14 +515,16 @@ duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::execute(
     for (const auto& [name, number] : parsed_->named_param_map)
         named.emplace(name, duckdb::BoundParameterData(parameters.at(number - 1)));
     const auto decimals = parameters_of(duckdb::LogicalTypeId::DECIMAL);
+    // The client gets no row before all are locked, because the statement may be restarted.
+    duckdb::QueryParameters options(!has_locking_clause_);
+    if (has_locking_clause_) options.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
     duckdb::unique_ptr<duckdb::QueryResult> result;
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         result.reset();
         auto statement = with_text_parameters(*parsed_, parameters);
         if (!statement) statement = parsed_->Copy();
         keep_digits(*statement, decimals);
-        auto pending = session_.context().PendingQuery(std::move(statement), named,
-                                                       duckdb::QueryParameters(true));
+        auto pending = session_.context().PendingQuery(std::move(statement), named, options);
         if (pending->HasError()) return pending->GetErrorObject();
         if (only_as_described && !is_as_described(*pending)) return std::nullopt;
         result = result_of(*pending);

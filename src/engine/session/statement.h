@@ -105,6 +105,7 @@ class DuckStatement : public contract::Statement {
     std::optional<Window> window_;
     std::string tag_;
     bool is_writing_ = false;
+    bool has_locking_clause_ = false;
     /// See `SessionState::has_plain_names`.
     bool has_plain_names_ = false;
     std::vector<contract::Column> parameters_;

@@ -114,6 +114,9 @@ TransactionState TransactionBlock::state() const {
 
 void TransactionBlock::note_failure() {
     has_failed_ = is_open_;
+    // The failure of an internal statement may only restart the client's.
+    if (is_open_ && !session_.state().statement.is_running)
+        session_.state().locks.release(savepoints_.empty() ? 0 : savepoints_.back().step);
 }
 
 void TransactionBlock::expect_open(std::string_view command) const {
@@ -142,6 +145,14 @@ bool TransactionBlock::is_serializable() const {
            shown_isolation() == contract::kSerializable;
 }
 
+bool TransactionBlock::is_read_committed() const {
+    const auto has_lasting_snapshot = [](std::string_view level) {
+        return level == contract::kRepeatableRead || level == contract::kSerializable;
+    };
+    return is_open_ && !has_lasting_snapshot(isolation_) &&
+           !has_lasting_snapshot(shown_isolation());
+}
+
 void TransactionBlock::expect_writable(const std::string& command) const {
     if (as_of(session_.context()))
         raise(sqlstate::kReadOnlySqlTransaction,
@@ -154,13 +165,13 @@ void TransactionBlock::expect_writable(const std::string& command) const {
 void TransactionBlock::begin(const contract::TransactionModes& modes) {
     isolation_ = modes.isolation.empty() ? shown_isolation() : modes.isolation;
     is_read_only_ = modes.is_read_only ? *modes.is_read_only : is_read_only_by_default();
-    run_in_duckdb("BEGIN");
+    session_.context().transaction.SetAutoCommit(false);
     is_open_ = true;
 }
 
 void TransactionBlock::set_modes(const contract::TransactionModes& modes) {
     LogTransaction* const transaction = LogTransaction::if_begun(session_.context());
-    const bool has_read = transaction != nullptr && transaction->staged().has_any_snapshot();
+    const bool has_read = transaction != nullptr && transaction->has_read();
     if (!modes.isolation.empty() && modes.isolation != isolation_) {
         if (has_read)
             reject_late("SET TRANSACTION ISOLATION LEVEL must be called before any query");
@@ -187,7 +198,7 @@ bool TransactionBlock::finish(const TransactionCommand& command) {
     const bool commits = wants_commit && !has_failed_ &&
                          !duckdb::ValidChecker::IsInvalidated(context.ActiveTransaction());
     try {
-        commits ? commit() : run_in_duckdb("ROLLBACK");
+        commits ? commit() : roll_back();
     } catch (const std::exception&) {
         if (!context.transaction.IsAutoCommit()) (void)context.Query("ROLLBACK", false);
         end();
@@ -199,6 +210,11 @@ bool TransactionBlock::finish(const TransactionCommand& command) {
 }
 
 void TransactionBlock::commit() {
+    duckdb::ClientContext& context = session_.context();
+    // Ends a query whose rows were not all read.
+    context.CancelTransaction();
+    // Deferred checks see the latest commits, as a statement would.
+    if (!parts_.empty() && is_read_committed()) LogTransaction::of(context).renew_snapshot();
     // Use an index: `before_commit` may run statements that add more parts.
     for (std::size_t i = 0; i < parts_.size(); ++i) {
         const std::shared_ptr<TransactionPart> part = parts_[i];
@@ -206,29 +222,27 @@ void TransactionBlock::commit() {
     }
     session_.expect_no_failure();
     hold_interrupts(true);
-    session_.context().CancelTransaction();
+    context.CancelTransaction();
     // Commit to the log first. It may reject the commit, and DuckDB must not have committed the
     // temporary tables by then.
-    if (auto* const transaction = LogTransaction::if_begun(session_.context()))
-        transaction->commit();
-    run_in_duckdb("COMMIT");
+    if (auto* const transaction = LogTransaction::if_begun(context)) transaction->commit();
+    context.transaction.Commit();
     for (const auto& part : parts_) part->after_commit();
 }
 
+void TransactionBlock::roll_back() {
+    duckdb::ClientContext& context = session_.context();
+    if (duckdb::ValidChecker::IsInvalidated(*context.db)) raise(engine_restart_error());
+    context.CancelTransaction();
+    context.transaction.Rollback(nullptr);
+}
+
 void TransactionBlock::end() {
+    session_.state().locks.release();
     hold_interrupts(false);
     is_open_ = has_failed_ = false;
     savepoints_.clear();
     for (const auto& part : std::exchange(parts_, {})) part->end();
-}
-
-void TransactionBlock::run_in_duckdb(const char* statement) {
-    // DuckDB checks for an interrupt again after a commit, and would then report the commit as
-    // failed.
-    hold_interrupts(true);
-    const auto result = session_.context().Query(statement, false);
-    hold_interrupts(false);
-    if (result->HasError()) result->GetErrorObject().Throw();
 }
 
 void TransactionBlock::hold_interrupts(bool is_held) {
@@ -261,6 +275,10 @@ void TransactionBlock::set_savepoint(const std::string& name) {
     for (const auto& part : parts_) part->savepoint(savepoints_.size() - 1);
 }
 
+bool TransactionBlock::has_savepoints() const {
+    return !savepoints_.empty() && !savepoints_.front().name.empty();
+}
+
 std::size_t TransactionBlock::depth_of(const std::string& name) const {
     for (std::size_t depth = savepoints_.size(); depth > 0; --depth)
         if (savepoints_[depth - 1].name == name) return depth - 1;
@@ -276,14 +294,66 @@ void TransactionBlock::release(std::size_t depth) {
 /// If this throws, the rollback is partial and the transaction is aborted. Only a rollback to the
 /// same or an earlier savepoint makes it usable again.
 void TransactionBlock::roll_back_to(std::size_t depth) {
+    savepoints_.resize(depth + 1);
+    is_read_only_ = savepoints_.back().is_read_only;
+    session_.state().locks.release(savepoints_.back().step);
+    undo(savepoints_.back().step);
+}
+
+void TransactionBlock::undo(std::uint64_t step) {
     duckdb::ClientContext& context = session_.context();
     if (duckdb::ValidChecker::IsInvalidated(*context.db)) raise(engine_restart_error());
-    savepoints_.resize(depth + 1);
     make_valid_again(context);
     has_failed_ = false;
-    is_read_only_ = savepoints_.back().is_read_only;
-    LogTransaction::of(context).roll_back_to(savepoints_.back().step);
-    for (const auto& part : std::vector(parts_)) part->roll_back_to(depth);
+    LogTransaction::of(context).roll_back_to(step);
+    if (savepoints_.empty() || savepoints_.back().step != step) return;
+    for (const auto& part : std::vector(parts_)) part->roll_back_to(savepoints_.size() - 1);
+}
+
+// ---- Statements
+
+void TransactionBlock::expire_definitions() {
+    LogTransaction* const transaction =
+        is_open_ ? LogTransaction::if_begun(session_.context()) : nullptr;
+    if (transaction != nullptr && is_read_committed()) transaction->staged().expire_topics();
+}
+
+void TransactionBlock::run_statement(const std::function<void()>& body) {
+    duckdb::ClientContext& context = session_.context();
+    SessionState& state = session_.state();
+    LogTransaction& transaction = LogTransaction::of(context);
+    const bool can_restart = state.statement.can_restart;
+    const std::uint64_t interrupts = session_.interrupt_count();
+    const std::size_t depth = savepoints_.size();
+    // A savepoint makes temporary tables copy their rows. Only a statement with a locking clause
+    // can both write to them and be stale.
+    const bool has_savepoint = can_restart && state.statement.kind == StatementKind::kLocking;
+    if (has_savepoint) set_savepoint({});
+    const std::uint64_t step = has_savepoint ? savepoints_.back().step
+                               : can_restart ? transaction.set_savepoint()
+                                             : 0;
+    try {
+        for (;; state.statement.prepare_rerun()) {
+            // Ends a query whose rows were not all read.
+            context.CancelTransaction();
+            if (session_.interrupt_count() != interrupts) throw duckdb::InterruptException();
+            if (can_restart) transaction.renew_snapshot();
+            expire_definitions();
+            try {
+                body();
+                state.locks.acquire(transaction);
+                break;
+            } catch (const std::exception&) {
+                if (!state.locks.end_attempt() || !can_restart) throw;
+            }
+            context.CancelTransaction();
+            undo(step);
+        }
+    } catch (const std::exception&) {
+        if (can_restart) release(depth);
+        throw;
+    }
+    if (can_restart) release(depth);
 }
 
 // ---- LOCK TABLE
@@ -318,8 +388,8 @@ void check_dump(contract::Client* client, const contract::Topic& table) {
 
 }  // namespace
 
-/// Table locks never block. They pin the transaction's snapshot of the tables, and a mode that
-/// excludes writers makes COMMIT fail if another transaction has written to them.
+/// Waits for the locks, and then takes the snapshot of the tables. Kafka producers do not wait, so
+/// a mode that excludes writers also makes COMMIT fail if the tables have new records.
 void TransactionBlock::lock_tables(const TransactionCommand& command) {
     duckdb::ClientContext& context = session_.context();
     context.RunFunctionInTransaction([&] {
@@ -330,15 +400,22 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
             const auto& entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup);
             if (const auto* const table = dynamic_cast<const LogTable*>(&entry))
                 topics.push_back(table->topic());
-            else if (command.excludes_writers && entry.type == duckdb::CatalogType::VIEW_ENTRY)
+            else if (command.excludes_writers() && entry.type == duckdb::CatalogType::VIEW_ENTRY)
                 reject("a view cannot be locked in this mode", "Lock the tables that it reads.");
         }
+        const auto wait =
+            command.is_nowait ? contract::LockWait::kFail : contract::LockWait::kBlock;
+        for (const contract::TopicPtr& topic : topics)
+            if (command.lock_mode)
+                transaction.locks().lock_table(transaction, topic, {*command.lock_mode, wait});
+        if (is_read_committed()) transaction.renew_snapshot();
         for (const contract::TopicPtr& topic : topics) transaction.will_read(topic);
+        contract::StagedLog& log = transaction.staged();
         for (const contract::TopicPtr& topic : topics) {
             check_dump(session_.state().client, *topic);
             transaction.snapshot(topic);
-            if (command.excludes_writers)
-                transaction.checks().lock_table(topic, transaction.staged().step());
+            if (command.excludes_writers())
+                transaction.checks().lock_table({topic, log.committed_ends(*topic)}, log.step());
         }
     });
 }

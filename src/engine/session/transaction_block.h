@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -32,12 +33,23 @@ class TransactionBlock final : public TransactionControl {
     [[nodiscard]] contract::Result<std::string_view> run(
         const contract::TransactionCommand& command);
 
+    /// Calls `body` as one statement of the open transaction, and acquires its locks. If it is
+    /// stale and `RunningStatement::can_restart`, undoes it and calls it again at a new snapshot.
+    /// Throws.
+    void run_statement(const std::function<void()>& body);
+
+    /// Under READ COMMITTED, lets the client's next statement see committed DDL.
+    void expire_definitions();
+
     [[nodiscard]] contract::TransactionState state() const;
     [[nodiscard]] bool is_open() const override { return is_open_; }
     [[nodiscard]] bool is_serializable() const override;
+    [[nodiscard]] bool is_read_committed() const override;
+    [[nodiscard]] bool has_savepoints() const override;
     void expect_writable(const std::string& command) const override;
 
-    /// Records a failed statement. An open transaction then accepts only ROLLBACK.
+    /// Records a failed statement. An open transaction then accepts only ROLLBACK, and releases the
+    /// locks that it has acquired since its last savepoint.
     void note_failure();
     void join(std::shared_ptr<TransactionPart> part) override;
     /// Thread-safe. Does not interrupt a COMMIT that has started to write.
@@ -45,7 +57,7 @@ class TransactionBlock final : public TransactionControl {
 
   private:
     struct Savepoint {
-        std::string name;
+        std::string name;  ///< empty for the savepoint of a statement
         std::uint64_t step = 0;
         bool is_read_only = false;
     };
@@ -56,15 +68,16 @@ class TransactionBlock final : public TransactionControl {
     /// Runs COMMIT or ROLLBACK. Returns whether the transaction committed.
     bool finish(const contract::TransactionCommand& command);
     void commit();
+    void roll_back();
     void end();
     void set_savepoint(const std::string& name);
     [[nodiscard]] std::size_t depth_of(const std::string& name) const;
     void release(std::size_t depth);
     void roll_back_to(std::size_t depth);
+    /// Undoes the changes since `step`, and keeps the locks.
+    void undo(std::uint64_t step);
     void lock_tables(const contract::TransactionCommand& command);
     void expect_open(std::string_view command) const;
-    /// Runs BEGIN, COMMIT or ROLLBACK in DuckDB.
-    void run_in_duckdb(const char* statement);
     void hold_interrupts(bool is_held);
     /// Returns the isolation level that the client sees, which outside a transaction is the
     /// default.

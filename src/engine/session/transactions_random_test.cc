@@ -122,7 +122,8 @@ class World {
     void begin(ModelClient& client) {
         client.is_open = true;
         client.is_serializable = number(4) == 0;
-        run(client, client.is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN");
+        run(client,
+            client.is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : kBeginRepeatableRead);
         client.snapshot = tables_;
         client.work = {.tables = tables_};
         client.savepoints.clear();
@@ -273,7 +274,12 @@ class World {
     std::minstd_rand random_;
     int last_ = 10;
     std::string history_;
-    const std::shared_ptr<TestingLog> log_ = std::make_shared<TestingLog>();
+    /// One thread runs all clients, so the model is that of COMMIT's validation alone.
+    const std::shared_ptr<TestingLog> log_ = [] {
+        auto log = std::make_shared<TestingLog>();
+        log->disable_locks();
+        return log;
+    }();
     std::vector<std::unique_ptr<ModelClient>> clients_;
     Tables tables_;
 };

@@ -3,34 +3,10 @@
 
 #include <initializer_list>
 
-#include "instance/testing_session.h"
+#include "instance/testing_transactions.h"
 
 namespace dlog::contract {
 namespace {
-
-void run_all(TestingSession& sql, std::initializer_list<std::string> statements) {
-    for (const std::string& statement : statements) {
-        const Answer answer = sql.run(statement);
-        REQUIRE_MESSAGE(!answer.error, statement << ": " << answer.text());
-    }
-}
-
-std::string state_after(TestingSession& sql, const std::string& statement) {
-    const Answer answer = sql.run(statement);
-    return answer.error ? answer.error->sqlstate : "ok";
-}
-
-struct TwoSessions {
-    TwoSessions() {
-        run_all(ann, {"CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)",
-                      "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)", "CREATE TABLE l (n BIGINT)",
-                      "INSERT INTO l VALUES (1), (2)"});
-    }
-
-    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
-    TestingSession ann{log};
-    TestingSession bob{log};
-};
 
 TEST_CASE_FIXTURE(TwoSessions, "only the transaction sees its DDL before COMMIT") {
     for (const std::string end : {"ROLLBACK", "COMMIT"}) {
@@ -75,6 +51,7 @@ TEST_CASE_FIXTURE(TwoSessions, "COMMIT fails if another has changed the same def
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "a conflict of rows takes the DDL and temporary tables back") {
+    log->disable_locks();
     run_all(ann, {"BEGIN", "UPDATE t SET n = 0", "ALTER TABLE l ADD COLUMN m BIGINT",
                   "CREATE TABLE u (n BIGINT)", "CREATE TEMP TABLE mine (n BIGINT)"});
     run_all(bob, {"UPDATE t SET n = 1 WHERE id = 1"});
@@ -92,7 +69,7 @@ TEST_CASE_FIXTURE(TwoSessions, "a table that was copied is not dropped with newe
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "a transaction reads its own rows of a log") {
-    run_all(ann, {"BEGIN"});
+    run_all(ann, {kBeginRepeatableRead});
     CHECK(ann("INSERT INTO l VALUES (3), (4) RETURNING n * 2") == "6\n8\n");
     CHECK(ann("SELECT count(*), max(_offset) FROM l") == "4|3\n");
     run_all(bob, {"INSERT INTO l VALUES (100)"});
@@ -172,12 +149,14 @@ TEST_CASE_FIXTURE(TwoSessions, "large temporary tables cannot go back") {
     CHECK(ann.run("COMMIT").tag == "ROLLBACK");
 }
 
-TEST_CASE_FIXTURE(TwoSessions, "FOR UPDATE locks the rows that are returned, and no others") {
+TEST_CASE_FIXTURE(TwoSessions,
+                  "COMMIT validates the rows that FOR UPDATE returned, and no others") {
+    log->disable_locks();
     run_all(ann, {"CREATE TABLE u (id BIGINT PRIMARY KEY)", "INSERT INTO u VALUES (2)"});
     for (const std::string query :
          {"SELECT id FROM t WHERE id = 2 FOR UPDATE",
           "SELECT id FROM t WHERE n = 20 FOR SHARE NOWAIT",
-          "SELECT id FROM t ORDER BY n LIMIT 1 OFFSET 1 FOR NO KEY UPDATE SKIP LOCKED",
+          "SELECT id FROM t ORDER BY n LIMIT 1 OFFSET 1 FOR NO KEY UPDATE",
           "SELECT id FROM t WHERE id > 1 ORDER BY id FOR KEY SHARE LIMIT 1",
           "SELECT a.id FROM t a JOIN u ON a.id = u.id FOR UPDATE OF a",
           "SELECT u.id FROM t, u WHERE t.id = u.id FOR UPDATE OF u FOR SHARE OF t",
@@ -197,7 +176,8 @@ TEST_CASE_FIXTURE(TwoSessions, "FOR UPDATE locks the rows that are returned, and
     CHECK(ann("SELECT * FROM t ORDER BY 1") == "1|10\n2|20\n3|30\n");
 }
 
-TEST_CASE_FIXTURE(TwoSessions, "of two that lock a row and write elsewhere, one commits") {
+TEST_CASE_FIXTURE(TwoSessions, "without locks, one of two that select a row FOR UPDATE commits") {
+    log->disable_locks();
     for (TestingSession* const sql : {&ann, &bob})
         run_all(*sql,
                 {"BEGIN", "SELECT * FROM t WHERE id = 1 FOR UPDATE", "INSERT INTO l VALUES (9)"});
@@ -238,12 +218,14 @@ TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE lets transactions insert other keys
     CHECK(state_after(ann, "COMMIT") == "ok");
 }
 
-TEST_CASE_FIXTURE(TwoSessions, "LOCK TABLE fixes the rows, and may exclude writers") {
+TEST_CASE_FIXTURE(TwoSessions, "COMMIT detects writers that LOCK TABLE has not excluded") {
+    log->disable_locks();
     CHECK(state_after(ann, "LOCK TABLE t") == "25P01");
     for (const std::string mode :
          {"ACCESS SHARE", "SHARE UPDATE EXCLUSIVE", "SHARE", "EXCLUSIVE"}) {
         const std::string before = bob("SELECT count(*) FROM l");
-        run_all(ann, {"BEGIN", "LOCK TABLE public.t, ONLY l IN " + mode + " MODE NOWAIT"});
+        run_all(ann,
+                {kBeginRepeatableRead, "LOCK TABLE public.t, ONLY l IN " + mode + " MODE NOWAIT"});
         run_all(bob, {"INSERT INTO l VALUES (0)"});
         CHECK(ann("SELECT count(*) FROM l") == before);
         CHECK(state_after(ann, "COMMIT") == (mode.contains(' ') ? "ok" : "40001"));
@@ -290,7 +272,7 @@ TEST_CASE("a transaction never reads a table outside of its snapshot") {
     SUBCASE("another table is dropped") {
         log->drops_table = true;
     }
-    REQUIRE(reader("BEGIN") == "");
+    REQUIRE(reader(kBeginRepeatableRead) == "");
     CHECK(reader("SELECT count(*) FROM cash") == "0\n");
     REQUIRE(writer("INSERT INTO bank VALUES (1)") == "");
     REQUIRE(reader("SAVEPOINT before_read") == "");
@@ -305,6 +287,7 @@ TEST_CASE("a transaction never reads a table outside of its snapshot") {
 TEST_CASE("constraint topics reveal nothing about the values of an encrypted table") {
     const auto entries_for = [](const std::string& phone) {
         const auto log = std::make_shared<TestingLog>();
+        log->disable_locks();
         TestingSession sql(log);
         REQUIRE(sql("BEGIN") == "");
         REQUIRE(sql("CREATE TABLE people (id INT PRIMARY KEY, phone TEXT UNIQUE) "

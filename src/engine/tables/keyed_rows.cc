@@ -286,8 +286,6 @@ void KeyedRows::clear() {
 
 RowKeys::RowKeys(const KeyedTable& table) : table_(table), columns_(table.key_columns()) {
     for (const std::size_t column : columns_) {
-        names_ += (names_.empty() ? "" : ", ") +
-                  table.topic()->fields[field_index(table.sources()[column])].name;
         const LogicalType& type = table.GetColumn(duckdb::LogicalIndex(column)).Type();
         if (contains_jsonb(type) || has_inexact_equality(type)) checked_columns_.push_back(column);
     }

@@ -117,14 +117,11 @@ class RowKeys {
     [[noreturn]] void reject_null(const duckdb::DataChunk& rows, duckdb::idx_t row) const;
     /// Applies `expect_canonical_key` to a row that gets a new key.
     void check_new(const duckdb::DataChunk& rows, duckdb::idx_t row) const;
-    /// The key column names, such as "id" or "a, b".
-    const std::string& names() const { return names_; }
 
   private:
     const KeyedTable& table_;
     std::vector<std::size_t> columns_;
     std::vector<std::size_t> checked_columns_;
-    std::string names_;
 };
 
 }  // namespace dlog::duck

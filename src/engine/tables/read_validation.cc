@@ -39,6 +39,19 @@ contract::NewRecord locking_copy_of(const TopicPtr& topic, const contract::Recor
     return copy;
 }
 
+/// The offset at which each key was first locked.
+using LockedOffsets = std::map<std::string, std::int64_t, std::less<>>;
+
+void expect_no_newer(contract::Log& log, const contract::Scan& scan, const LockedOffsets& locked) {
+    const auto cursor = log.read(scan);
+    while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
+        for (const contract::Record& record : records->all()) {
+            const auto row = locked.find(record.key);
+            if (row != locked.end() && record.offset > row->second) raise_changed_row(*scan.topic);
+        }
+    }
+}
+
 }  // namespace
 
 ReadValidation::Use& ReadValidation::use_of(const TopicPtr& topic) {
@@ -60,23 +73,35 @@ void ReadValidation::note_key_read(const TopicPtr& topic, const std::string& key
     if (use.keys.size() > kKeysMax) use.is_read = true;
 }
 
-void ReadValidation::lock_table(const TopicPtr& topic, contract::Step step) {
+void ReadValidation::lock_table(contract::TopicEnds table, contract::Step step) {
     const std::lock_guard lock(mutex_);
-    Use& use = use_of(topic);
-    if (!use.table_lock) use.table_lock = step;
+    Use& use = use_of(table.topic);
+    if (use.table_lock) return;
+    use.table_lock = step;
+    use.locked_ends = std::move(table.ends);
 }
 
 void ReadValidation::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> places,
-                               contract::Step step) {
+                               contract::Step step, bool is_shared) {
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
-    for (const std::int64_t place : places) use.row_locks.try_emplace(place, step);
+    for (const std::int64_t place : places) {
+        RowLock& row = use.row_locks.try_emplace(place, step).first->second;
+        if (!is_shared && row.is_shared()) row.exclusive_step = step;
+    }
+}
+
+void ReadValidation::upgrade_shared_locks() {
+    for (auto& [id, use] : topics_)
+        for (auto& [place, row] : use.row_locks) row.exclusive_step = row.step;
 }
 
 void ReadValidation::roll_back_to(contract::Step step) {
     for (auto& [id, use] : topics_) {
         if (use.table_lock >= step) use.table_lock.reset();
-        std::erase_if(use.row_locks, [&](const auto& lock) { return lock.second >= step; });
+        std::erase_if(use.row_locks, [&](const auto& lock) { return lock.second.step >= step; });
+        for (auto& [place, row] : use.row_locks)
+            if (row.exclusive_step >= step) row.exclusive_step.reset();
     }
 }
 
@@ -85,25 +110,32 @@ bool ReadValidation::was_read(const contract::Topic& topic) const {
     return use != topics_.end() && (use->second.is_read || !use->second.keys.empty());
 }
 
-std::vector<TopicPtr> ReadValidation::unchanged_topics(bool is_serializable,
-                                                       const IsWritten& is_written) const {
+std::vector<TopicPtr> ReadValidation::read_topics(const WrittenOver& written_over) const {
     std::vector<TopicPtr> topics;
     for (const auto& [id, use] : topics_) {
-        const auto is_checked = [&](const std::string& key) { return is_written(*use.topic, key); };
-        if (use.table_lock ||
-            (is_serializable && (use.is_read || !std::ranges::all_of(use.keys, is_checked))))
-            topics.push_back(use.topic);
+        const auto is_checked = [&](const std::string& key) {
+            return written_over(*use.topic, key).has_value();
+        };
+        if (use.is_read || !std::ranges::all_of(use.keys, is_checked)) topics.push_back(use.topic);
     }
     return topics;
 }
 
+std::vector<contract::TopicEnds> ReadValidation::locked_tables() const {
+    std::vector<contract::TopicEnds> tables;
+    for (const auto& [id, use] : topics_)
+        if (use.table_lock) tables.push_back({.topic = use.topic, .ends = use.locked_ends});
+    return tables;
+}
+
 void ReadValidation::read_locked_rows(contract::Log& log, const Use& use, std::int32_t partition,
+                                      bool is_shared,
                                       const std::function<void(const contract::Record&)>& each) {
     const std::int64_t start = std::int64_t{partition} << kOffsetBits;
     std::vector<std::int64_t> offsets;
     for (auto lock = use.row_locks.lower_bound(start);
          lock != use.row_locks.end() && lock->first >> kOffsetBits == partition; ++lock)
-        offsets.push_back(lock->first - start);
+        if (lock->second.is_shared() == is_shared) offsets.push_back(lock->first - start);
     if (offsets.empty()) return;
     const std::size_t locked_count = offsets.size();
     const auto cursor = read_found(
@@ -123,54 +155,62 @@ void ReadValidation::read_locked_rows(contract::Log& log, const Use& use, std::i
 }
 
 std::vector<std::vector<contract::NewRecord>> ReadValidation::rewrite_locked_rows(
-    contract::Log& log, const IsWritten& is_written) const {
+    contract::Log& log, const WrittenOver& written_over) const {
     std::vector<std::vector<contract::NewRecord>> lists;
     for (const auto& [id, use] : topics_) {
         if (use.row_locks.empty()) continue;
         std::vector<contract::NewRecord> records;
         const auto add = [&](const contract::Record& record) {
-            if (!is_written(*use.topic, std::string(record.key)))
-                records.push_back(locking_copy_of(use.topic, record));
+            const auto expected = written_over(*use.topic, std::string(record.key));
+            if (!expected) records.push_back(locking_copy_of(use.topic, record));
+            // Under READ COMMITTED, a later statement may have changed a newer version of the row.
+            if (expected && *expected != record.offset) raise_changed_row(*use.topic);
         };
         for (std::int32_t i = 0; i < use.topic->partition_count; ++i)
-            read_locked_rows(log, use, i, add);
+            read_locked_rows(log, use, i, false, add);
         if (!records.empty()) lists.push_back(std::move(records));
     }
     return lists;
 }
 
 void ReadValidation::check_locked_rows(contract::StagedLog& log, contract::Log& present,
-                                       const Use& use) {
-    const std::vector<std::int64_t> seen = log.committed_ends(*use.topic);
-    const auto ranges = value_or_raise(present.ranges({&use.topic, 1})).at(0);
-    for (std::size_t i = 0; i < seen.size(); ++i) {
-        const contract::OffsetRange since{.first = seen[i], .end = ranges.at(i).end};
-        if (since.end <= since.first) continue;
-        const auto partition = static_cast<std::int32_t>(i);
-        std::set<std::string, std::less<>> keys;
-        read_locked_rows(log, use, partition,
-                         [&](const contract::Record& record) { keys.emplace(record.key); });
-        if (keys.empty()) continue;
-        const auto cursor =
-            present.read({.topic = use.topic, .partition = partition, .range = since});
-        while (const contract::RecordsPtr records = value_or_raise(cursor->next()))
-            for (const contract::Record& record : records->all())
-                if (keys.contains(record.key)) raise_changed_row(*use.topic);
+                                       bool is_shared) const {
+    const auto is_checked = [&](const auto& lock) { return lock.second.is_shared() == is_shared; };
+    for (const auto& [id, use] : topics_) {
+        if (std::ranges::none_of(use.row_locks, is_checked)) continue;
+        const std::vector<std::int64_t> seen = log.first_ends(*use.topic);
+        const auto ranges = value_or_raise(present.ranges({&use.topic, 1})).at(0);
+        for (std::size_t i = 0; i < seen.size(); ++i) {
+            const contract::OffsetRange since{.first = seen[i], .end = ranges.at(i).end};
+            if (since.end <= since.first) continue;
+            const auto partition = static_cast<std::int32_t>(i);
+            LockedOffsets locked;
+            read_locked_rows(log, use, partition, is_shared, [&](const contract::Record& record) {
+                locked.emplace(record.key, record.offset);
+            });
+            if (!locked.empty())
+                expect_no_newer(
+                    present, {.topic = use.topic, .partition = partition, .range = since}, locked);
+        }
     }
+}
+
+void ReadValidation::check_shared_rows(contract::StagedLog& log, contract::Log& present) const {
+    check_locked_rows(log, present, true);
 }
 
 void ReadValidation::check_reader(contract::StagedLog& log, contract::Log& present,
                                   bool is_serializable) const {
-    for (const auto& [id, use] : topics_)
-        if (!use.row_locks.empty()) check_locked_rows(log, present, use);
+    for (const bool is_shared : {false, true}) check_locked_rows(log, present, is_shared);
     // Within one partition, transactions appear in commit order. With several partitions, one may
     // already show a later transaction while another does not yet show an earlier one.
     std::int64_t partition_count = 0;
     for (const auto& [id, use] : topics_) partition_count += use.topic->partition_count;
-    auto unchanged =
-        unchanged_topics(is_serializable && partition_count > 1,
-                         [](const contract::Topic&, const std::string&) { return false; });
-    if (!unchanged.empty()) value_or_raise(log.commit({.unchanged = std::move(unchanged)}));
+    contract::CommitRequest request{.unchanged_since = locked_tables()};
+    if (is_serializable && partition_count > 1)
+        request.unchanged = read_topics([](const auto&, const auto&) { return std::nullopt; });
+    if (!request.unchanged.empty() || !request.unchanged_since.empty())
+        value_or_raise(log.commit(request));
 }
 
 }  // namespace dlog::duck

@@ -1,5 +1,5 @@
-/// A transaction's read set and locks, which COMMIT validates. Locks never block: the transaction
-/// that holds one fails with SQLSTATE 40001 if another transaction has written the data since.
+/// A transaction's read set and locks, which COMMIT validates. Kafka producers ignore locks, and a
+/// leader change loses them, so COMMIT fails with SQLSTATE 40001 if locked data has changed.
 #pragma once
 
 #include <cstdint>
@@ -24,52 +24,68 @@ inline constexpr int kOffsetBits = 56;
 /// functions run between statements, and may throw.
 class ReadValidation {
   public:
-    /// Whether COMMIT writes a record with this key, in which case the log validates its offset
-    /// anyway.
-    using IsWritten = std::function<bool(const contract::Topic&, const std::string& key)>;
+    /// Returns the expected offset of the record with this key that COMMIT writes, if there is one.
+    /// The log validates that offset anyway.
+    using WrittenOver =
+        std::function<std::optional<std::int64_t>(const contract::Topic&, const std::string& key)>;
 
     void note_read(const contract::TopicPtr& topic);
     void note_key_read(const contract::TopicPtr& topic, const std::string& key);
-    void lock_table(const contract::TopicPtr& topic, contract::Step step);
+    /// `table` has the end offsets at the time of the lock.
+    void lock_table(contract::TopicEnds table, contract::Step step);
     /// See `kOffsetBits` for the encoding of `places`.
     void lock_rows(const contract::TopicPtr& topic, std::span<const std::int64_t> places,
-                   contract::Step step);
+                   contract::Step step, bool is_shared);
+    /// Makes COMMIT treat shared locks as exclusive ones.
+    void upgrade_shared_locks();
     /// Releases the locks taken since `step`. The read set is kept, because the client has seen the
     /// rows.
     void roll_back_to(contract::Step step);
 
     [[nodiscard]] bool has_reads() const { return !topics_.empty(); }
     [[nodiscard]] bool was_read(const contract::Topic& topic) const;
-    /// Returns the topics that no other transaction may have written to since the snapshot.
-    [[nodiscard]] std::vector<contract::TopicPtr> unchanged_topics(
-        bool is_serializable, const IsWritten& is_written) const;
-    /// For a read-write transaction: returns conditional records that rewrite the locked rows
-    /// unchanged. The transaction then conflicts with any other that locked or changed one of those
-    /// rows. Each list is for one topic.
+    /// Returns the topics with reads that no written record validates.
+    [[nodiscard]] std::vector<contract::TopicPtr> read_topics(
+        const WrittenOver& written_over) const;
+    [[nodiscard]] std::vector<contract::TopicEnds> locked_tables() const;
+    /// For a read-write transaction: returns conditional records that rewrite the exclusively
+    /// locked rows unchanged. The transaction then conflicts with any other that locked or changed
+    /// one of those rows. Each list is for one topic.
     [[nodiscard]] std::vector<std::vector<contract::NewRecord>> rewrite_locked_rows(
-        contract::Log& log, const IsWritten& is_written) const;
+        contract::Log& log, const WrittenOver& written_over) const;
+    /// Throws if a row with a shared lock has changed. A rewrite would fail the lock's other
+    /// holders.
+    void check_shared_rows(contract::StagedLog& log, contract::Log& present) const;
     /// Performs the whole COMMIT of a read-only transaction. `present` is the current log, outside
     /// the transaction.
     void check_reader(contract::StagedLog& log, contract::Log& present, bool is_serializable) const;
 
   private:
+    struct RowLock {
+        contract::Step step = 0;
+        std::optional<contract::Step> exclusive_step = {};
+
+        bool is_shared() const { return !exclusive_step; }
+    };
     struct Use {
         contract::TopicPtr topic;
         /// If true, the whole table counts as read. Otherwise only the rows with `keys` were read.
         bool is_read = false;
         std::set<std::string> keys = {};
         std::optional<contract::Step> table_lock = {};
-        std::map<std::int64_t, contract::Step> row_locks = {};  ///< keyed by row position
+        std::vector<std::int64_t> locked_ends = {};
+        std::map<std::int64_t, RowLock> row_locks = {};  ///< keyed by row position
     };
 
     /// Requires `mutex_`.
     Use& use_of(const contract::TopicPtr& topic);
-    /// Skips records that are not in their key's partition (`RowChange::misplaced`), which
-    /// statements can only delete.
+    /// Reads the rows with shared locks, or those with exclusive ones. Skips records that are not
+    /// in their key's partition (`RowChange::misplaced`), which statements can only delete.
     static void read_locked_rows(contract::Log& log, const Use& use, std::int32_t partition,
+                                 bool is_shared,
                                  const std::function<void(const contract::Record&)>& each);
-    /// Throws SQLSTATE 40001 if another transaction has written a locked row since the snapshot.
-    static void check_locked_rows(contract::StagedLog& log, contract::Log& present, const Use& use);
+    /// Throws SQLSTATE 40001 if another transaction has written such a row since it was read.
+    void check_locked_rows(contract::StagedLog& log, contract::Log& present, bool is_shared) const;
 
     std::mutex mutex_;
     std::map<std::string, Use> topics_;  ///< keyed by topic id

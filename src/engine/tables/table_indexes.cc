@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/sqlstate.h"
 #include "ddl/table.h"
+#include "duck/errors.h"
 #include "types/jsonb_type.h"
 
 namespace dlog::duck {
@@ -38,6 +40,16 @@ std::string key_index_name(const contract::Topic& topic) {
                       .constraints = schema::parse_constraints(topic.constraints)
                                          .value_or(std::vector<schema::Constraint>())}
         .key_name();
+}
+
+void reject_duplicate_key(const contract::Topic& topic, const std::string& key) {
+    std::string names;
+    for (const contract::Field& field : topic.fields)
+        if (field.is_key) names += (names.empty() ? "" : ", ") + field.name;
+    raise({.sqlstate = sqlstate::kUniqueViolation,
+           .message =
+               "duplicate key value violates unique constraint \"" + key_index_name(topic) + '"',
+           .detail = "Key (" + names + ")=(" + key + ") already exists."});
 }
 
 std::vector<TableIndex> usable_indexes(const KeyedTable& table) {

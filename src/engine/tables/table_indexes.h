@@ -30,6 +30,8 @@ struct TableIndex {
 [[nodiscard]] std::vector<schema::Index> declared_indexes(const contract::Topic& topic);
 /// The name of the index of the PRIMARY KEY, as in PostgreSQL.
 [[nodiscard]] std::string key_index_name(const contract::Topic& topic);
+/// Throws SQLSTATE 23505 for a record key that already has a row.
+[[noreturn]] void reject_duplicate_key(const contract::Topic& topic, const std::string& key);
 
 /// The indexes that can serve a statement. The PRIMARY KEY comes first.
 [[nodiscard]] std::vector<TableIndex> usable_indexes(const KeyedTable& table);

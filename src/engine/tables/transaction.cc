@@ -28,23 +28,8 @@ void name_author(std::vector<contract::NewRecord>& records, duckdb::ClientContex
         if (!record.value) record.headers.emplace_back("author", user);
 }
 
-/// Takes one snapshot of both lists. Tables that are dropped meanwhile are removed from `others`.
-contract::Result<void> take_common_snapshot(contract::StagedLog& log, contract::Log& shared_log,
-                                            const std::vector<TopicPtr>& wanted,
-                                            std::vector<TopicPtr>& others) {
-    while (true) {
-        std::vector<TopicPtr> all = others;
-        std::ranges::copy(wanted, std::back_inserter(all));
-        auto taken = log.take_snapshot(all);
-        if (taken || others.empty()) return taken;
-        std::set<std::string> existing;
-        for (const TopicPtr& topic : value_or_raise(shared_log.topics()))
-            existing.insert(topic->id);
-        const auto is_dropped = [&](const TopicPtr& topic) {
-            return !existing.contains(topic->id);
-        };
-        if (std::erase_if(others, is_dropped) == 0) return taken;
-    }
+bool lists_topic(const std::vector<TopicPtr>& topics, const contract::Topic& topic) {
+    return std::ranges::any_of(topics, [&](const TopicPtr& one) { return one->id == topic.id; });
 }
 
 }  // namespace
@@ -66,7 +51,42 @@ struct LogTransaction::State {
     /// A topic id and a partition number.
     using Partition = std::pair<std::string, std::int32_t>;
 
-    explicit State(const std::shared_ptr<contract::Log>& from) : shared_log(*from), log(from) {}
+    explicit State(duckdb::shared_ptr<SessionState> of)
+        : session(std::move(of)), shared_log(*session->log), log(session->log) {}
+
+    bool is_read_committed() const {
+        return session->block != nullptr && session->block->is_read_committed();
+    }
+
+    /// Takes one snapshot of both lists. Tables that are dropped meanwhile are removed from
+    /// `others`.
+    contract::Result<void> take_snapshot(const std::vector<TopicPtr>& wanted,
+                                         std::vector<TopicPtr>& others) {
+        const bool follows_earlier = is_read_committed();
+        while (true) {
+            std::vector<TopicPtr> all = others;
+            std::ranges::copy(wanted, std::back_inserter(all));
+            std::vector<TopicPtr> earlier;
+            for (const auto& [id, topic] : read_before)
+                if (follows_earlier && !lists_topic(all, *topic)) earlier.push_back(topic);
+            auto taken = log.take_snapshot(all, earlier);
+            if (taken || (others.empty() && earlier.empty())) return taken;
+            std::set<std::string> readable;
+            for (const TopicPtr& topic : value_or_raise(shared_log.topics()))
+                if (topic->is_readable) readable.insert(topic->id);
+            const std::size_t gone_count =
+                std::erase_if(others,
+                              [&](const TopicPtr& one) { return !readable.contains(one->id); }) +
+                std::erase_if(read_before,
+                              [&](const auto& one) { return !readable.contains(one.first); });
+            if (gone_count == 0) return taken;
+        }
+    }
+
+    void note_read(const TopicPtr& topic) {
+        const std::lock_guard lock(mutex);
+        if (!contract::StagedTopic::is_new(*topic)) read_before.try_emplace(topic->id, topic);
+    }
 
     /// Records that these tables are not in the snapshot.
     void exclude(const std::vector<TopicPtr>& topics, contract::Error cause) {
@@ -85,12 +105,16 @@ struct LogTransaction::State {
               "Retry the transaction, or read all its tables in its first statement.");
     }
 
+    const duckdb::shared_ptr<SessionState> session;
     contract::Log& shared_log;
     contract::StagedLog log;
     ReadValidation checks;
     std::mutex mutex;
     /// The topics that statements will read, and that may have no snapshot yet.
     std::vector<TopicPtr> unread;
+    /// The topics that the transaction has read in any snapshot, keyed by id.
+    std::map<std::string, TopicPtr> read_before;
+    /// Whether the current snapshot has had its first read.
     bool has_read = false;
     /// The ids of the tables left out because the snapshot of all tables failed.
     std::set<std::string> excluded;
@@ -111,10 +135,14 @@ struct LogTransaction::State {
 LogTransaction::LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context)
     : Transaction(manager, context), state_([&] {
           const auto session = SessionState::of(context);
-          return session && session->log ? std::make_unique<State>(session->log) : nullptr;
+          return session && session->log ? std::make_unique<State>(session) : nullptr;
       }()) {}
 
-LogTransaction::~LogTransaction() = default;
+LogTransaction::~LogTransaction() {
+    // A query that runs outside any statement has no other owner for its locks.
+    if (!state_ || session().statement.is_running) return;
+    if (session().block == nullptr || !session().block->is_open()) locks().release();
+}
 
 LogTransaction& LogTransaction::of(duckdb::ClientContext& context) {
     return of(context, duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase));
@@ -147,6 +175,10 @@ ReadValidation& LogTransaction::checks() const {
     return state_->checks;
 }
 
+SessionState& LogTransaction::session() const {
+    return *state_->session;
+}
+
 TopicPtr LogTransaction::find(const std::string& name) {
     return state_ ? value_or_raise(state_->log.find(name)) : nullptr;
 }
@@ -159,15 +191,14 @@ void LogTransaction::will_read(const TopicPtr& topic) {
     if (staged().has_snapshot(*topic)) return;
     const std::lock_guard lock(state_->mutex);
     if (state_->excluded.contains(topic->id)) return;
-    const auto is_same = [&](const TopicPtr& other) { return other->id == topic->id; };
-    if (std::ranges::none_of(state_->unread, is_same)) state_->unread.push_back(topic);
+    if (!lists_topic(state_->unread, *topic)) state_->unread.push_back(topic);
 }
 
-/// In a transaction block, returns the other readable keyed tables: later statements may use any of
+/// Returns the other readable keyed tables if later queries share the snapshot, and may use any of
 /// them.
 std::vector<TopicPtr> LogTransaction::other_tables() const {
     const auto client = context.lock();
-    if (!client || client->transaction.IsAutoCommit()) return {};
+    if (!client || client->transaction.IsAutoCommit() || can_renew_snapshot()) return {};
     auto topics = value_or_raise(state_->shared_log.topics());
     std::erase_if(topics, [&](const TopicPtr& topic) {
         const auto is_same = [&](const TopicPtr& other) { return other->name == topic->name; };
@@ -189,16 +220,36 @@ const std::vector<contract::OffsetRange>& LogTransaction::snapshot(const TopicPt
         const std::vector<TopicPtr> wanted = std::exchange(state_->unread, {});
         for (const TopicPtr& one : wanted)
             DLOG_ASSERT(!state_->excluded.contains(one->id), one->name);
-        if (auto taken = take_common_snapshot(log, state_->shared_log, wanted, others); !taken) {
+        if (auto taken = state_->take_snapshot(wanted, others); !taken) {
             if (others.empty()) raise(taken.error());
             // One unavailable table must not fail transactions that do not need it.
-            value_or_raise(log.take_snapshot(wanted));
+            std::vector<TopicPtr> none;
+            value_or_raise(state_->take_snapshot(wanted, none));
             DLOG_ASSERT(!state_->has_read, topic->name);
             state_->exclude(others, std::move(taken).error());
         }
         state_->has_read = true;
     }
+    state_->note_read(topic);
     return *value_or_raise(log.ranges_of(topic));
+}
+
+bool LogTransaction::has_read() const {
+    return staged().has_any_snapshot() || !state_->read_before.empty();
+}
+
+bool LogTransaction::can_renew_snapshot() const {
+    return session().statement.kind != StatementKind::kComposite && state_->is_read_committed();
+}
+
+void LogTransaction::renew_snapshot() {
+    staged().drop_snapshots();
+    forget_stores();
+    state_->unread.clear();
+    state_->has_read = false;
+    state_->excluded.clear();
+    state_->first_at.clear();
+    state_->lone_ranges.clear();
 }
 
 const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr& topic) {
@@ -208,12 +259,13 @@ const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr&
 }
 
 void LogTransaction::pin_partition(const TopicPtr& topic, std::int32_t partition) {
-    DLOG_ASSERT(context.lock()->transaction.IsAutoCommit(), topic->name);
+    DLOG_ASSERT(context.lock()->transaction.IsAutoCommit() || can_renew_snapshot(), topic->name);
     State::Partition place(topic->id, partition);
     if (staged().has_snapshot(*topic) || is_staged(*topic) || state_->lone_ranges.contains(place))
         return;
     const auto range = value_or_raise(state_->shared_log.range_of(topic, partition));
     state_->lone_ranges.emplace(std::move(place), range);
+    state_->note_read(topic);
 }
 
 contract::OffsetRange LogTransaction::range_of(const TopicPtr& topic, std::int32_t partition) {
@@ -258,6 +310,16 @@ Changes& LogTransaction::changes(const TopicPtr& topic) {
     return changes;
 }
 
+void LogTransaction::change_rows(const TopicPtr& topic, std::vector<RowChange> rows,
+                                 bool is_insert) {
+    Changes& all = changes(topic);
+    // No other transaction can write a misplaced record's key in that partition.
+    for (const RowChange& row : rows)
+        if (!row.misplaced && all.find(row.key) == nullptr)
+            locks().request_row(topic, {}, row.key, {row.expected, is_insert});
+    all.add(std::move(rows));
+}
+
 void LogTransaction::write(std::vector<contract::NewRecord> records) {
     value_or_raise(staged().add(std::move(records), !context.lock()->transaction.IsAutoCommit()));
     staged().show_added();
@@ -276,11 +338,14 @@ void LogTransaction::roll_back_to(std::uint64_t step) {
 
 void LogTransaction::release_savepoints() {
     staged().release_savepoints();
+    const std::lock_guard lock(state_->changes_mutex);
+    for (auto& [id, changed] : state_->changes) changed.second.set_step(0);
 }
 
 void LogTransaction::commit() {
     if (!state_ || std::exchange(state_->has_committed, true)) return;
     const auto client = context.lock();
+    locks().acquire(*this);
     const bool has_changes =
         state_->log.has_changes() || std::ranges::any_of(state_->changes, [](const auto& changed) {
             return !changed.second.second.all().empty();
@@ -304,13 +369,19 @@ void LogTransaction::commit() {
 void LogTransaction::write_changes(duckdb::ClientContext& client) {
     const TransactionControl* const block = SessionState::of(client)->block;
     ReadValidation& checks = state_->checks;
-    const auto is_written = [&](const contract::Topic& topic, const std::string& key) {
+    const auto written_over = [&](const contract::Topic& topic,
+                                  const std::string& key) -> std::optional<std::int64_t> {
         const auto changed = state_->changes.find(topic.id);
         const RowChange* const change =
             changed == state_->changes.end() ? nullptr : changed->second.second.find(key);
-        return change != nullptr && (change->value || change->expected != contract::kNoRecord);
+        if (change == nullptr || (!change->value && change->expected == contract::kNoRecord))
+            return std::nullopt;
+        return change->expected;
     };
-    auto locked = checks.rewrite_locked_rows(state_->log, is_written);
+    // Without enforced locks, only a rewrite makes a concurrent writer fail.
+    if (!locks().are_enforced()) checks.upgrade_shared_locks();
+    checks.check_shared_rows(state_->log, state_->shared_log);
+    auto locked = checks.rewrite_locked_rows(state_->log, written_over);
     auto next = state_->changes.begin();
     const auto more = [&] {
         for (; next != state_->changes.end(); ++next) {
@@ -327,7 +398,8 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
     const bool is_serializable = block != nullptr && checks.has_reads() && block->is_serializable();
     value_or_raise(state_->log.commit(
         {.more = std::ref(more),
-         .unchanged = checks.unchanged_topics(is_serializable, is_written),
+         .unchanged = is_serializable ? checks.read_topics(written_over) : std::vector<TopicPtr>(),
+         .unchanged_since = checks.locked_tables(),
          .was_read = [&](const contract::Topic& topic) { return checks.was_read(topic); },
          .checks_constraints = block != nullptr && block->is_open()}));
     DLOG_ASSERT(next == state_->changes.end() && locked.empty(), locked.size());

@@ -1,31 +1,38 @@
-/// Optimistic transactions: one autocommit statement, or everything from BEGIN to COMMIT. No
-/// statement waits for a row lock. Conflicts are detected at COMMIT, and fail with SQLSTATE 40001.
+/// Transactions: one autocommit statement, or everything from BEGIN to COMMIT. Locks make writers
+/// wait for each other, and conditional records detect any conflict that the locks have missed.
 ///
-/// 1. Snapshot. The first read fixes the offset ranges of the statement's topics. In a transaction
-///    block it also fixes those of all other readable keyed tables; if that fails, these tables
-///    are excluded, and reading one fails. Other topics get their snapshot when first read.
+/// 1. Snapshot. A statement's first read fixes the offset ranges of all its topics. Under READ
+///    COMMITTED the next statement takes new ones, which include each transaction that an earlier
+///    statement has seen (`Log::ranges_after`). At higher levels the snapshot lasts, and also
+///    covers all other readable keyed tables; if that fails, these are excluded, and reading one
+///    fails.
 /// 2. Read. Statements see the snapshot plus the transaction's own writes. `ReadValidation` records
 ///    the tables and keys that they read, and the tables and rows that they lock.
 /// 3. Write. Changes to a keyed table go into its write set (`Changes`): each key's new value, and
 ///    the offset of the row that it replaces. Other records and DDL go into the `StagedLog`.
 ///    Changes and locks carry their savepoint step, so that ROLLBACK TO SAVEPOINT can undo them.
-/// 4. Validate and commit, in one log transaction (staged_commit.cc). The log accepts a record only
-///    if its key is still at the expected offset. Locked rows are rewritten unchanged, under the
-///    same condition. Locked tables must have no new records. Under SERIALIZABLE, neither may a
-///    table that was read, unless every key read from it is also written. A read-only transaction
-///    block writes nothing, and only validates (`ReadValidation::check_reader`).
-/// 5. Pass the committed records to the row stores, which then need not read them from the log.
+/// 4. Lock, at the end of each statement (transaction_locks.h). If a row has changed meanwhile,
+///    READ COMMITTED undoes the statement and restarts it. Higher levels fail with 40001.
+/// 5. Validate and commit, in one log transaction (staged_commit.cc). The log accepts a record only
+///    if its key is still at the expected offset. Rows locked FOR UPDATE are rewritten unchanged,
+///    under the same condition. Locked tables must have no new records. Under SERIALIZABLE, neither
+///    may a table that was read, unless every key read from it is also written. A read-only
+///    transaction block writes nothing, and only validates (`ReadValidation::check_reader`).
+/// 6. Pass the committed records to the row stores, which then need not read them from the log.
+///    The session releases the locks afterwards.
 ///
 /// Invariants:
-/// - A topic's snapshot never changes. Only the first snapshot can exclude tables, and an excluded
-///   table never joins a later one, which could show half of another transaction.
-/// - Only an autocommit statement may read one partition without a full snapshot (`pin_partition`).
+/// - A snapshot changes only while no query runs. Only its first read can exclude tables, and an
+///   excluded table never joins it later, which could show half of another transaction.
+/// - Only an autocommit statement, or one that locks the row that it reads, may read one partition
+///   without a full snapshot (`pin_partition`).
 /// - A write set has one change per key, which keeps the expected offset of the key's first change.
 /// - Savepoint steps only increase, so each undo log is ordered by step.
 /// - A successful commit has passed on all write sets and row locks. No other session sees the
 ///   transaction's rows before that.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -41,6 +48,7 @@
 #include "duck/duckdb.h"
 #include "duck/transaction_hooks.h"
 #include "tables/catalog_cache.h"
+#include "tables/transaction_locks.h"
 #include "tables/write_set.h"
 #include "types/session_client.h"
 
@@ -70,6 +78,32 @@ struct ConflictClause {
     }
 };
 
+enum class StatementKind : std::uint8_t {
+    kQuery,    ///< one query, and the checks of its constraints
+    kLocking,  ///< a query with a locking clause, such as FOR UPDATE
+    /// Several queries, such as DDL or Cypher. Their tables are not known in advance, so their
+    /// snapshot covers all keyed tables at every isolation level.
+    kComposite,
+};
+
+/// The client's statement that is running. Its internal statements share this state.
+struct RunningStatement {
+    bool is_running = false;
+    /// Whether the statement is restarted if it is stale: in autocommit, or under READ COMMITTED.
+    bool can_restart = false;
+    /// True after the first attempt.
+    bool is_rerun = false;
+    /// Atomic, because a streaming query outlives its statement.
+    std::atomic<StatementKind> kind = StatementKind::kQuery;
+    /// Undo the effects of this attempt that are not transactional, before a restart.
+    std::vector<std::function<void()>> undo_actions;
+
+    void prepare_rerun() {
+        is_rerun = true;
+        for (const auto& undo : std::exchange(undo_actions, {})) undo();
+    }
+};
+
 /// The session state that DuckDB's callbacks need.
 struct SessionState : ClientState {
     /// The log outside of any transaction. Statements use `log_of`.
@@ -88,8 +122,8 @@ struct SessionState : ClientState {
     bool is_describing = false;
     /// The ON CONFLICT clause of the running statement.
     ConflictClause on_conflict;
-    /// True if the statement is being retried because the log rejected its writes.
-    bool is_rerun = false;
+    RunningStatement statement;
+    TransactionLocks locks;
     /// The row stores that the statement has read.
     std::vector<std::shared_ptr<RowStore>> read_stores;
     /// Why the last commit failed.
@@ -115,10 +149,7 @@ KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
 /// open transaction block.
 contract::Log& log_of(duckdb::ClientContext& context);
 
-/// Lives from BEGIN to COMMIT, or for one autocommit statement. A topic's snapshot is taken by the
-/// first statement that reads it, together with that statement's other topics, and then stays
-/// fixed. In a transaction block, the first snapshot covers all keyed tables, so that they are
-/// mutually consistent.
+/// Lives from BEGIN to COMMIT, or for one attempt of an autocommit statement.
 class LogTransaction : public duckdb::Transaction {
   public:
     LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context);
@@ -138,6 +169,8 @@ class LogTransaction : public duckdb::Transaction {
     /// Whether this transaction creates the topic.
     bool is_staged(const contract::Topic& topic) const;
     ReadValidation& checks() const;
+    SessionState& session() const;
+    TransactionLocks& locks() const { return session().locks; }
 
     /// Returns null if there is no such topic. Tolerates case, since PostgreSQL clients lowercase
     /// names.
@@ -153,8 +186,14 @@ class LogTransaction : public duckdb::Transaction {
     const std::vector<contract::OffsetRange>& ranges(const contract::TopicPtr& topic);
     /// Like `ranges`, but the caller must record the rows that it reads in `checks()`.
     const std::vector<contract::OffsetRange>& snapshot(const contract::TopicPtr& topic);
-    /// For an autocommit statement that reads one key: fetches only this partition's range, unless
-    /// the topic already has a snapshot.
+    /// Whether any statement has read a topic.
+    bool has_read() const;
+    /// Drops the snapshot, so that the next read takes a new one. No query may be running.
+    void renew_snapshot();
+    /// Whether the running statement may call `renew_snapshot` between its queries.
+    bool can_renew_snapshot() const;
+    /// For a statement that reads one key: fetches only this partition's range, unless the topic
+    /// already has a snapshot. It may lack a transaction that an earlier statement has seen.
     void pin_partition(const contract::TopicPtr& topic, std::int32_t partition);
     /// Returns the partition's range from `pin_partition`, or else from `snapshot`.
     contract::OffsetRange range_of(const contract::TopicPtr& topic, std::int32_t partition);
@@ -170,6 +209,9 @@ class LogTransaction : public duckdb::Transaction {
 
     /// Returns the transaction's write set for a keyed table.
     Changes& changes(const contract::TopicPtr& topic);
+    /// Adds rows to the write set, and requests their locks. For `is_insert`, see `SeenRow`.
+    void change_rows(const contract::TopicPtr& topic, std::vector<RowChange> rows,
+                     bool is_insert = false);
 
     /// Stages records, which later statements can read. Unlike `commit`, it is thread-safe.
     void write(std::vector<contract::NewRecord> records);
@@ -179,6 +221,7 @@ class LogTransaction : public duckdb::Transaction {
 
     /// Returns the savepoint's step number, for `roll_back_to`.
     std::uint64_t set_savepoint();
+    /// Keeps the locks, which the caller may release.
     void roll_back_to(std::uint64_t step);
     void release_savepoints();
 
@@ -189,6 +232,8 @@ class LogTransaction : public duckdb::Transaction {
   private:
     struct State;
 
+    /// Ends the snapshots of all row stores.
+    virtual void forget_stores() = 0;
     /// Discards the row stores that are private to this transaction.
     virtual void discard_stores() = 0;
     /// Passes the committed records to their row stores, so that they need not be read back from

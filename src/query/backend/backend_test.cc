@@ -242,7 +242,7 @@ TEST_CASE("parameters of the session are set, shown and reset") {
     CHECK(talk.query("RESET application_name; SHOW application_name")[2] == "D ");
     CHECK(talk.query("SET client_encoding = 'euc_tw'") == Lines{"E 22023", "Z I"});
     CHECK(talk.query("SET NAMES 'UTF-8'") == Lines{"C SET", "Z I"});
-    CHECK(talk.query("SHOW TRANSACTION ISOLATION LEVEL")[1] == "D repeatable read");
+    CHECK(talk.query("SHOW TRANSACTION ISOLATION LEVEL")[1] == "D read committed");
     CHECK(talk.query("START TRANSACTION ISOLATION LEVEL READ COMMITTED") ==
           Lines{"C START TRANSACTION", "Z T"});
     CHECK(talk.query("SET TRANSACTION READ ONLY; SHOW transaction_read_only")[2] == "D on");
@@ -260,7 +260,7 @@ TEST_CASE("the engine is told the modes of a transaction, however the client nam
         CHECK(talk.state.prepared.back().starts_with("BEGIN ISOLATION LEVEL serializable"));
         CHECK(talk.query("SHOW transaction_isolation")[1] == "D serializable");
         (void)talk.query("COMMIT");
-        CHECK(talk.query("SHOW transaction_isolation")[1] == "D repeatable read");
+        CHECK(talk.query("SHOW transaction_isolation")[1] == "D read committed");
     }
 }
 

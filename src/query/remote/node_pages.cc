@@ -46,8 +46,10 @@ std::optional<shm::Range> NodePages::find(const contract::Topic& topic, std::int
     return std::nullopt;
 }
 
+/// A transaction has records in all its partitions before its first marker is written. A partition
+/// without an open transaction therefore includes each one that was visible anywhere before.
 std::optional<std::vector<std::vector<contract::OffsetRange>>> NodePages::ranges(
-    std::span<const contract::TopicPtr> topics) const {
+    std::span<const contract::TopicPtr> topics, bool must_be_settled) const {
     // Read the clock once, before any lookup. The result only has to include writes that were
     // acknowledged before this instant.
     const Instant now = monotonic_now();
@@ -55,10 +57,14 @@ std::optional<std::vector<std::vector<contract::OffsetRange>>> NodePages::ranges
     for (const contract::TopicPtr& topic : topics) {
         if (topic->partition_count != 1) return std::nullopt;
         const std::optional<shm::Range> range = find(*topic, 0, now);
-        // Shared memory may show a transaction as committed in one topic but not yet in another, so
-        // such reads must query the node.
-        if (!range || (range->has_transactions && topics.size() > 1)) return std::nullopt;
+        if (!range || (must_be_settled && range->has_open_transaction)) return std::nullopt;
         ranges.push_back({offsets_of(*range)});
+    }
+    // A whole transaction may have run between two lookups. If it has, an earlier one has changed.
+    for (std::size_t i = 0; must_be_settled && i + 1 < topics.size(); ++i) {
+        const std::optional<shm::Range> again = find(*topics[i], 0, now);
+        if (!again || again->has_open_transaction || again->end != ranges[i][0].end)
+            return std::nullopt;
     }
     return ranges;
 }

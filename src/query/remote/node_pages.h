@@ -23,9 +23,10 @@ class NodePages {
         return shm::page_in(memory_, core).topics_version();
     }
     /// Like `contract::Log::ranges`, but without a privilege check. Returns nullopt if the caller
-    /// must query the node instead.
+    /// must query the node instead. With `must_be_settled`, the result includes every transaction
+    /// that it or any earlier read shows in some partition.
     [[nodiscard]] std::optional<std::vector<std::vector<contract::OffsetRange>>> ranges(
-        std::span<const contract::TopicPtr> topics) const;
+        std::span<const contract::TopicPtr> topics, bool must_be_settled) const;
 
     /// Like `ranges`, for one partition.
     [[nodiscard]] std::optional<contract::OffsetRange> range_of(const contract::Topic& topic,

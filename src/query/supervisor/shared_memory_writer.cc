@@ -46,7 +46,7 @@ void SharedMemoryWriter::Follower::write() {
                  .end = range.end.value,
                  .record_count = range.record_count.value_or(-1),
                  .epoch = range.epoch.value,
-                 .has_transactions = partition->has_transactions(),
+                 .has_open_transaction = range.end < partition->high_watermark(),
                  .partition = unknown_.partition,
                  .until = until});
     if (!is_listening()) partition->bounds().add(*this);

@@ -34,6 +34,16 @@ Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
     return fail(sqlstate::kFeatureNotSupported, "this log cannot detect concurrent writes");
 }
 
+Result<std::vector<std::vector<OffsetRange>>> Log::ranges_after(std::span<const TopicPtr> topics,
+                                                                std::span<const TopicPtr> earlier) {
+    // One call of `ranges` shows a transaction in all of its topics or in none.
+    std::vector<TopicPtr> all(topics.begin(), topics.end());
+    all.insert(all.end(), earlier.begin(), earlier.end());
+    DLOG_TRY_ASSIGN(auto found, ranges(all));
+    found.resize(topics.size());
+    return found;
+}
+
 Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {
     DLOG_TRY_ASSIGN(const auto all, ranges({&topic, 1}));
     return all.at(0).at(static_cast<std::size_t>(partition));

@@ -1,7 +1,6 @@
 /// The engine's interface to the log: topic metadata, reads of committed records, and writes.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -11,112 +10,13 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ascii.h"
-#include "base/compaction_strategy.h"
 #include "contract/error.h"
 #include "contract/offset_range.h"
 #include "contract/read_mark.h"
 #include "contract/table_copy.h"
+#include "contract/topic.h"
 
 namespace dlog::contract {
-
-/// A column of a topic's schema. The type is SQL text, such as "BIGINT" or "DECIMAL(18,2)".
-struct Field {
-    std::string name;
-    std::string type;
-    /// Part of the PRIMARY KEY, which is stored as the record key.
-    bool is_key = false;
-    /// NOT NULL. False for the columns of the PRIMARY KEY, which are never NULL anyway.
-    bool is_required = false;
-    std::string default_value = {};  ///< SQL: "0", "now()"; empty if there is none.
-
-    bool operator==(const Field&) const = default;
-};
-
-/// The topic setting `columns`, which controls when column files are built.
-enum class ColumnPolicy : std::uint8_t {
-    kNever,  ///< forced if a file could outlive a record or expose encrypted data
-    kAuto,   ///< after statements have read the records several times
-    kAlways,
-};
-
-/// The settings of a topic that the node maintains from a live query (schema/live.h).
-struct Live {
-    std::string query = {};  ///< empty for all other topics
-    std::string inputs = {};
-    std::string error = {};
-    /// The session's user owns the live query.
-    bool is_own = false;
-    std::string owner = {};
-
-    bool operator==(const Live&) const = default;
-};
-
-struct Topic {
-    std::string name;
-    std::int32_t partition_count = 1;
-    /// The columns, stored as members of a JSON object in the record value. Empty if the topic has
-    /// no schema.
-    std::vector<Field> fields = {};
-    /// The topic is written by the nodes for their own use.
-    bool is_internal = false;
-    /// Unique, even if the name is reused later. Contains only letters, digits, "-" and "_".
-    std::string id = {};
-    /// The data model: "log", "table", "document", "facts" or "graph".
-    std::string model = {};
-    /// The user may read its records.
-    bool is_readable = true;
-    /// How long compaction retains a record that a newer record of its key has superseded.
-    std::int64_t history_ms = 0;
-    /// Non-empty if values are encrypted at rest, in which case the engine does not write rows to
-    /// disk. It changes when values are made unreadable, which invalidates cached rows.
-    std::string secrecy = {};
-    /// For a view, the SELECT whose rows replace the topic's own in SQL. Otherwise empty.
-    std::string view = {};
-    /// How long compaction retains a tombstone, in addition to `history_ms`. If unset, tombstones
-    /// are retained forever.
-    std::optional<std::int64_t> deletions_ms = {};
-    /// The raw `indexes` setting (schema/indexes.h).
-    std::string indexes = {};
-    ColumnPolicy columns = ColumnPolicy::kAuto;
-    /// The raw `clustering.columns` setting: comma-separated column names.
-    std::string clustering = {};
-    /// The raw settings of the same names (schema/constraints.h, comments.h and sequence.h).
-    std::string constraints = {};
-    std::string comments = {};
-    std::string sequence = {};
-    Live live = {};
-    /// For a mirror topic or restored topic, the id of the original. Otherwise empty.
-    std::string origin_id = {};
-    /// Determines which record of a key is the current row.
-    CompactionStrategy strategy = {};
-    std::string authors = {};  ///< the setting `sql.authors` (schema/authors.h)
-    /// True if some nodes may write hashes of this topic's encrypted values to conflict tables,
-    /// which detect concurrent constraint violations.
-    bool needs_hashed_claims = false;
-    /// The topic's cleanup generation. Column files that were built in another one may contain
-    /// records that compaction has removed.
-    std::int64_t cleanup_generation = 0;
-
-    /// The id under which live queries store their read position in this topic.
-    [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
-    [[nodiscard]] bool is_live() const { return !live.query.empty(); }
-    /// A materialized view is keyed, although none of its columns is part of the key.
-    [[nodiscard]] bool is_materialized() const { return is_live() && model == "table"; }
-    /// If true, the latest record of each key is a row. Otherwise every record is a row.
-    [[nodiscard]] bool is_keyed() const {
-        return std::ranges::any_of(fields, &Field::is_key) || is_materialized();
-    }
-    /// The single non-key column holds the whole record value, rather than one JSON member.
-    [[nodiscard]] bool is_document() const { return model == "document"; }
-    /// Finds a field by case-insensitive name. Returns null if there is none.
-    [[nodiscard]] const Field* find_field(std::string_view wanted) const {
-        for (const Field& field : fields)
-            if (equal_ignoring_case(field.name, wanted)) return &field;
-        return nullptr;
-    }
-};
-using TopicPtr = std::shared_ptr<const Topic>;
 
 struct Header {
     std::string_view name;
@@ -176,14 +76,19 @@ struct NewRecord {
     std::optional<std::int64_t> expected = {};
 };
 
-/// The location of all records that a commit wrote to one topic. They have consecutive offsets in
-/// one partition, in the order in which they were added.
+/// The location of all records that a commit wrote to one partition. They have consecutive offsets,
+/// in the order in which they were added.
 struct Appended {
     std::string topic_id;
     std::int32_t partition = 0;
     std::int64_t first = 0;  ///< the offset of the first record
     std::int32_t epoch = kNoEpoch;
+    /// The index of each record among all that the commit wrote to the topic.
+    std::vector<std::int32_t> positions = {};
     std::vector<std::int64_t> timestamps_ms = {};  ///< the stored timestamp of each record
+    /// If the records are part of a Kafka transaction, the offset of its marker, which holds no
+    /// record. It has the same leader epoch. Records of other commits may precede it.
+    std::optional<std::int64_t> marker = {};
 };
 
 /// A topic, and an offset in each of its partitions.
@@ -204,8 +109,8 @@ class Writer {
     /// not, past these end offsets. The check runs after this writer's records are in the log, so
     /// at least one of two concurrent commits detects the other.
     [[nodiscard]] virtual Result<void> commit_if_unchanged(std::span<const TopicEnds> read);
-    /// Returns where a successful commit put the records. A topic is omitted if its offsets are not
-    /// consecutive or not known, and the caller must then read the records back.
+    /// Returns where a successful commit put the records. A topic is omitted unless the offsets
+    /// are known in all its partitions, and the caller must then read the records back.
     [[nodiscard]] virtual std::span<const Appended> appended() const { return {}; }
 };
 
@@ -246,6 +151,9 @@ class Log {
     /// that was acknowledged before the call.
     [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges(
         std::span<const TopicPtr> topics) = 0;
+    /// Like `ranges`, and includes each transaction that earlier reads of `earlier` have seen.
+    [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges_after(
+        std::span<const TopicPtr> topics, std::span<const TopicPtr> earlier);
     /// Like `ranges`, for one partition. The other partitions need not have a leader.
     [[nodiscard]] virtual Result<OffsetRange> range_of(const TopicPtr& topic,
                                                        std::int32_t partition);

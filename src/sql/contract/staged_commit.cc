@@ -268,7 +268,7 @@ class StagedLog::Commit {
 
     /// Returns the snapshot end offsets of topics that must have no concurrent writes. If the
     /// transaction has read a topic and then drops or alters it, such rows would be lost or
-    /// invalid.
+    /// invalid. Any snapshot may be the source of what it writes, so the first one counts.
     std::vector<TopicEnds> unchanged() const {
         std::map<std::string, TopicPtr> topics;
         for (const TopicPtr& topic : request_.unchanged) topics.emplace(topic->id, topic);
@@ -279,8 +279,11 @@ class StagedLog::Commit {
         }
         std::vector<TopicEnds> ends;
         for (const auto& [id, topic] : topics)
-            if (staged_.snapshots_.contains(id) && !StagedTopic::is_new(*topic))
-                ends.push_back(staged_.ends_of(topic));
+            if (const auto first = staged_.first_ends_.find(id); first != staged_.first_ends_.end())
+                ends.push_back({.topic = topic, .ends = first->second});
+        for (const TopicEnds& since : request_.unchanged_since)
+            if (!topics.contains(since.topic->id) && !StagedTopic::is_new(*since.topic))
+                ends.push_back(since);
         return ends;
     }
 

@@ -89,20 +89,49 @@ Result<std::vector<TopicPtr>> StagedLog::topics() {
 Result<TopicPtr> StagedLog::find(std::string_view name) {
     const std::lock_guard lock(mutex_);
     if (TopicPtr own = staged_.find_name(name, nullptr); own && own->name == name) return own;
-    const auto known = found_.find(name);
-    if (known != found_.end()) return staged_.find_name(name, known->second);
+    if (const auto known = found_.find(name); known != found_.end()) {
+        const TopicPtr topic = known->second.topic;
+        DLOG_TRY_ASSIGN(const bool is_kept,
+                        known->second.has_expired ? keeps_definition(*topic) : true);
+        known->second.has_expired = false;
+        if (is_kept) return staged_.find_name(name, topic);
+        std::erase_if(found_, [&](const auto& one) { return one.second.topic == topic; });
+    }
     DLOG_TRY_ASSIGN(TopicPtr topic, log_->find(name));
     if (topic) {
         // If the topic is already cached under another spelling, keep the cached columns.
-        topic = found_.try_emplace(topic->name, topic).first->second;
-        if (topic->name != name) found_.emplace(name, topic);
+        topic = found_.try_emplace(topic->name, topic).first->second.topic;
+        if (topic->name != name) found_.emplace(name, FoundTopic{topic});
     }
     return staged_.find_name(name, topic);
 }
 
 void StagedLog::forget(std::string_view name) {
     const std::lock_guard lock(mutex_);
-    std::erase_if(found_, [&](const auto& known) { return known.second->name == name; });
+    std::erase_if(found_, [&](const auto& known) { return known.second.topic->name == name; });
+}
+
+void StagedLog::expire_topics() {
+    const std::lock_guard lock(mutex_);
+    for (auto& [name, known] : found_) known.has_expired = true;
+}
+
+Result<bool> StagedLog::keeps_definition(const Topic& known) {
+    if (staged_.find(known.id) != nullptr) return true;
+    DLOG_TRY_ASSIGN(const TopicPtr now, log_->find(known.name));
+    const bool exists = now && now->id == known.id;
+    if (!writable_.contains(known.id))
+        return exists && now->fields == known.fields && now->constraints == known.constraints &&
+               now->view == known.view && now->secrecy == known.secrecy;
+    // The transaction's rows have the old columns, which newer committed rows may lack.
+    const auto stays = [&](const Field& field) {
+        const Field* const same = now->find_field(field.name);
+        return same != nullptr && same->type == field.type;
+    };
+    if (!exists || std::ranges::all_of(known.fields, stays)) return true;
+    return fail(sqlstate::kSerializationFailure,
+                "could not serialize access: another transaction has altered \"" + known.name + '"',
+                "Run the transaction again.");
 }
 
 TopicPtr StagedLog::committed(const TopicPtr& topic) {
@@ -231,7 +260,8 @@ std::vector<TopicPtr> StagedLog::dropped() {
 
 // ---- Reading
 
-Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics) {
+Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics,
+                                   std::span<const TopicPtr> earlier) {
     std::vector<TopicPtr> asked;
     for (const TopicPtr& topic : topics) {
         if (snapshots_.contains(topic->id)) continue;
@@ -242,16 +272,29 @@ Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics) {
             asked.push_back(topic);
     }
     if (asked.empty()) return {};
-    DLOG_TRY_ASSIGN(auto answers, log_->ranges(asked));
+    DLOG_TRY_ASSIGN(auto answers,
+                    earlier.empty() ? log_->ranges(asked) : log_->ranges_after(asked, earlier));
     DLOG_ASSERT(answers.size() == asked.size(), answers.size(), asked.size());
-    for (std::size_t i = 0; i < asked.size(); ++i)
+    for (std::size_t i = 0; i < asked.size(); ++i) {
         snapshots_[asked[i]->id].committed = std::move(answers[i]);
+        if (!first_ends_.contains(asked[i]->id)) first_ends_[asked[i]->id] = ends_of(asked[i]).ends;
+    }
     return {};
 }
 
-Result<void> StagedLog::take_snapshot(std::span<const TopicPtr> topics) {
+Result<void> StagedLog::take_snapshot(std::span<const TopicPtr> topics,
+                                      std::span<const TopicPtr> earlier) {
     const std::lock_guard lock(mutex_);
-    return fix_ranges(topics);
+    return fix_ranges(topics, earlier);
+}
+
+void StagedLog::drop_snapshots() {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(snapshots_, [&](const auto& snapshot) {
+        const StagedTopic* const staged = staged_.find(snapshot.first);
+        return staged == nullptr || !staged->is_truncated;
+    });
+    ++version_;
 }
 
 bool StagedLog::has_snapshot(const Topic& topic) {
@@ -261,7 +304,7 @@ bool StagedLog::has_snapshot(const Topic& topic) {
 
 bool StagedLog::has_any_snapshot() {
     const std::lock_guard lock(mutex_);
-    return !snapshots_.empty();
+    return !snapshots_.empty() || !first_ends_.empty();
 }
 
 const StagedLog::OwnRecords* StagedLog::readable_records(const Topic& topic) const {
@@ -328,6 +371,12 @@ std::vector<std::int64_t> StagedLog::committed_ends(const Topic& topic) {
     std::vector<std::int64_t> ends;
     for (const OffsetRange& range : snapshots_.at(topic.id).committed) ends.push_back(range.end);
     return ends;
+}
+
+std::vector<std::int64_t> StagedLog::first_ends(const Topic& topic) {
+    const std::lock_guard lock(mutex_);
+    const auto found = first_ends_.find(topic.id);
+    return found == first_ends_.end() ? std::vector<std::int64_t>() : found->second;
 }
 
 std::uint64_t StagedLog::version() {
@@ -411,7 +460,7 @@ Result<void> StagedLog::check_right(const TopicPtr& topic) {
     if (!checked && (checked.error().sqlstate == sqlstate::kInsufficientPrivilege ||
                      !StagedTopic::is_new(*topic)))
         return checked;
-    writable_.insert(topic->id);
+    writable_.emplace(topic->id, present_step());
     return {};
 }
 
@@ -570,6 +619,7 @@ Result<void> StagedLog::roll_back_to(Step step) {
         take_back();
     }
     staged_.roll_back_to(step);
+    std::erase_if(writable_, [&](const auto& topic) { return topic.second >= step; });
     for (auto& [id, own] : own_) own.held.roll_back_to(step);
     std::erase_if(
         own_, [](const auto& own) { return own.second.held.is_empty() && !own.second.has_sent; });

@@ -25,8 +25,11 @@ namespace dlog::contract {
 struct CommitRequest {
     /// Returns the next batch of records to write, or an empty batch at the end.
     std::function<std::vector<NewRecord>()> more = [] { return std::vector<NewRecord>(); };
-    /// The commit fails if other transactions have written to these topics since the snapshot.
+    /// The commit fails if other transactions have written to these topics since the first
+    /// snapshot of each.
     std::vector<TopicPtr> unchanged = {};
+    /// Like `unchanged`, but since the given offsets.
+    std::vector<TopicEnds> unchanged_since = {};
     /// Whether statements have read the topic's rows.
     std::function<bool(const Topic&)> was_read = [](const Topic&) { return false; };
     /// If true, the commit fails if the constraints or key of a written topic have since changed.
@@ -34,9 +37,9 @@ struct CommitRequest {
 };
 
 /// `create`, `alter`, `truncate` and `drop` validate the change against the log and stage it for
-/// `commit`. A topic's metadata and offset ranges are fixed at first access. In topics without a
-/// key, the transaction's own records appear after the committed ones. Thread-safe, except that no
-/// other call may overlap a commit or rollback.
+/// `commit`. A topic's metadata and offset ranges are fixed from first access until `expire_topics`
+/// and `drop_snapshots`. In topics without a key, the transaction's own records appear after the
+/// committed ones. Thread-safe, except that no other call may overlap a commit or rollback.
 ///
 /// Records beyond a memory limit are sent to the log early, in an open log transaction, after which
 /// this transaction cannot read their topic. A new topic then becomes visible early, but empty.
@@ -78,17 +81,27 @@ class StagedLog final : public Log {
 
     /// Evicts the topic from the cache, so the next `find` queries the log unless it is staged.
     void forget(std::string_view name);
+    /// Lets `find` return newer definitions of the topics that the transaction has not written. It
+    /// fails with 40001 if a written topic has lost a column.
+    void expire_topics();
     /// The topic without this transaction's changes; null if the transaction creates it.
     [[nodiscard]] TopicPtr committed(const TopicPtr& topic);
 
     /// Fixes the offset ranges of the topics that have no snapshot yet, at one point in time.
-    [[nodiscard]] Result<void> take_snapshot(std::span<const TopicPtr> topics);
+    /// For `earlier`, see `Log::ranges_after`.
+    [[nodiscard]] Result<void> take_snapshot(std::span<const TopicPtr> topics,
+                                             std::span<const TopicPtr> earlier = {});
+    /// Lets the next read of each topic take a new snapshot. A truncated topic keeps its snapshot,
+    /// which says which records the commit deletes.
+    void drop_snapshots();
     [[nodiscard]] bool has_snapshot(const Topic& topic);
     [[nodiscard]] bool has_any_snapshot();
     /// Like `ranges`. The result is valid until the transaction's next change.
     [[nodiscard]] Result<const std::vector<OffsetRange>*> ranges_of(const TopicPtr& topic);
     /// The offsets at which the transaction's own records begin. Needs a snapshot of the topic.
     [[nodiscard]] std::vector<std::int64_t> committed_ends(const Topic& topic);
+    /// The end offsets of the topic's first snapshot. Empty if it has had none.
+    [[nodiscard]] std::vector<std::int64_t> first_ends(const Topic& topic);
     /// A counter that changes whenever the set of visible records may have changed.
     [[nodiscard]] std::uint64_t version();
 
@@ -120,6 +133,10 @@ class StagedLog final : public Log {
   private:
     class Commit;
 
+    struct FoundTopic {
+        TopicPtr topic;
+        bool has_expired = false;
+    };
     struct Snapshot {
         std::vector<OffsetRange> committed;
         /// The ranges including the transaction's changes. Valid only if `version` is current.
@@ -141,6 +158,8 @@ class StagedLog final : public Log {
 
     // The functions below require the mutex.
     [[nodiscard]] Step present_step() const { return has_savepoints_ ? last_step_ : 0; }
+    /// Whether the transaction keeps using a definition that has expired.
+    [[nodiscard]] Result<bool> keeps_definition(const Topic& known);
     /// A copy of the topic's entry, or a new one. Fails if the topic was dropped.
     [[nodiscard]] Result<StagedTopic> entry_for(const TopicPtr& topic) const;
     void put(StagedTopic topic);
@@ -150,7 +169,8 @@ class StagedLog final : public Log {
     [[nodiscard]] TopicPtr in_log(const StagedTopic& topic) const;
     [[nodiscard]] Result<void> check_new(const StagedTopic& topic);
     [[nodiscard]] Result<void> check_right(const TopicPtr& topic);
-    [[nodiscard]] Result<void> fix_ranges(std::span<const TopicPtr> topics);
+    [[nodiscard]] Result<void> fix_ranges(std::span<const TopicPtr> topics,
+                                          std::span<const TopicPtr> earlier = {});
     [[nodiscard]] Result<const std::vector<OffsetRange>*> shown_ranges(const TopicPtr& topic);
     /// Returns null if none of the transaction's own records in the topic are visible.
     [[nodiscard]] const OwnRecords* readable_records(const Topic& topic) const;
@@ -168,12 +188,13 @@ class StagedLog final : public Log {
     const std::shared_ptr<Log> log_;
     const std::size_t held_bytes_max_;
     std::mutex mutex_;
-    std::map<std::string, TopicPtr, std::less<>> found_;  ///< keyed by the requested name
+    std::map<std::string, FoundTopic, std::less<>> found_;  ///< keyed by the requested name
     StagedTopics staged_;
     // Keyed by topic id.
     std::map<std::string, Snapshot> snapshots_;
+    std::map<std::string, std::vector<std::int64_t>> first_ends_;
     std::map<std::string, OwnRecords> own_;
-    std::set<std::string> writable_;
+    std::map<std::string, Step> writable_;  ///< the step of the first write or locking read
     /// Staged topics that already exist in the log. A rollback drops them.
     std::map<std::string, TopicPtr> made_;
     /// The inverse changes that a rollback applies to topics altered by a failed commit.

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "contract/error.h"
+#include "contract/locks.h"
 
 namespace dlog::contract {
 
+inline constexpr std::string_view kRepeatableRead = "repeatable read";
 inline constexpr std::string_view kSerializable = "serializable";
 
 /// Modes that the statement does not specify are empty.
@@ -46,9 +48,12 @@ struct TransactionCommand {
     TransactionModes modes = {};
     bool is_chained = false;  ///< AND CHAIN
     std::string savepoint = {};
-    /// For LOCK: the tables, and whether the lock mode blocks concurrent writers.
-    std::vector<TableName> tables = {};
-    bool excludes_writers = false;
+    std::vector<TableName> tables = {};  ///< for LOCK
+    /// Unset for ACCESS SHARE, which needs no lock because readers never wait.
+    std::optional<LockMode> lock_mode = {};
+    bool is_nowait = false;
+
+    [[nodiscard]] bool excludes_writers() const { return lock_mode >= LockMode::kShared; }
 };
 
 }  // namespace dlog::contract

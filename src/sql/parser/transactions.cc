@@ -35,8 +35,28 @@ constexpr Form kForms[] = {{"TRANS_STMT_BEGIN", Kind::kBegin, "BEGIN"},
                            {"TRANSACTION", Kind::kSetModes, "SET"},
                            {"SESSION CHARACTERISTICS", Kind::kSetDefaults, "SET"},
                            {"", Kind::kLock, "LOCK TABLE"}};
-/// This mode and all higher ones exclude writers (PostgreSQL 15 §13.3.1).
-constexpr int kShareLock = 5;
+
+/// `level` counts PostgreSQL's modes from 1, ACCESS SHARE (PostgreSQL 15 §13.3.1).
+std::optional<contract::LockMode> lock_mode_of(int level) {
+    using enum contract::LockMode;
+    if (level <= 1) return std::nullopt;
+    if (level == 2) return kIntentionShared;
+    if (level <= 4) return kIntentionExclusive;
+    if (level == 5) return kShared;
+    return level == 6 ? kSharedIntentionExclusive : kExclusive;
+}
+
+/// Every transaction has two of these statements, and the parse tree costs more than they do.
+std::optional<TransactionCommand> one_word_command(SqlReader reader) {
+    std::optional<TransactionCommand> command;
+    if (reader.take({"begin"}))
+        command = {.kind = Kind::kBegin, .tag = "BEGIN"};
+    else if (reader.take({"commit"}) || reader.take({"end"}))
+        command = {.kind = Kind::kCommit, .tag = "COMMIT"};
+    else if (reader.take({"rollback"}))
+        command = {.kind = Kind::kRollback, .tag = "ROLLBACK"};
+    return reader.is_at_end() ? command : std::nullopt;
+}
 
 /// Other statements may be in DuckDB's dialect.
 bool is_command(SqlReader reader) {
@@ -98,6 +118,7 @@ TransactionCommand::TableName table_at(std::string_view text, std::size_t locati
 contract::Result<std::optional<TransactionCommand>> parse_transaction_command(
     std::string_view text) {
     if (!is_command(SqlReader(text))) return std::nullopt;
+    if (auto command = one_word_command(SqlReader(text))) return command;
     DLOG_TRY_ASSIGN(json node, parse_tree(text));
     const bool is_set = node.contains("name");
     const std::string name = node.value(is_set ? "name" : "kind", "");
@@ -115,7 +136,8 @@ contract::Result<std::optional<TransactionCommand>> parse_transaction_command(
                                .modes = modes_in(node[is_set ? "args" : "options"]),
                                .is_chained = node.contains("chain"),
                                .savepoint = node.value("savepoint_name", ""),
-                               .excludes_writers = node.value("mode", 0) >= kShareLock};
+                               .lock_mode = lock_mode_of(node.value("mode", 0)),
+                               .is_nowait = node.contains("nowait")};
     for (const json& table : node["relations"])
         command.tables.push_back(table_at(text, table.front().value("location", 0U)));
     return command;

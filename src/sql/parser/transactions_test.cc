@@ -14,7 +14,7 @@ std::string described(const std::string& text) {
     const contract::TransactionCommand& command = **parsed;
     std::string result = std::string(command.tag) + command.modes.text() + command.savepoint;
     for (const auto& [schema, name] : command.tables) result += ' ' + schema + '.' + name;
-    return command.excludes_writers || command.is_chained ? result + '!' : result;
+    return command.excludes_writers() || command.is_chained ? result + '!' : result;
 }
 
 TEST_CASE("transaction statements have their modes, and tables their whole names") {

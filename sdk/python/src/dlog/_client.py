@@ -219,7 +219,10 @@ class Client(Resource):
 
     @contextlib.contextmanager
     def sql_transaction(self) -> Iterator[SqlTransaction]:
-        """Commits at the end of the block, or rolls back on an exception. Run it again after a ConflictError."""
+        """Commits at the end of the block, or rolls back on an exception. Run it again after a ConflictError.
+
+        The isolation level is REPEATABLE READ.
+        """
         with self._sessions.borrow() as session, session.transaction() as transaction:
             yield transaction
 

@@ -264,7 +264,7 @@ class Session(Poolable):
     @contextlib.contextmanager
     def transaction(self) -> Iterator["SqlTransaction"]:
         with self.using(timeout=self._config.timeout):
-            self.connection.execute("BEGIN")
+            self.connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
         transaction = SqlTransaction(self)
         try:
             yield transaction

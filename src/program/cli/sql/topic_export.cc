@@ -32,6 +32,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
+/// All statements of an export read one snapshot.
+constexpr const char* kBeginSnapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 constexpr std::string_view kRecordColumns = "_partition, _offset, _timestamp, _key, _headers";
 /// SELECT * shows these for a topic that declares no columns.
 constexpr std::array<std::string_view, 6> kRawColumns = {"partition", "offset", "timestamp",
@@ -229,8 +231,8 @@ class Export {
             co_return fail(*probe.failure);
         if (probe.failure) co_return co_await find_rows();
 
-        DLOG_CO_TRY_ASSIGN(const Reply all,
-                           co_await ask("BEGIN READ ONLY; SELECT *" + from_ + " LIMIT 0"));
+        DLOG_CO_TRY_ASSIGN(const Reply all, co_await ask(std::string(kBeginSnapshot) +
+                                                         "; SELECT *" + from_ + " LIMIT 0"));
         if (all.failure) co_return fail(*all.failure);
         std::vector<OffsetSpan> stretches;
         const RowWatcher keep = [&](const client::SqlRow& row) {
@@ -260,7 +262,7 @@ class Export {
         if (probe.failure && probe.failure->sqlstate != sqlstate::kUndefinedColumn)
             co_return fail(*probe.failure);
         if (probe.failure) co_return std::vector{part};
-        DLOG_CO_TRY_ASSIGN(const Reply begun, co_await ask("BEGIN READ ONLY"));
+        DLOG_CO_TRY_ASSIGN(const Reply begun, co_await ask(kBeginSnapshot));
         if (begun.failure) co_return fail(*begun.failure);
         DLOG_CO_TRY(co_await count_omissions("_rest IS NOT NULL"));
         part.query += " WHERE NOT " + misplaced_condition();

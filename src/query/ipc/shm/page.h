@@ -19,7 +19,8 @@ struct Range {
     std::int64_t end = 0;
     std::int64_t record_count = -1;  ///< -1 if unknown without a scan
     std::int32_t epoch = 0;          ///< leader epoch of the last record
-    bool has_transactions = false;
+    /// The last stable offset, `end`, is below the high watermark.
+    bool has_open_transaction = false;
     std::int16_t partition = 0;
     /// Leader lease expiry (CLOCK_MONOTONIC). After it, another node may lead the partition.
     Instant until;

@@ -172,6 +172,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
 
 ipc::TopicList NodeLog::list_topics() const {
     ipc::TopicList list;
+    list.version = version();
     if (core_.view == nullptr) return list;
     list.is_metered = has_fetch_quota();
     for (const auto& [name, topic] : core_.view->state().topics()) {
@@ -257,24 +258,6 @@ access::Caller NodeLog::writing_caller() const {
 
 std::unique_ptr<InternalClient> NodeLog::make_writing_client() {
     return std::make_unique<InternalClient>(core_, access_, writing_caller(), is_interrupted_);
-}
-
-port::Task<std::pair<node::InternalAppended, node::InternalProducer>> NodeLog::append(
-    TopicId topic, std::int32_t partition, record::BatchBuilder records) {
-    const access::Caller caller = writing_caller();
-    node::InternalAppend wanted{.caller = caller,
-                                .client_id = kClientId,
-                                .topic = topic,
-                                .partition = partition,
-                                .records = std::move(records),
-                                .producer = std::exchange(producer_, {})};
-    node::InternalAppended appended;
-    if (!*is_interrupted_) appended = co_await access_.append(core_.id(), &wanted);
-    // Do not reuse the producer id after an append with an unknown outcome: a later epoch would
-    // fence the client that resends the batch.
-    if (appended.outcome != node::InternalAppended::Outcome::kUndecided)
-        producer_ = wanted.producer;
-    co_return std::pair(std::move(appended), wanted.producer);
 }
 
 port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(ipc::FindRanges question) {

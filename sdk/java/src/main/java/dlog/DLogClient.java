@@ -326,6 +326,7 @@ public final class DLogClient implements AutoCloseable {
 
     /**
      * Commits the statements of {@code body}, or rolls back if it throws. Call it again after a {@link Conflict}.
+     * The isolation level is REPEATABLE READ.
      *
      * @throws OutcomeUnknown if the commit was not acknowledged
      */

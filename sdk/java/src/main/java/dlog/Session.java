@@ -209,7 +209,7 @@ final class Session implements AutoCloseable {
     }
 
     void transact(Consumer<SqlTransaction> body) {
-        execute(client.config.timeout, READS, "BEGIN");
+        execute(client.config.timeout, READS, "BEGIN ISOLATION LEVEL REPEATABLE READ");
         var transaction = new SqlTransaction(this);
         try {
             body.accept(transaction);

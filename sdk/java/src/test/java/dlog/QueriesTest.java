@@ -49,8 +49,11 @@ class QueriesTest extends Support {
                 () -> client.transactSql(add.andThen(tx -> { throw new ArithmeticException(); })));
         assertThrows(Usage.class, () -> client.transactSql(
                 add.andThen(tx -> assertThrows(Rejected.class, () -> tx.execute("SELECT error('ignored')")))));
-        assertThrows(Conflict.class,
-                () -> client.transactSql(add.andThen(tx -> client.execute("UPDATE t SET n = 10"))));
+        assertThrows(Conflict.class, () -> client.transactSql(tx -> {
+            tx.execute("SELECT n FROM t");
+            client.execute("UPDATE t SET n = 10");
+            add.accept(tx);
+        }));
         client.transactSql(add);
         assertEquals(11L, client.execute("SELECT n FROM t").scalar());
     }

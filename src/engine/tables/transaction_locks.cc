@@ -1,0 +1,292 @@
+#include "tables/transaction_locks.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "base/trim.h"
+#include "contract/client.h"
+#include "contract/staged_log.h"
+#include "duck/errors.h"
+#include "tables/table_indexes.h"
+#include "tables/transaction.h"
+
+namespace dlog::duck {
+namespace {
+
+using contract::LockMode;
+using contract::LockWait;
+using contract::TopicPtr;
+
+/// The most rows of one table that a transaction locks one by one. New rows may use only half, so
+/// that a bulk load leaves capacity for updates.
+constexpr std::size_t kTransactionRowsMax = 2 * TransactionLocks::kStatementRowsMax;
+static_assert(kTransactionRowsMax < contract::Locks::kRowsMax);
+
+template <class T>
+bool has_failed_with(const contract::Result<T>& result, std::string_view state) {
+    return !result && result.error().sqlstate == state;
+}
+
+}  // namespace
+
+std::int64_t lock_timeout_ms(duckdb::ClientContext& context) {
+    constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
+        {"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
+    contract::Client* const client = SessionState::of(context)->client;
+    const std::string shown = client == nullptr ? "" : client->setting("lock_timeout").value_or("");
+    std::int32_t number = 0;
+    const char* const end = shown.data() + shown.size();
+    const std::string_view unit = trim({std::from_chars(shown.data(), end, number).ptr, end});
+    if (number <= 0) return 0;
+    for (const auto& [name, ms] : kUnits)
+        if (name == unit) return number * ms;
+    return number;
+}
+
+// ---- The locks that are held
+
+bool TransactionLocks::HeldTable::covers(LockMode mode) const {
+    return std::ranges::any_of(locks, [&](const HeldLock& held) {
+        // The modes are declared by strength, except that these two are not comparable.
+        return held.mode >= mode &&
+               !(held.mode == LockMode::kShared && mode == LockMode::kIntentionExclusive);
+    });
+}
+
+bool TransactionLocks::HeldTable::covers(LockMode mode, const std::string& key) const {
+    const auto row = rows.find(key);
+    return (row != rows.end() && (mode == LockMode::kShared || row->second.exclusive_step)) ||
+           covers(mode);
+}
+
+bool TransactionLocks::holds(const contract::Topic& topic, const std::string& key) {
+    const std::lock_guard lock(mutex_);
+    return held_[topic.id].covers(LockMode::kExclusive, key);
+}
+
+std::size_t TransactionLocks::row_count(const contract::Topic& topic) {
+    const std::lock_guard lock(mutex_);
+    return held_[topic.id].rows.size();
+}
+
+bool TransactionLocks::has_capacity(const contract::Topic& topic, std::size_t count) {
+    return row_count(topic) + count <= kStatementRowsMax;
+}
+
+std::shared_ptr<contract::Locks> TransactionLocks::locks_of(LogTransaction& transaction) {
+    const std::lock_guard lock(mutex_);
+    if (!locks_) locks_ = transaction.session().log->begin_locks();
+    return locks_;
+}
+
+contract::LockOptions TransactionLocks::options_of(LogTransaction& transaction, LockKind kind) {
+    const std::int64_t timeout_ms = lock_timeout_ms(*transaction.context.lock());
+    const contract::Step step = transaction.staged().step();
+    const std::lock_guard lock(mutex_);
+    step_ = std::max(step_, step);
+    return {.mode = kind.mode, .wait = kind.wait, .timeout_ms = timeout_ms, .step = step_};
+}
+
+bool TransactionLocks::are_enforced() {
+    const std::lock_guard lock(mutex_);
+    return locks_ && !has_unknown_grant_;
+}
+
+void TransactionLocks::release(contract::Step step) {
+    std::unique_lock lock(mutex_);
+    requests_.clear();
+    if (step == 0) {
+        held_.clear();
+        step_ = 0;
+        has_unknown_grant_ = false;
+    }
+    for (auto& [id, table] : held_) {
+        std::erase_if(table.locks, [&](const HeldLock& held) { return held.step >= step; });
+        std::erase_if(table.rows, [&](const auto& row) { return row.second.step >= step; });
+        for (auto& [key, row] : table.rows)
+            if (row.exclusive_step >= step) row.exclusive_step.reset();
+    }
+    const auto locks = step == 0 ? std::exchange(locks_, nullptr) : locks_;
+    lock.unlock();
+    if (locks && step > 0) locks->roll_back_to(step);
+}
+
+// ---- Locking immediately
+
+std::vector<TransactionLocks::Grant> TransactionLocks::lock_rows(LogTransaction& transaction,
+                                                                 const TopicPtr& topic,
+                                                                 LockKind kind,
+                                                                 std::span<const std::string> keys,
+                                                                 std::size_t grants_max) {
+    auto grants = try_lock_rows(transaction, topic, kind, keys, grants_max);
+    if (kind.wait != LockWait::kSkip && has_failed_with(grants, sqlstate::kOutOfMemory))
+        return std::vector<Grant>(keys.size());
+    return value_or_raise(std::move(grants));
+}
+
+contract::Result<std::vector<TransactionLocks::Grant>> TransactionLocks::try_lock_rows(
+    LogTransaction& transaction, const TopicPtr& topic, LockKind kind,
+    std::span<const std::string> keys, std::size_t grants_max) {
+    DLOG_ASSERT(kind.mode == LockMode::kShared || kind.mode == LockMode::kExclusive);
+    std::vector<Grant> grants(keys.size());
+    // Other transactions cannot write keys of a table that this one has created or given its key.
+    const TopicPtr committed = transaction.staged().committed(topic);
+    const auto locks = committed && committed->is_keyed() ? locks_of(transaction) : nullptr;
+    std::unique_lock lock(mutex_);
+    const auto is_held = [&](const std::string& key) {
+        return held_[topic->id].covers(kind.mode, key);
+    };
+    if (!locks || std::ranges::all_of(keys, is_held)) return grants;
+    lock.unlock();
+    const contract::LockOptions options = options_of(transaction, kind);
+    DLOG_TRY_ASSIGN(const auto granted, locks->lock_rows(committed, keys, options, grants_max));
+    DLOG_ASSERT(granted.size() == keys.size(), granted.size(), keys.size());
+    lock.lock();
+    HeldTable& held = held_[topic->id];
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        if (held.covers(kind.mode, keys[i])) continue;
+        grants[i].is_granted = granted[i].is_granted;
+        if (!granted[i].is_granted) continue;
+        if (granted[i].latest == contract::RowGrant::kUnknown)
+            has_unknown_grant_ = true;
+        else
+            grants[i].latest = granted[i].latest;
+        HeldRow& row = held.rows.try_emplace(keys[i], options.step).first->second;
+        if (kind.mode == LockMode::kExclusive) row.exclusive_step = options.step;
+    }
+    return grants;
+}
+
+contract::Result<void> TransactionLocks::try_lock_table(LogTransaction& transaction,
+                                                        const TopicPtr& topic, LockKind kind) {
+    const TopicPtr committed = transaction.staged().committed(topic);
+    const auto locks = committed ? locks_of(transaction) : nullptr;
+    std::unique_lock lock(mutex_);
+    if (!locks || held_[topic->id].covers(kind.mode)) return {};
+    lock.unlock();
+    const contract::LockOptions options = options_of(transaction, kind);
+    DLOG_TRY(locks->lock_table(committed, options));
+    lock.lock();
+    held_[topic->id].locks.push_back({kind.mode, options.step});
+    return {};
+}
+
+void TransactionLocks::lock_table(LogTransaction& transaction, const TopicPtr& topic,
+                                  LockKind kind) {
+    value_or_raise(try_lock_table(transaction, topic, kind));
+}
+
+// ---- Locking at the end of a statement
+
+void TransactionLocks::request_row(const TopicPtr& topic, LockKind kind, const std::string& key,
+                                   SeenRow seen) {
+    DLOG_ASSERT(kind.wait != LockWait::kSkip);
+    const std::lock_guard lock(mutex_);
+    if (held_[topic->id].covers(kind.mode, key)) return;
+    Request& request = requests_.try_emplace({topic->id, kind}, topic).first->second;
+    request.has_existing_rows = request.has_existing_rows || seen.offset != contract::kNoRecord;
+    // One key beyond the limit is enough to tell `acquire` that there are too many.
+    if (request.rows.size() <= kStatementRowsMax) request.rows.try_emplace(key, seen);
+}
+
+void TransactionLocks::request_table(const TopicPtr& topic, LockKind kind) {
+    const std::lock_guard lock(mutex_);
+    requests_.try_emplace({topic->id, kind}, topic);
+}
+
+void TransactionLocks::acquire(LogTransaction& transaction) {
+    std::unique_lock lock(mutex_);
+    const auto requests = std::exchange(requests_, {});
+    lock.unlock();
+    for (const auto& [id, request] : requests) {
+        const LockKind kind = id.second;
+        const std::size_t count = request.rows.size();
+        if (count == 0) {
+            lock_table(transaction, request.topic, kind);
+        } else if (!request.has_existing_rows && !has_capacity(*request.topic, count)) {
+            lock_table(transaction, request.topic, {LockMode::kIntentionExclusive});
+        } else if (count > kStatementRowsMax) {
+            escalate(transaction, request.topic, kind);
+        } else if (row_count(*request.topic) + count > kTransactionRowsMax) {
+            // Two transactions that each hold many rows would deadlock if both waited here. If the
+            // table is in use, the further rows stay unlocked.
+            escalate(transaction, request.topic, {kind.mode, LockWait::kSkip});
+        } else {
+            acquire_rows(transaction, request, kind);
+        }
+        check_definition(transaction, request.topic);
+    }
+}
+
+void TransactionLocks::check_definition(LogTransaction& transaction, const TopicPtr& topic) {
+    // In a transaction block, COMMIT checks the definition too. One restart is enough to try, and
+    // changes nothing if an earlier statement has written to the table.
+    SessionState& session = transaction.session();
+    const bool is_autocommit = !session.block->is_open();
+    if (!session.statement.can_restart || (session.statement.is_rerun && !is_autocommit) ||
+        transaction.staged().committed(topic) != topic)
+        return;
+    const TopicPtr now = value_or_raise(session.log->find(topic->name));
+    if (!now || now->id != topic->id || now->fields != topic->fields ||
+        now->constraints != topic->constraints)
+        reject_stale(*topic);
+}
+
+void TransactionLocks::acquire_rows(LogTransaction& transaction, const Request& request,
+                                    LockKind kind) {
+    std::vector<std::string> keys;
+    keys.reserve(request.rows.size());
+    for (const auto& [key, seen] : request.rows) keys.push_back(key);
+    auto locked = try_lock_rows(transaction, request.topic, kind, keys, SIZE_MAX);
+    // The node also limits the row locks of each user.
+    if (has_failed_with(locked, sqlstate::kOutOfMemory)) {
+        if (request.has_existing_rows) escalate(transaction, request.topic, kind);
+        return;
+    }
+    const std::vector<Grant> grants = value_or_raise(std::move(locked));
+    const SessionState& session = transaction.session();
+    auto grant = grants.begin();
+    for (const auto& [key, seen] : request.rows) {
+        if ((grant++)->latest.value_or(seen.offset) == seen.offset) continue;
+        // Under SERIALIZABLE the transaction may have seen that the key was free.
+        if (seen.is_insert && !session.statement.can_restart && !session.block->is_serializable())
+            reject_duplicate_key(*request.topic, key);
+        reject_stale(*request.topic);
+    }
+}
+
+void TransactionLocks::escalate(LogTransaction& transaction, const TopicPtr& topic, LockKind kind) {
+    // Without a lock, a restart would make no progress.
+    if (transaction.is_staged(*topic) || !locks_of(transaction)) return;
+    const bool is_optional = kind.wait == LockWait::kSkip;
+    const auto locked =
+        try_lock_table(transaction, topic, {kind.mode, is_optional ? LockWait::kFail : kind.wait});
+    if (is_optional && has_failed_with(locked, sqlstate::kLockNotAvailable)) return;
+    value_or_raise(locked);
+    // A table lock does not say which rows have changed. Without a restart, COMMIT finds out.
+    if (!transaction.session().statement.can_restart) return;
+    const auto ranges = value_or_raise(transaction.session().log->ranges({&topic, 1})).at(0);
+    for (std::size_t i = 0; i < ranges.size(); ++i)
+        if (ranges[i].end != transaction.range_of(topic, static_cast<std::int32_t>(i)).end)
+            reject_stale(*topic);
+}
+
+void TransactionLocks::reject_stale(const contract::Topic& topic) {
+    is_stale_ = true;
+    raise({.sqlstate = sqlstate::kSerializationFailure,
+           .message = "could not serialize access due to concurrent update",
+           .detail = "Another transaction has changed a row of " + topic.name +
+                     " since this transaction's snapshot.",
+           .hint = "Run the transaction again."});
+}
+
+bool TransactionLocks::end_attempt() {
+    const std::lock_guard lock(mutex_);
+    requests_.clear();
+    return is_stale_.exchange(false);
+}
+
+}  // namespace dlog::duck
