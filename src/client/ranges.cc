@@ -219,27 +219,6 @@ std::optional<std::string> find_torn(const TopicRanges& unseen, const TopicRange
     return std::nullopt;
 }
 
-port::Task<Result<std::vector<RangeResponse>>> list_transactions_in(
-    Cluster& cluster, std::string topic, std::vector<std::int32_t> partitions, ProducerId producer,
-    Instant deadline) {
-    DLOG_ASSERT(!partitions.empty());
-    const std::int32_t count = *std::ranges::max_element(partitions) + 1;
-    TopicRanges ends;
-    ends[topic].resize(static_cast<std::size_t>(count));
-    DLOG_CO_TRY_ASSIGN(const auto watermarks,
-                       co_await list_offsets(cluster, topic, std::move(partitions), kLatestOffset,
-                                             deadline, Isolation::kReadUncommitted));
-    for (const ListedOffset& one : watermarks) {
-        ends[topic].at(static_cast<std::size_t>(one.partition)).end = one.offset.value;
-    }
-    DLOG_CO_TRY_ASSIGN(
-        TopicRanges found,
-        co_await ask(cluster,
-                     {.topics = {{topic, count}}, .ends = &ends, .producers = {producer.value}},
-                     deadline));
-    co_return std::move(found.at(topic));
-}
-
 port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(Cluster& cluster, std::string topic,
                                                                std::vector<LeaderEpoch> epochs,
                                                                Instant deadline) {

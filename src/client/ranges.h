@@ -41,13 +41,6 @@ using TopicRanges = std::map<std::string, std::vector<RangeResponse>>;
                                                                   TopicSizes topics,
                                                                   Instant deadline);
 
-/// Returns the transaction state below the high watermark, for partitions 0 to the highest of
-/// `partitions`. `unseen` lists the open transactions, and `seen` has the last completed one of
-/// `producer`.
-[[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_transactions_in(
-    Cluster& cluster, std::string topic, std::vector<std::int32_t> partitions, ProducerId producer,
-    Instant deadline);
-
 /// Returns in `epoch_end` the end offset of each leader epoch. `epochs` is indexed by partition.
 [[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(
     Cluster& cluster, std::string topic, std::vector<LeaderEpoch> epochs, Instant deadline);

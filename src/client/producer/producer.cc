@@ -28,27 +28,6 @@ namespace {
 /// batch header.
 constexpr std::size_t kRecordOverhead = 32;
 
-/// Whether a batch may have been written although its request failed with this error.
-bool leaves_unknown(const Error& error) {
-    switch (error.kind) {
-        case ErrorKind::kDisconnected:
-        case ErrorKind::kTimedOut:
-        case ErrorKind::kBadResponse:
-        case ErrorKind::kClosed:
-            return true;
-        case ErrorKind::kBroker:
-            // A leader that loses its leadership or its disk returns the same error whether or not
-            // it has appended the batch.
-            return error.code == ErrorCode::kRequestTimedOut ||
-                   error.code == ErrorCode::kNotLeaderOrFollower ||
-                   error.code == ErrorCode::kKafkaStorageError ||
-                   error.code == ErrorCode::kNotEnoughReplicasAfterAppend ||
-                   error.code == ErrorCode::kUnknownServerError;
-        default:
-            return false;
-    }
-}
-
 /// The batches of one produce request.
 struct RequestBatches {
     struct Item {
@@ -160,6 +139,26 @@ bool is_disk_full(const Error& error) {
     return error.code == ErrorCode::kKafkaStorageError && error.detail.contains("disk is full");
 }
 
+bool leaves_unknown(const Error& error) {
+    switch (error.kind) {
+        case ErrorKind::kDisconnected:
+        case ErrorKind::kTimedOut:
+        case ErrorKind::kBadResponse:
+        case ErrorKind::kClosed:
+            return true;
+        case ErrorKind::kBroker:
+            // A leader that loses its leadership or its disk returns the same error whether or not
+            // it has appended the batch.
+            return error.code == ErrorCode::kRequestTimedOut ||
+                   error.code == ErrorCode::kNotLeaderOrFollower ||
+                   error.code == ErrorCode::kKafkaStorageError ||
+                   error.code == ErrorCode::kNotEnoughReplicasAfterAppend ||
+                   error.code == ErrorCode::kUnknownServerError;
+        default:
+            return false;
+    }
+}
+
 Error too_large(std::size_t record_bytes) {
     return {.kind = ErrorKind::kBadRequest,
             .detail = "a record of " + std::to_string(record_bytes) + " bytes"};
@@ -182,10 +181,6 @@ class Producer::Impl final : public TransactionalSender {
                                                            config.transaction_timeout, *this);
         }
         DLOG_ASSERT(!config.is_idempotent || config.acks == Acks::kAll);
-        if (config.resumed) {
-            DLOG_ASSERT(config.is_idempotent && transactions_ == nullptr);
-            identity_ = *config.resumed;
-        }
         DLOG_ASSERT(config.in_flight_max >= 1 && config.in_flight_max <= 5);
     }
 
@@ -353,7 +348,6 @@ void Producer::Impl::add(BatchQueue& queue, const ProducerRecord& record,
             .compression = config_.compression, .is_transactional = transactions_ != nullptr});
         batch->created_at = ports_.clock.now();
         batch->number = queue.next_number++;
-        batch->is_unknown = config_.resumed && batch->number == 0;
         queue.waiting.push_back(std::move(batch));
     }
     PendingBatch& batch = *queue.waiting.back();
@@ -699,7 +693,6 @@ void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {
     if (outcome) return succeed(item, *outcome);
     Error error = std::move(outcome).error();
     PendingBatch& batch = *item.batch;
-    if (config_.fails_on_full_disk && is_disk_full(error)) return fail(*item.queue, batch, error);
     if (leaves_unknown(error)) batch.is_unknown = true;
     if (error.code == ErrorCode::kDuplicateSequenceNumber) return succeed(item, kNoOffset);
     const BatchQueue& queue = *item.queue;

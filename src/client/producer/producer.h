@@ -47,12 +47,6 @@ struct ProducerConfig {
     std::string transactional_id = {};
     /// The coordinator aborts a transaction that is open for longer.
     Duration transaction_timeout = seconds(60);
-    /// If set, the first batch may already have been written with this identity and sequence 0. The
-    /// producer reuses the identity, so that the batch is not written twice.
-    std::optional<ProducerIdentity> resumed = {};
-    /// Fails a batch without a retry if the disk is full. Use it only for partitions with one
-    /// replica, because otherwise a follower may have the batch.
-    bool fails_on_full_disk = false;
     /// Optional. The tracer must outlive the producer's requests.
     SendTracer* tracer = nullptr;
 };
@@ -79,6 +73,8 @@ inline constexpr std::size_t kRecordBytesMax = std::size_t{1} << 30;
 
 /// Kafka has one code for all storage errors; a DLog node names a full disk in the message.
 [[nodiscard]] bool is_disk_full(const Error& error);
+/// Whether a batch may have been written although its request failed with this error.
+[[nodiscard]] bool leaves_unknown(const Error& error);
 [[nodiscard]] Error too_large(std::size_t record_bytes);
 [[nodiscard]] Error no_such_partition(const ProducerRecord& record, std::int32_t partition_count);
 

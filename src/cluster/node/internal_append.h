@@ -7,19 +7,12 @@
 #include <string_view>
 
 #include "access/principal.h"
+#include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "protocol/error_code.h"
-#include "record/builder.h"
 
 namespace dlog::node {
-
-/// An idempotent producer that starts a new epoch for each batch (KIP-360). Every batch then has
-/// sequence number 0, regardless of its partition and of the outcome of the previous batch.
-struct InternalProducer {
-    ProducerId id = kNoProducer;
-    ProducerEpoch epoch{0};  ///< The epoch of the last batch.
-};
 
 /// The arguments of an internal append. Must stay alive until the call returns.
 struct InternalAppend {
@@ -27,30 +20,25 @@ struct InternalAppend {
     std::string_view client_id;
     TopicId topic;
     std::int32_t partition = 0;
-    /// Must contain at least one record.
-    record::BatchBuilder records{record::BatchSpec()};
-    /// The call updates this to the producer that wrote the batch.
-    InternalProducer producer = {};
+    /// One batch of an idempotent or a transactional producer. The log keeps and modifies it.
+    Buffer batch;
+    /// Empty unless the batch is transactional. The producer must bump its epoch with each
+    /// transaction (KIP-890).
+    std::string_view transactional_id = {};
 };
 
 struct InternalAppended {
-    enum class Outcome : std::uint8_t {
-        /// The call wrote no record, because it would have had to wait for a leader, a quota or the
-        /// partition's keys. The caller sends the batch through a Kafka client instead.
-        kDeclined,
-        /// The node rejected the batch and wrote no record. A retry would fail too.
-        kRefused,
-        /// The batch may or may not be committed. Resending it as the same producer resolves this.
-        kUndecided,
-        kCommitted,
-    };
-    Outcome outcome = Outcome::kDeclined;
+    /// The call did nothing, because a quota applies or the caller may not write to the topic. A
+    /// Produce request is throttled or rejected properly.
+    bool is_declined = false;
 
-    // For kRefused: the error that a Produce request would have returned.
+    // The error that a Produce request would have returned.
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     std::string message = {};
+    /// The batch was appended before the error, and may be committed. Resending it resolves this.
+    bool may_be_written = false;
 
-    // For kCommitted: the position of the batch.
+    // Without an error: the position of the batch.
     Offset first = kNoOffset;
     LeaderEpoch epoch = kNoEpoch;
     /// Set if the topic uses LogAppendTime.

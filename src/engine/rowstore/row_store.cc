@@ -371,6 +371,10 @@ void RowStore::add_written(WrittenRun run) {
     {
         const std::lock_guard written_lock(written_mutex_);
         if (!is_next && written_.size() >= kWaitingRunsMax) return;
+        if (const auto marker = run.place.marker) {
+            const contract::Appended place{.first = *marker, .epoch = run.place.epoch};
+            written_.try_emplace(*marker, WrittenRun{.place = place, .records = {}});
+        }
         const std::int64_t first = run.place.first;
         written_.insert_or_assign(first, std::move(run));
     }
@@ -386,6 +390,7 @@ void RowStore::take_written() {
         // The commit's records are known to continue the row store's only if they have the same
         // leader epoch.
         if (run.place.first < state_.end || run.place.epoch != state_.epoch) continue;
+        if (run.records.empty()) ++state_.end;
         std::vector<contract::Record> records;
         for (const RowChange& change : run.records) {
             records.push_back({.offset = run.place.first + std::ssize(records),

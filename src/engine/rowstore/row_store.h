@@ -59,7 +59,7 @@ struct TailMemory {
     std::atomic<std::size_t> bytes = 0;
 };
 
-/// The records that one commit has written to a table.
+/// The records that one commit has written to a partition of a table.
 struct WrittenRun {
     contract::Appended place;
     std::vector<RowChange> records;
@@ -208,6 +208,7 @@ class RowStore {
     std::optional<std::chrono::steady_clock::time_point> read_at_;
 
     /// Commits complete in any order, so a run of records is queued until the earlier runs arrive.
+    /// An empty run stands for a transaction marker, which takes one offset.
     std::mutex written_mutex_;
     std::map<std::int64_t, WrittenRun> written_;  ///< keyed by first offset
 

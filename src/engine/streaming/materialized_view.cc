@@ -154,8 +154,11 @@ class TopicStore final : public LiveStore {
 
     /// Returns the topic's end offset after the commit, if the log reported it.
     [[nodiscard]] std::optional<std::int64_t> new_end() const {
-        for (const contract::Appended& place : writer_->appended())
-            if (place.topic_id == view_->id) return place.first + std::ssize(place.timestamps_ms);
+        for (const contract::Appended& place : writer_->appended()) {
+            if (place.topic_id != view_->id) continue;
+            const std::int64_t end = place.first + std::ssize(place.timestamps_ms);
+            if (place.marker.value_or(end) == end) return place.marker ? end + 1 : end;
+        }
         return std::nullopt;
     }
 

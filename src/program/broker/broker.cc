@@ -409,10 +409,6 @@ port::Task<node::InternalAppended> Broker::append(CoreId core, node::InternalApp
     return kafka::produce_inner(impl_->cores.at(core.value).get(), wanted);
 }
 
-port::Endpoint Broker::inner_address() const {
-    return kafka::inner_address(impl_->config.node_id);
-}
-
 bool Broker::is_ready() const {
     return impl_->is_ready;
 }

@@ -71,8 +71,6 @@ class Broker {
     /// Appends records through `kafka::produce_inner`. Must be called on `core`.
     [[nodiscard]] port::Task<node::InternalAppended> append(CoreId core,
                                                             node::InternalAppend* wanted);
-    /// The address at which clients of `inner_net` reach this node.
-    [[nodiscard]] port::Endpoint inner_address() const;
     /// Sends an RPC to the SQL service of another node. Must be called on `core`. Returns nothing
     /// if that node rejects the request or is down.
     [[nodiscard]] port::Task<std::optional<Buffer>> call_sql(CoreId core, NodeId node,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "broker/testing_node.h"
@@ -67,6 +68,37 @@ inline Task<ErrorCode> end(Wire& wire, std::string id, Identity& identity, bool 
         identity = {.id = reply.message.producer_id, .epoch = reply.message.producer_epoch};
     }
     co_return reply.message.error_code;
+}
+
+/// Reads the values that a read_committed consumer may deliver, each followed by a space.
+inline Task<void> read_committed(Wire& wire, std::string topic, std::int32_t partition,
+                                 std::string& values) {
+    auto request = fetch_request(topic, partition, 0);
+    request.isolation_level = 1;
+    auto reply = co_await call(wire, 12, std::move(request));
+    const auto& answer = reply.message.responses.at(0).partitions.at(0);
+    CHECK(answer.error_code == ErrorCode::kNone);
+    std::map<std::int64_t, std::int64_t> aborted;
+    if (answer.aborted_transactions) {
+        for (const auto& one : *answer.aborted_transactions) {
+            aborted.emplace(one.producer_id, one.first_offset);
+        }
+    }
+    values.clear();
+    record::BatchSplitter batches(answer.records.view());
+    while (true) {
+        const auto batch = batches.next();
+        if (!batch || !*batch) co_return;
+        const record::BatchHeader& header = (*batch)->header;
+        const auto skipped = aborted.find(header.producer_id.value);
+        const bool is_aborted =
+            skipped != aborted.end() && skipped->second <= header.base_offset.value;
+        if (header.is_control()) {
+            if (is_aborted) aborted.erase(skipped);
+        } else if (!is_aborted) {
+            for (const std::string& value : values_in((*batch)->bytes)) values += value + " ";
+        }
+    }
 }
 
 }  // namespace dlog::broker::testing

@@ -8,8 +8,11 @@
 
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
+#include "coordination/transaction/owner.h"
+#include "node/core.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/add_partitions_to_txn.h"
+#include "protocol/messages/create_acls.h"
 #include "protocol/messages/describe_transactions.h"
 #include "protocol/messages/list_ranges.h"
 #include "protocol/messages/list_transactions.h"
@@ -77,37 +80,6 @@ Task<void> await_state(Wire& wire, std::string id, std::string wanted) {
         co_await port::sleep_for(wire.ports.clock, kPause);
     }
     CHECK(co_await state_of(wire, id) == wanted);
-}
-
-/// Reads the values that a read_committed consumer may deliver, each followed by a space.
-Task<void> read_committed(Wire& wire, std::string topic, std::int32_t partition,
-                          std::string& values) {
-    auto request = fetch_request(topic, partition, 0);
-    request.isolation_level = 1;
-    auto reply = co_await call(wire, 12, std::move(request));
-    const auto& answer = reply.message.responses.at(0).partitions.at(0);
-    CHECK(answer.error_code == ErrorCode::kNone);
-    std::map<std::int64_t, std::int64_t> aborted;
-    if (answer.aborted_transactions) {
-        for (const auto& one : *answer.aborted_transactions) {
-            aborted.emplace(one.producer_id, one.first_offset);
-        }
-    }
-    values.clear();
-    record::BatchSplitter batches(answer.records.view());
-    while (true) {
-        const auto batch = batches.next();
-        if (!batch || !*batch) co_return;
-        const record::BatchHeader& header = (*batch)->header;
-        const auto skipped = aborted.find(header.producer_id.value);
-        const bool is_aborted =
-            skipped != aborted.end() && skipped->second <= header.base_offset.value;
-        if (header.is_control()) {
-            if (is_aborted) aborted.erase(skipped);
-        } else if (!is_aborted) {
-            for (const std::string& value : values_in((*batch)->bytes)) values += value + " ";
-        }
-    }
 }
 
 TEST_CASE("what a transaction wrote is read when it has been committed, and never if aborted") {
@@ -351,6 +323,149 @@ TEST_CASE("a transaction whose producer is gone is aborted when its time is over
         std::string values;
         co_await read_committed(wire, "t", 0, values);
         CHECK(values.empty());
+    });
+}
+
+/// An open SQL transaction in the topic "t". A client stands in for the node that owns it.
+struct SqlTransaction {
+    /// The owner is the leader of "t" or the next node. It is also the coordinator, or is not.
+    SqlTransaction(Nodes& cluster, bool is_leader, bool is_coordinator) : nodes(cluster) {
+        nodes.wait_for_all();
+        nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+        const std::int32_t leader = next_leader_of(nodes, 1, "t", -1);
+        owner = is_leader ? leader : after(leader);
+        const LeaderEpoch epoch = nodes.program(owner).node->cores().front()->shared.dir.meta.epoch;
+        for (std::uint32_t i = 1; id.empty() || (coordinator == owner) != is_coordinator; ++i) {
+            REQUIRE(i < 100);
+            id = coordination::transaction::sql_id(
+                {.node = NodeId(owner), .incarnation = static_cast<std::uint64_t>(epoch.value)}, i);
+            nodes.run(1, [&](Wire& wire) { return find_coordinator(wire, id, coordinator); });
+        }
+        nodes.run(coordinator, [&](Wire& wire) -> Task<void> {
+            CHECK(co_await init(wire, id, producer, 600'000) == ErrorCode::kNone);
+        });
+        nodes.run(leader, [&](Wire& wire) -> Task<void> {
+            CHECK(co_await write(wire, id, producer, {"t", 0}, {"lost"}) == ErrorCode::kNone);
+            co_await append_values(wire, "t", {"later"});
+        });
+        nodes.world.run_for(seconds(3));
+        nodes.run(coordinator, [&](Wire& wire) -> Task<void> {
+            CHECK(co_await state_of(wire, id) == "Ongoing");
+        });
+    }
+
+    [[nodiscard]] std::int32_t after(std::int32_t node) const {
+        return node % static_cast<std::int32_t>(nodes.hosts.size()) + 1;
+    }
+
+    /// Returns how long it takes until a read_committed consumer gets past the transaction.
+    Duration await_abort(std::int32_t asked, std::int32_t failed) {
+        const Instant began = nodes.world.now();
+        std::string values;
+        while (values.empty() && nodes.world.now() < began + seconds(10)) {
+            nodes.world.run_for(milliseconds(10));
+            const std::int32_t leader = next_leader_of(nodes, asked, "t", failed);
+            nodes.run(leader, [&](Wire& wire) -> Task<void> {
+                const auto reply = co_await call(wire, 12, fetch_request("t", 0, 0));
+                const auto& partition = reply.message.responses.at(0).partitions.at(0);
+                if (partition.error_code != ErrorCode::kNone) co_return;
+                co_await read_committed(wire, "t", 0, values);
+            });
+        }
+        CHECK(values == "later ");
+        return nodes.world.now() - began;
+    }
+
+    Nodes& nodes;
+    std::int32_t owner = -1;
+    std::int32_t coordinator = -1;
+    std::string id;
+    Identity producer;
+};
+
+TEST_CASE("the SQL transaction of a dead node ends within a second, whatever else that node led") {
+    for (std::uint64_t variant = 0; variant < 8; ++variant) {
+        CAPTURE(variant);
+        Nodes nodes(3, variant + 1, {{"transaction.state.log.num.partitions", "12"}});
+        SqlTransaction open(nodes, (variant & 1U) != 0, (variant & 2U) != 0);
+        if ((variant & 4U) != 0) {
+            nodes.world.kill(nodes.host(open.owner));
+        } else {
+            nodes.world.crash(nodes.host(open.owner));
+        }
+        CHECK(open.await_abort(open.after(open.owner), open.owner).ms() < 1000);
+    }
+}
+
+TEST_CASE("a node that its coordinator cannot hear loses its SQL transaction, and cannot commit") {
+    Nodes nodes(3);
+    SqlTransaction open(nodes, false, false);
+    const std::int32_t leader = leader_of(nodes, 1, "t");
+    nodes.world.network().set_blocked(nodes.host(open.owner).number(),
+                                      nodes.host(open.coordinator).number(), true);
+    CHECK(open.await_abort(leader, open.owner).ms() < 1000);
+    nodes.run(open.coordinator, [&](Wire& wire) -> Task<void> {
+        CHECK(co_await end(wire, open.id, open.producer, true) == ErrorCode::kProducerFenced);
+    });
+}
+
+TEST_CASE("the SQL transaction of a node that can send but not receive ends within a second") {
+    for (std::uint64_t variant = 0; variant < 4; ++variant) {
+        CAPTURE(variant);
+        Nodes nodes(3, variant + 1, {{"transaction.state.log.num.partitions", "12"}});
+        SqlTransaction open(nodes, (variant & 1U) != 0, (variant & 2U) != 0);
+        for (std::int32_t other = open.after(open.owner); other != open.owner;
+             other = open.after(other)) {
+            nodes.world.network().set_blocked(nodes.host(other).number(),
+                                              nodes.host(open.owner).number(), true);
+        }
+        CHECK(open.await_abort(open.after(open.owner), open.owner).ms() < 1000);
+    }
+}
+
+TEST_CASE("a coordinator that restarts does not abort the SQL transaction of a healthy node") {
+    Nodes nodes(3);
+    SqlTransaction open(nodes, false, false);
+    nodes.kill_and_restart(open.coordinator);
+    nodes.world.run_for(seconds(20));
+    nodes.run(1, [&](Wire& wire) { return find_coordinator(wire, open.id, open.coordinator); });
+    nodes.run(open.coordinator, [&](Wire& wire) -> Task<void> {
+        CHECK(co_await end(wire, open.id, open.producer, true) == ErrorCode::kNone);
+    });
+}
+
+TEST_CASE("a node without an SQL engine aborts the SQL transactions of its previous process") {
+    Nodes nodes(0);
+    nodes.add(1, {});
+    SqlTransaction open(nodes, true, true);
+    nodes.kill_and_restart(1);
+    CHECK(open.await_abort(1, -1).ms() < 1000);
+    std::string metrics;
+    nodes.host(1).ports().spawn.spawn(read_metrics(*nodes.program(1).node, metrics));
+    nodes.world.run_for(seconds(1));
+    CHECK(metrics.contains("\ndlog_transactions_orphaned_total 1\n"));
+}
+
+TEST_CASE("an ACL for all transactional ids does not cover the ids of SQL") {
+    Cluster cluster;
+    cluster.run([](Wire& wire) -> Task<void> {
+        std::int32_t node = -1;
+        co_await find_coordinator(wire, "id", node);
+        Identity producer;
+        CHECK(co_await init(wire, "dlog-sql-1-1", producer) == ErrorCode::kNone);
+        protocol::CreateAclsRequest request;
+        // Allows all operations on all transactional ids.
+        request.creations.push_back({.resource_type = 5,
+                                     .resource_name = "*",
+                                     .principal = "User:ANONYMOUS",
+                                     .host = "*",
+                                     .operation = 2,
+                                     .permission_type = 3});
+        (void)co_await call(wire, 3, std::move(request));
+        constexpr ErrorCode kDenied = ErrorCode::kTransactionalIdAuthorizationFailed;
+        CHECK(co_await end(wire, "dlog-sql-1-1", producer, false) == kDenied);
+        CHECK(co_await init(wire, "dlog-sql-1-1", producer) == kDenied);
+        CHECK(co_await init(wire, "id", producer) == ErrorCode::kNone);
     });
 }
 

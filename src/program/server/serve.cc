@@ -25,8 +25,10 @@
 #include "base/result.h"
 #include "broker/broker.h"
 #include "console/console.h"
+#include "kafka/client_throttle.h"
 #include "kafka/internal_audit.h"
 #include "kafka/internal_fetch.h"
+#include "kafka/internal_net.h"
 #include "observe/topic_metrics.h"
 #include "otlp/service.h"
 #include "port/spawn.h"
@@ -153,12 +155,17 @@ supervisor::InternalAccess inner_access(broker::Broker& node) {
                 [&node](CoreId core, access::Caller caller) {
                     return node.inner_net(core, std::move(caller));
                 },
-            .own_address = node.inner_address(),
+            .address_of = kafka::inner_address,
             .ask =
                 [&node](CoreId core, NodeId other, Buffer question, Instant deadline) {
                     return node.call_sql(core, other, std::move(question), deadline);
                 },
             .append = std::bind_front(&broker::Broker::append, &node),
+            .has_produce_quota =
+                [&node](CoreId core, const access::Caller& caller) {
+                    return kafka::has_produce_quota(*node.cores().at(core.value), caller,
+                                                    supervisor::kClientId);
+                },
             .charge =
                 [&node](CoreId core, const access::Caller& caller, std::size_t bytes) {
                     return kafka::charge_inner_fetch(*node.cores().at(core.value), caller,

@@ -14,11 +14,13 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "kafka/internal_net.h"
+#include "node/cross_core.h"
 #include "reactor/reactor.h"
 #include "remote/remote_log.h"
+#include "supervisor/commits/committer.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/requests/log_calls.h"
-#include "supervisor/requests/writer.h"
 
 namespace dlog::supervisor {
 namespace {
@@ -33,8 +35,12 @@ struct RunningNode {
                       [this](CoreId core, access::Caller caller) {
                           return node->inner_net(core, std::move(caller));
                       },
-                  .own_address = node->inner_address(),
-                  .append = std::bind_front(&broker::Broker::append, node.get())};
+                  .address_of = kafka::inner_address,
+                  .append = std::bind_front(&broker::Broker::append, node.get()),
+                  .has_produce_quota = [](CoreId, const access::Caller&) { return false; }};
+        for (node::Core* const core : node->cores()) {
+            committers.push_back(std::make_unique<Committer>(*core, access, *names));
+        }
     }
     ~RunningNode() {
         reactor.run_and_wait(CoreId(0), [this](port::Ports&) { return stop(this); });
@@ -50,11 +56,18 @@ struct RunningNode {
         config.access.is_open_without_rules = true;
         config.transactions_topic_partitions = 2;
         self->node = std::make_unique<broker::Broker>(cores, std::move(config));
+        self->names.emplace(self->node->cores().front()->shared);
         const auto started = co_await self->node->start();
         if (!started) self->failure = started.error();
     }
     static port::Task<void> stop(RunningNode* self) {
         co_await self->node->stop();
+        const std::vector<node::Core*> cores = self->node->cores();
+        for (node::Core* const core : cores) {
+            co_await node::on(cores.front(), core, [self](node::Core& there) {
+                return self->committers[there.id().value]->close();
+            });
+        }
         self->node.reset();
     }
 
@@ -63,7 +76,8 @@ struct RunningNode {
     std::unique_ptr<broker::Broker> node;
     std::string failure;
     InternalAccess access;
-    TransactionNames names{NodeId(1)};
+    std::optional<TransactionNames> names;
+    std::vector<std::unique_ptr<Committer>> committers;  ///< by core
 };
 
 /// The engine's remote interface to the log, connected to one core of the node by a stream.
@@ -112,7 +126,7 @@ class FarLog {
         self->calls_.emplace(
             *self->node_.node->cores()[self->core_], self->node_.access,
             Privileges(*self->node_.node->cores()[self->core_], {.principal = {.name = "ann"}}),
-            self->node_.names, *self->near_, self->memory_, 1);
+            *self->node_.committers[self->core_], *self->near_, self->memory_, 1);
         ports->spawn.spawn(answer(self));
     }
     static port::Task<void> answer(FarLog* self) {
@@ -266,8 +280,7 @@ TEST_CASE("a refused commit writes nothing, and the session's next one gets thro
         if (!done) return done.error().sqlstate;
         return writer->appended().empty() ? "sent" : "appended";
     };
-    // The partition must load its keys first.
-    CHECK(change("a", contract::kNoRecord) == "sent");
+    CHECK(change("a", contract::kNoRecord) == "appended");
     CHECK(change("b", 0) == "appended");
     CHECK(change("stale", 0) == "40001");
     CHECK(change(std::string(2000, 'x'), 1) == "54000");

@@ -16,7 +16,9 @@
 #include "ipc/frame.h"
 #include "ipc/log_messages.h"
 #include "ipc/shm/layout.h"
+#include "kafka/client_throttle.h"
 #include "kafka/internal_fetch.h"
+#include "kafka/internal_net.h"
 #include "port/pipe.h"
 #include "port/process.h"
 #include "sim/run_task.h"
@@ -183,8 +185,13 @@ struct Node {
                     [&node](CoreId core, access::Caller caller) {
                         return node.inner_net(core, std::move(caller));
                     },
-                .own_address = node.inner_address(),
+                .address_of = kafka::inner_address,
                 .append = std::bind_front(&broker::Broker::append, &node),
+                .has_produce_quota =
+                    [&node](CoreId core, const access::Caller& caller) {
+                        return kafka::has_produce_quota(*node.cores().at(core.value), caller,
+                                                        kClientId);
+                    },
                 .charge =
                     [&node](CoreId core, const access::Caller& caller, std::size_t bytes) {
                         return kafka::charge_inner_fetch(*node.cores().at(core.value), caller,

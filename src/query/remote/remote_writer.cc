@@ -5,7 +5,6 @@
 #include <span>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/result.h"
@@ -99,18 +98,16 @@ class RemoteWriter final : public contract::Writer {
     }
 
     contract::Result<void> send(ipc::WriteRecords message) {
-        DLOG_TRY_ASSIGN(NodeLink::PendingResponse answer, link_.ask(session_, std::move(message)));
-        DLOG_TRY_ASSIGN(FromNode frame, answer.take());
-        if (std::holds_alternative<ipc::Done>(frame.message)) return {};
-        auto* const told = std::get_if<ipc::Appended>(&frame.message);
-        if (told == nullptr || held_.empty() || told->timestamps_ms.size() != held_.size()) {
-            return std::unexpected(unexpected_response());
+        DLOG_TRY_ASSIGN(auto response, ask<ipc::Appended>(link_, session_, std::move(message)));
+        for (auto& run : response.message.runs) {
+            appended_.push_back({.topic_id = std::move(run.topic_id),
+                                 .partition = run.partition,
+                                 .first = run.first,
+                                 .epoch = run.epoch,
+                                 .positions = std::move(run.positions),
+                                 .timestamps_ms = std::move(run.timestamps_ms)});
+            if (run.marker >= 0) appended_.back().marker = run.marker;
         }
-        appended_.push_back({.topic_id = held_.front().topic->id,
-                             .partition = told->partition,
-                             .first = told->first,
-                             .epoch = told->epoch,
-                             .timestamps_ms = std::move(told->timestamps_ms)});
         return {};
     }
 

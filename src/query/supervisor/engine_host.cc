@@ -37,7 +37,6 @@ EngineHost::EngineHost(const EngineSettings& settings)
     : settings_(settings),
       lanes_(settings.cores.size()),
       home_{.access = settings.access,
-            .names = settings.names,
             .services = settings.services,
             .process = process_,
             .lanes = lanes_,

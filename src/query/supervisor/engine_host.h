@@ -21,7 +21,6 @@
 #include "supervisor/engine_lane.h"
 #include "supervisor/engine_process.h"
 #include "supervisor/internal_client.h"
-#include "supervisor/requests/writer.h"
 #include "wire/error.h"
 
 namespace dlog::supervisor {
@@ -54,7 +53,6 @@ struct EngineRunner {
 struct EngineSettings {
     std::vector<node::Core*> cores;
     InternalAccess access;
-    TransactionNames& names;
     SharedServices& services;
     EngineRunner runner;
     /// The counters of exited processes. Belongs to the first core.

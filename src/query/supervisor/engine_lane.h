@@ -25,7 +25,6 @@
 #include "supervisor/internal_client.h"
 #include "supervisor/record_memory.h"
 #include "supervisor/requests/maintenance_calls.h"
-#include "supervisor/requests/writer.h"
 #include "supervisor/shared_memory_writer.h"
 #include "supervisor/socket_handoffs.h"
 #include "wire/error.h"
@@ -39,7 +38,6 @@ class SharedServices;
 /// The state shared by all cores' connections (lanes) to one engine process. It outlives them.
 struct EngineHome {
     const InternalAccess& access;
-    TransactionNames& names;
     SharedServices& services;
     EngineProcess& process;
     /// One entry per core, accessed only by that core. Null while there is no process.
@@ -128,7 +126,6 @@ class EngineLane {
     /// Starts publishing the partition's offset range in shared memory, if this node leads it.
     void show_range(const std::string& topic, std::int32_t partition);
     [[nodiscard]] const InternalAccess& access() const { return home_.access; }
-    [[nodiscard]] TransactionNames& names() const { return home_.names; }
     [[nodiscard]] SharedServices& services() const { return home_.services; }
     [[nodiscard]] port::Gate::Hold enter() { return work_.enter(); }
     [[nodiscard]] std::int64_t next_number() { return ++last_number_; }

@@ -39,10 +39,8 @@ wire::Error no_room() {
 
 EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess access,
                              EngineRunner runner)
-    : names_(cores.front()->config.node_id),
-      settings_{.cores = std::move(cores),
+    : settings_{.cores = std::move(cores),
                 .access = with_own_engines(std::move(access)),
-                .names = names_,
                 .services = services_,
                 .runner = std::move(runner),
                 .ended_counts = ended_counts_,
@@ -299,6 +297,7 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     sums.gauge("dlog_sql_tail_bytes", "Memory used by records not yet flushed to table files.",
                tail_bytes);
     columns.measure(sums);
+    services_.committer(core).measure(sums);
     if (is_first) views_.measure(sums);
 }
 
@@ -313,17 +312,10 @@ port::Task<void> EngineService::clean_dirs() {
 port::Task<void> EngineService::clean_up() {
     const port::Gate::Hold hold = work_.enter();
     co_await clean_dirs();
-    if (is_stopping_) co_return;
-    cleaner_ = std::make_unique<InternalClient>(first(), settings_.access,
-                                                access::Caller{.is_owner = true});
-    co_await abort_orphaned_transactions(cleaner_.get(), &names_);
-    co_await cleaner_->close();
-    cleaner_.reset();
 }
 
 void EngineService::interrupt() {
     is_stopping_ = true;
-    if (cleaner_ != nullptr) cleaner_->cluster().close();
     views_.interrupt();
     for (const auto& host : hosts_) host->interrupt();
     sweeper_.interrupt();
@@ -334,6 +326,11 @@ port::Task<void> EngineService::stop() {
     interrupt();
     while (work_.held() > 0) co_await work_.left().wait();
     for (const auto& host : hosts_) co_await host->stop();
+    for (node::Core* const core : settings_.cores) {
+        co_await node::on(&first(), core, [this](node::Core& there) {
+            return services_.committer(there.id()).close();
+        });
+    }
     co_await services_.locks().stop();
 }
 

@@ -14,7 +14,6 @@
 #include "supervisor/column_sweeper.h"
 #include "supervisor/engine_host.h"
 #include "supervisor/internal_client.h"
-#include "supervisor/requests/writer.h"
 #include "supervisor/service.h"
 #include "supervisor/shared_services.h"
 #include "supervisor/view_refresher.h"
@@ -34,8 +33,8 @@ class EngineService final : public Service {
     void view_changed(CoreId core) override;
     void measure(CoreId core, node::MetricSums& sums) const override;
 
-    /// Removes the files and aborts the transactions left over from a node crash. Runs on the first
-    /// core once the node serves clients.
+    /// Removes the files left over from a node crash. Runs on the first core once the node serves
+    /// clients.
     [[nodiscard]] port::Task<void> clean_up();
 
     /// Starts background maintenance: keeps the fully privileged engine running while any topic
@@ -89,7 +88,6 @@ class EngineService final : public Service {
     [[nodiscard]] port::Task<void> sweep_columns();
     [[nodiscard]] port::Task<void> keep_views();
 
-    TransactionNames names_;
     ColumnCounts ended_counts_;
     const EngineSettings settings_;
     SharedServices services_;
@@ -98,7 +96,6 @@ class EngineService final : public Service {
     std::vector<std::unique_ptr<EngineHost>> hosts_;
 
     // These belong to the first core.
-    std::unique_ptr<InternalClient> cleaner_;
     port::Gate work_;
     port::Gate cleaning_dirs_;
     ColumnSweeper sweeper_;

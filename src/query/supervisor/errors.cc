@@ -53,12 +53,29 @@ std::string_view sqlstate_of(const client::Error& error) {
 
 }  // namespace
 
+bool is_fenced(const client::Error& error) {
+    return error.code == ErrorCode::kProducerFenced ||
+           error.code == ErrorCode::kInvalidProducerEpoch ||
+           error.code == ErrorCode::kInvalidTxnState ||
+           error.code == ErrorCode::kInvalidProducerIdMapping ||
+           error.code == ErrorCode::kTransactionAbortable;
+}
+
 contract::Error engine_error(const client::Error& error) {
     if (client::is_disk_full(error)) return disk_full();
     if (record::find_conflict(error.text())) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "could not serialize access due to concurrent update",
                 .detail = error.text(),
+                .hint = "Run the transaction again."};
+    }
+    if (is_fenced(error)) {
+        return {.sqlstate = sqlstate::kSerializationFailure,
+                .message = "the transaction was aborted by its coordinator",
+                .detail =
+                    "This node was considered down, the transaction timed out, or an "
+                    "administrator aborted it: " +
+                    error.text(),
                 .hint = "Run the transaction again."};
     }
     if (error.code == ErrorCode::kConcurrentTransactions) {

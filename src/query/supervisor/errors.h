@@ -8,6 +8,9 @@
 
 namespace dlog::supervisor {
 
+/// Whether the error means that the coordinator has aborted the producer's transaction, or has
+/// forgotten the producer.
+[[nodiscard]] bool is_fenced(const client::Error& error);
 [[nodiscard]] contract::Error engine_error(const client::Error& error);
 [[nodiscard]] contract::Error disk_full();
 [[nodiscard]] contract::Error no_such_topic(const std::string& name);

@@ -29,7 +29,7 @@ InternalClient::InternalClient(node::Core& core, const InternalAccess& access,
              .spawn = core.ports.spawn,
              .entropy = core.ports.entropy,
              .log = core.ports.log},
-      cluster_(ports_, {.bootstrap = {access.own_address},
+      cluster_(ports_, {.bootstrap = {access.address_of(core.config.node_id)},
                         .connection = {.client_id = std::string(kClientId)},
                         .backoff_max = kBackoffMax}) {}
 

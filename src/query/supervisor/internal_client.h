@@ -27,10 +27,10 @@
 namespace dlog::supervisor {
 
 /// `connect` creates an in-process network on which a client acts as the given caller.
-/// `own_address` is this node's address on that network.
+/// `address_of` returns a node's address on that network.
 struct InternalAccess {
     std::function<std::unique_ptr<port::Net>(CoreId, access::Caller)> connect;
-    port::Endpoint own_address;
+    std::function<port::Endpoint(NodeId)> address_of;
     /// Sends an RPC from the given core to another node's SQL service. Returns nullopt if that node
     /// rejects it or is down.
     std::function<port::Task<std::optional<Buffer>>(CoreId, NodeId, Buffer question,
@@ -40,6 +40,8 @@ struct InternalAccess {
     std::function<port::Task<std::optional<Buffer>>(CoreId, Buffer question)> ask_here = {};
     /// Appends a batch directly from the given core, without a Kafka client.
     std::function<port::Task<node::InternalAppended>(CoreId, node::InternalAppend*)> append;
+    /// Returns whether a quota limits the caller's Produce requests, on the given core.
+    std::function<bool(CoreId, const access::Caller&)> has_produce_quota;
     /// Charges `bytes` to the caller's fetch quota on the given core. Returns the throttle time.
     std::function<Duration(CoreId, const access::Caller&, std::size_t bytes)> charge = {};
     /// Records in the audit log, on the given core, that the caller was denied a privilege change.

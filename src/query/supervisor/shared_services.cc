@@ -14,9 +14,11 @@ SharedServices::SharedServices(const std::vector<node::Core*>& cores, const Inte
     : first_(*cores.front()),
       find_lanes_(std::move(find_lanes)),
       locks_(first_, access, [this](std::int32_t process) { return end_lock_holder(process); }),
+      names_(first_.shared),
       last_serial_(kClientSerialsMax) {
     for (node::Core* const core : cores) {
         notifications_.push_back(std::make_unique<Notifications>(*core, access));
+        committers_.push_back(std::make_unique<Committer>(*core, access, names_));
     }
 }
 

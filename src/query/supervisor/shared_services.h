@@ -11,9 +11,11 @@
 #include "base/ids.h"
 #include "node/core.h"
 #include "port/task.h"
+#include "supervisor/commits/committer.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/locks/advisory_locks.h"
 #include "supervisor/notifications.h"
+#include "supervisor/requests/transaction_names.h"
 
 namespace dlog::supervisor {
 
@@ -34,6 +36,7 @@ class SharedServices {
     /// The core to which `locks` belongs.
     [[nodiscard]] node::Core& first() const { return first_; }
     [[nodiscard]] AdvisoryLocks& locks() { return locks_; }
+    [[nodiscard]] Committer& committer(CoreId core) const { return *committers_[core.value]; }
     [[nodiscard]] Notifications& notifications(CoreId core) { return *notifications_[core.value]; }
     [[nodiscard]] std::vector<std::shared_ptr<EngineLane>> lanes(CoreId core) const {
         return find_lanes_(core);
@@ -50,6 +53,8 @@ class SharedServices {
     const FindLanes find_lanes_;
     AdvisoryLocks locks_;
     std::vector<std::unique_ptr<Notifications>> notifications_;  ///< by core
+    TransactionNames names_;
+    std::vector<std::unique_ptr<Committer>> committers_;  ///< by core
     std::mutex mutex_;
     std::int32_t last_serial_ = 0;
     std::set<std::int32_t> processes_;

@@ -47,11 +47,11 @@ std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
 }  // namespace
 
 LogCalls::LogCalls(node::Core& core, const InternalAccess& access, Privileges privileges,
-                   TransactionNames& names, EngineLink& link, RecordMemory& records,
+                   Committer& committer, EngineLink& link, RecordMemory& records,
                    std::int64_t session)
     : core_(core),
       access_(access),
-      names_(names),
+      committer_(committer),
       link_(link),
       records_(records),
       session_(session),
@@ -220,26 +220,30 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question) {
     if (!writers_.contains(question.writer)) {
         if (writers_.size() >= kWritersMax) co_return fail(call, nonsense());
-        writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(
-                                              std::make_unique<TopicWriter>(log_, names_)));
+        auto writer = std::make_unique<TopicWriter>(
+            committer_, CommitUser{log_.writing_caller(), log_.interruption()});
+        writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(std::move(writer)));
     }
     const std::shared_ptr<Used<TopicWriter>> used = writers_.at(question.writer);
     if (used->is_busy) co_return fail(call, nonsense());
     used->is_busy = true;
     if (question.is_commit) ++commits_;
-    contract::Result<void> done = check_write(question);
-    if (done) done = co_await used->object->write(&question);
-    if (question.is_commit) --commits_;
-    if (done && used->object->appended()) {
-        tell(call, *used->object->appended());
+    contract::Result<ipc::Appended> done;
+    if (const auto allowed = check_write(question); allowed) {
+        done = co_await used->object->write(&question);
     } else {
-        tell_done(call, done);
+        done = std::unexpected(allowed.error());
+    }
+    // Abort before responding, because the engine then releases the transaction's row locks.
+    if (question.is_commit) co_await used->object->close();
+    if (question.is_commit) --commits_;
+    if (done) {
+        tell(call, *std::move(done));
+    } else {
+        fail(call, done.error());
     }
     // The engine sends no further requests for a writer after its commit.
-    if (question.is_commit) {
-        co_await used->object->close();
-        writers_.erase(question.writer);
-    }
+    if (question.is_commit) writers_.erase(question.writer);
     used->is_busy = false;
 }
 
@@ -320,9 +324,6 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::Charge question) {
 
 void LogCalls::end() {
     log_.end();
-    for (const auto& [number, writer] : writers_) {
-        if (writer->object != nullptr) writer->object->end();
-    }
 }
 
 port::Task<void> LogCalls::close() {

@@ -15,6 +15,7 @@
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "supervisor/commits/committer.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/privileges.h"
@@ -34,8 +35,7 @@ class LogCalls {
     using RangeListener = std::function<void(const std::string& topic, std::int32_t partition)>;
 
     LogCalls(node::Core& core, const InternalAccess& access, Privileges privileges,
-             TransactionNames& names, EngineLink& link, RecordMemory& records,
-             std::int64_t session);
+             Committer& committer, EngineLink& link, RecordMemory& records, std::int64_t session);
     LogCalls(const LogCalls&) = delete;
     LogCalls& operator=(const LogCalls&) = delete;
 
@@ -104,7 +104,7 @@ class LogCalls {
 
     node::Core& core_;
     const InternalAccess& access_;
-    TransactionNames& names_;
+    Committer& committer_;
     EngineLink& link_;
     RecordMemory& records_;
     const std::int64_t session_;

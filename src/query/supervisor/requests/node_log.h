@@ -75,13 +75,11 @@ class NodeLog {
 
     /// Returns the Kafka client for the user's requests. It is replaced after an interrupt.
     [[nodiscard]] InternalClient& client();
-    /// A client that may write to all topics, and use the node's transactional ids.
+    /// The user with the privileges to write to all topics, and to use the node's transactional
+    /// ids.
+    [[nodiscard]] access::Caller writing_caller() const;
+    /// Returns a new client for `writing_caller`.
     [[nodiscard]] std::unique_ptr<InternalClient> make_writing_client();
-    /// Appends the records without a Kafka client, with the privileges of `make_writing_client`. If
-    /// the outcome is unknown (`kUndecided`), the caller becomes the sole owner of the returned
-    /// producer id.
-    [[nodiscard]] port::Task<std::pair<node::InternalAppended, node::InternalProducer>> append(
-        TopicId topic, std::int32_t partition, record::BatchBuilder records);
     [[nodiscard]] node::Core& core() const { return core_; }
 
     /// While set, a statement that waits for the log fails promptly.
@@ -95,7 +93,6 @@ class NodeLog {
     [[nodiscard]] port::Task<void> close();
 
   private:
-    [[nodiscard]] access::Caller writing_caller() const;
     [[nodiscard]] bool has_fetch_quota() const;
     /// Fails if the operation is allowed only by an ACL created after the session started. `action`
     /// is a verb for the error, such as "read".
@@ -109,7 +106,6 @@ class NodeLog {
     const Privileges privileges_;
     const std::shared_ptr<std::atomic<bool>> is_interrupted_ =
         std::make_shared<std::atomic<bool>>(false);
-    node::InternalProducer producer_;         ///< for the next call of `append`
     std::unique_ptr<InternalClient> client_;  ///< created lazily
     /// Clients shut down by an interrupt. Cursors may still refer to them.
     std::vector<std::unique_ptr<InternalClient>> ended_clients_;

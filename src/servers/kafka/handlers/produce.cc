@@ -8,7 +8,6 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "control/producer_ids.h"
 #include "coordinators/transactions.h"
 #include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
@@ -52,8 +51,8 @@ constexpr std::int16_t kFirstProduceVersionThatAdds = 12;
 /// the client retries, while loading continues.
 constexpr Duration kKeysPatience = seconds(10);
 
-/// How long an append from within the node waits for its commit. After that it is retried through
-/// an internal Kafka client, whose wait a node shutdown can cancel.
+/// How long an append from within the node waits for the partition's keys, and for its commit. The
+/// call cannot be cancelled, so a caller that wants to wait longer repeats it.
 constexpr Duration kInnerPatience = seconds(1);
 
 /// The minimum time that a batch may wait before its append. Kafka appends a batch even if its
@@ -214,8 +213,10 @@ bool has_to_wait(node::Core& owner, const ProducePart& part, const ProduceWork& 
 }
 
 /// Loads the partition's index of record keys. Returns false if the batch is rejected.
-port::Task<bool> learn_keys(node::Core* owner, ProducePart* part, partition::Partition* partition) {
-    const auto learned = co_await partition->learn_keys(owner->ports.clock.now() + kKeysPatience);
+port::Task<bool> learn_keys(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                            partition::Partition* partition) {
+    const Duration patience = work->reply == nullptr ? kInnerPatience : kKeysPatience;
+    const auto learned = co_await partition->learn_keys(owner->ports.clock.now() + patience);
     if (learned) co_return true;
     if (learned.error() == partition::Error::kTimedOut) {
         // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
@@ -245,7 +246,8 @@ port::Task<bool> get_ready(node::Core* owner, ProducePart* part, const ProduceWo
                            partition::PartitionPtr partition) {
     // The keyring can change during any of these waits. The batch is then encrypted again.
     do {
-        if (lacks_keys(*part, *partition) && !co_await learn_keys(owner, part, partition.get()))
+        if (lacks_keys(*part, *partition) &&
+            !co_await learn_keys(owner, part, work, partition.get()))
             co_return false;
         if (lacks_value_keys(*owner, *part, *partition) &&
             !co_await learn_value_keys(owner, partition)) {
@@ -322,7 +324,6 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     }
     if (!has_to_wait(owner, part, work, *partition))
         return write_part(owner, part, std::move(partition), now);
-    if (!work.may_wait) return reject_produce(answer, ErrorCode::kRequestTimedOut);
     part.waiting = std::make_unique<Waiting>();
     owner.ports.spawn.spawn(wait_and_write(&owner, &part, &work, std::move(partition)));
 }
@@ -516,7 +517,7 @@ const node::TopicView* find_inner_topic(const node::Core& home,
     if (home.view == nullptr || home.stopping.is_raised()) return nullptr;
     const node::TopicView* const topic = home.view->find(wanted.topic);
     if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
-    if (!accepts_writer(*topic, "")) return nullptr;
+    if (!accepts_writer(*topic, wanted.transactional_id)) return nullptr;
     const access::Rules& rules = home.view->state().rules();
     const bool is_free = rules.may(home.config.access, wanted.caller, access::Operation::kWrite,
                                    access::ResourceType::kTopic, topic->topic->name) &&
@@ -524,44 +525,25 @@ const node::TopicView* find_inner_topic(const node::Core& home,
     return is_free ? topic : nullptr;
 }
 
-/// Bumps the producer's epoch. Returns false if a new producer id is needed and unavailable.
-port::Task<bool> begin_next_epoch(node::Core* home, node::InternalProducer* producer) {
-    if (producer->id != kNoProducer && producer->epoch.value < INT16_MAX - 1) {
-        ++producer->epoch.value;
-        co_return true;
-    }
-    const auto id = co_await control::next_producer_id(*home);
-    if (id) *producer = {.id = *id};
-    co_return id.has_value();
-}
-
 /// Runs on the partition's core.
 port::Task<node::InternalAppended> append_inner(node::Core* owner, ProducePart* part,
                                                 const ProduceWork* work) {
-    using Outcome = node::InternalAppended::Outcome;
     const ProduceResult& answer = *part->answer;
     append_parts(*owner, std::span(part, 1), *work);
+    while (part->is_waiting()) co_await part->waiting->done.wait();
     const partition::PartitionPtr written = part->unmet.empty() ? part->appended_to : nullptr;
     co_await await_safe(owner, std::span(part, 1), work);
     if (answer.error_code != ErrorCode::kNone) {
-        // A full disk is a definite failure if the partition has one replica: no other replica can
-        // have the batch or become leader.
-        const bool is_final = answer.error_message == kDiskFullText &&
-                              part->topic->partition(part->partition).holders().size() == 1;
-        if (!is_final && written != nullptr)
-            co_return node::InternalAppended{.outcome = Outcome::kUndecided};
-        if (!is_final && protocol::is_retriable(answer.error_code))
-            co_return node::InternalAppended();
-        co_return node::InternalAppended{.outcome = Outcome::kRefused,
-                                         .error = answer.error_code,
-                                         .message = answer.error_message.value_or("")};
+        co_return node::InternalAppended{.error = answer.error_code,
+                                         .message = answer.error_message.value_or(""),
+                                         .may_be_written = written != nullptr};
     }
     const partition::Admitted& admitted = part->admitted;
     DLOG_ASSERT(written != nullptr && admitted.base_offset != kNoOffset);
+    // An earlier leader may have written the original of a duplicate.
     co_return node::InternalAppended{
-        .outcome = Outcome::kCommitted,
         .first = admitted.base_offset,
-        .epoch = admitted.leader_epoch,
+        .epoch = written->epoch_of(admitted.base_offset),
         .log_append_time = admitted.log_append_time,
         .is_visible = written->last_stable_offset() >= admitted.next_offset};
 }
@@ -570,24 +552,23 @@ port::Task<node::InternalAppended> append_inner(node::Core* owner, ProducePart* 
 
 port::Task<node::InternalAppended> produce_inner(node::Core* home, node::InternalAppend* wanted) {
     const port::Gate::Hold hold = home->work.enter();
-    if (!co_await begin_next_epoch(home, &wanted->producer)) co_return node::InternalAppended();
     ProduceResult answer;
     ProducePart part;
     part.topic = find_inner_topic(*home, *wanted);
-    if (part.topic == nullptr) co_return node::InternalAppended();
-    wanted->records.set_producer(wanted->producer.id, wanted->producer.epoch, 0);
-    auto batch = wanted->records.build();
-    if (!batch) co_return node::InternalAppended();
+    if (part.topic == nullptr) co_return node::InternalAppended{.is_declined = true};
     part.topic_id = wanted->topic;
     part.partition = wanted->partition;
-    part.batch = *std::move(batch);
+    part.batch = std::move(wanted->batch);
     part.answer = &answer;
     ProduceWork work;
     work.view = home->view;
     work.caller = &wanted->caller;
     work.acks = kAcksAll;
-    work.may_wait = false;
+    work.version = kFirstProduceVersionThatAdds;
+    work.transactional_id = wanted->transactional_id;
+    work.may_use_transactional_id = wanted->caller.is_owner;
     work.deadline = home->ports.clock.now() + kInnerPatience;
+    work.queue_deadline = home->ports.clock.now() + kQueuePatienceMin;
     node::Core& owner = home->other(part.topic->owner(part.partition));
     co_await port::hop(home->ports.spawn, owner.id());
     node::InternalAppended appended = co_await append_inner(&owner, &part, &work);

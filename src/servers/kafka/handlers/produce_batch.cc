@@ -230,7 +230,8 @@ bool may_drop(const ProducePart& part, const ProduceWork& work,
 bool is_wanted(const node::Core& owner, const ProducePart& part, const ProduceWork& work,
                const partition::Partition& partition) {
     if (owner.stopping.is_raised() || partition.is_closed()) return false;
-    return !work.reply->is_disconnected() || !may_drop(part, work, partition);
+    const bool is_abandoned = work.reply != nullptr && work.reply->is_disconnected();
+    return !is_abandoned || !may_drop(part, work, partition);
 }
 
 /// Rejects the batch and returns nothing if the request times out first.

@@ -82,8 +82,6 @@ struct ProduceWork {
     std::int16_t acks = 0;
     bool may_write_internal = false;
     bool may_write_live = true;
-    /// If false, a batch that would wait before its append gets a retriable error.
-    bool may_wait = true;
     std::string transactional_id;
     bool may_use_transactional_id = false;
     /// A batch that is still waiting for the compute pool at this time is dropped.

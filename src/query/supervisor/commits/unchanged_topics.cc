@@ -1,4 +1,4 @@
-#include "supervisor/requests/unchanged_topics.h"
+#include "supervisor/commits/unchanged_topics.h"
 
 #include <cstdint>
 #include <numeric>
@@ -16,12 +16,9 @@ namespace dlog::supervisor {
 
 namespace {
 
-std::int64_t count_in(const WrittenTopics& written, const std::string& topic,
-                      std::int32_t partition) {
-    const auto found = written.find(topic);
-    if (found == written.end()) return 0;
-    const auto count = found->second.counts.find(partition);
-    return count == found->second.counts.end() ? 0 : count->second;
+std::int64_t count_in(const WrittenSpans& written, const Destination& destination) {
+    const auto found = written.find(destination);
+    return found == written.end() ? 0 : found->second.record_count;
 }
 
 contract::Error has_changed(const std::string& topic) {
@@ -34,26 +31,27 @@ contract::Error has_changed(const std::string& topic) {
 
 }  // namespace
 
-port::Task<contract::Result<void>> check_unchanged(InternalClient* client,
+port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
                                                    const ipc::WriteRecords* message,
-                                                   const WrittenTopics* own) {
-    const node::Core& core = client->core();
+                                                   const WrittenSpans* own) {
+    const node::Core& core = context->core();
     for (const auto& read : message->unchanged) {
         if (core.view == nullptr || !is_there(core, read.name, read.id)) {
             co_return std::unexpected(was_dropped(read.name));
         }
-        const std::int32_t count = core.view->find(std::string_view(read.name))->partition_count();
-        std::vector<std::int32_t> partitions(static_cast<std::size_t>(count));
+        const node::TopicView& topic = *core.view->find(std::string_view(read.name));
+        const TopicId id = topic.topic->id;
+        std::vector<std::int32_t> partitions(static_cast<std::size_t>(topic.partition_count()));
         std::iota(partitions.begin(), partitions.end(), 0);
         const auto watermarks = co_await client::list_offsets(
-            client->cluster(), read.name, std::move(partitions), client::kLatestOffset,
-            client->cluster().default_deadline(), client::Isolation::kReadUncommitted);
-        if (!watermarks) co_return std::unexpected(client->error_of(watermarks.error()));
+            context->client().cluster(), read.name, std::move(partitions), client::kLatestOffset,
+            context->now() + kCommitStepTimeout, client::Isolation::kReadUncommitted);
+        if (!watermarks) co_return std::unexpected(context->error_of(watermarks.error(), false));
         for (const client::ListedOffset& now : *watermarks) {
             // The topic may have gained partitions.
             const auto index = static_cast<std::size_t>(now.partition);
             const std::int64_t end = index < read.ends.size() ? read.ends[index] : 0;
-            if (now.offset.value - count_in(*own, read.name, now.partition) != end) {
+            if (now.offset.value - count_in(*own, {id, now.partition}) != end) {
                 co_return std::unexpected(has_changed(read.name));
             }
         }

@@ -4,8 +4,8 @@
 #include "contract/error.h"
 #include "ipc/messages/log.h"
 #include "port/task.h"
-#include "supervisor/internal_client.h"
-#include "supervisor/requests/commit_visibility.h"
+#include "supervisor/commits/context.h"
+#include "supervisor/commits/records.h"
 
 namespace dlog::supervisor {
 
@@ -13,8 +13,8 @@ namespace dlog::supervisor {
 /// the topic has grown by more than the transaction's own records (`own`). Uncommitted records
 /// count too, so if two commits each write and then validate, at least one sees the other (Tu et
 /// al., "Speedy Transactions in Multicore In-Memory Databases", §4.4).
-[[nodiscard]] port::Task<contract::Result<void>> check_unchanged(InternalClient* client,
+[[nodiscard]] port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
                                                                  const ipc::WriteRecords* message,
-                                                                 const WrittenTopics* own);
+                                                                 const WrittenSpans* own);
 
 }  // namespace dlog::supervisor

@@ -1,0 +1,299 @@
+// Tests the committer of SQL transactions on a simulated cluster.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/split.h"
+#include "broker/testing_nodes.h"
+#include "broker/testing_transactions.h"
+#include "coordinators/transactions.h"
+#include "ipc/log_messages.h"
+#include "kafka/internal_net.h"
+#include "node/engine_directories.h"
+#include "protocol/messages/list_transactions.h"
+#include "sim/run_task.h"
+#include "supervisor/commits/committer.h"
+
+namespace dlog::supervisor {
+namespace {
+
+namespace nodes_testing = broker::testing;
+
+/// A commit of one row to each of several partitions. The row's key is also its value.
+struct RowCommit {
+    std::string key;
+    ipc::WriteRecords message = {};
+    std::shared_ptr<std::atomic<bool>> is_interrupted = std::make_shared<std::atomic<bool>>(false);
+    /// Empty while it runs, and then "done" or the SQLSTATE.
+    std::string outcome = {};
+    ipc::Appended appended = {};
+};
+
+/// A cluster with the table "t" of three partitions, and a committer on node 1.
+struct CommitterCluster {
+    using Partitions = std::vector<std::pair<std::string, std::int32_t>>;
+
+    explicit CommitterCluster(std::uint64_t seed = 1, metadata::ConfigMap settings = {})
+        : nodes(3, seed, std::move(settings)) {
+        nodes.wait_for_all();
+        create("t", 3);
+        broker::Broker& node = *nodes.program(1).node;
+        access = {.connect =
+                      [this, &node](CoreId core, access::Caller caller) {
+                          ++client_count;
+                          return node.inner_net(core, std::move(caller));
+                      },
+                  .address_of = kafka::inner_address,
+                  .append = std::bind_front(&broker::Broker::append, &node),
+                  .has_produce_quota = [this](CoreId, const access::Caller&) { return has_quota; }};
+        names.emplace(core().shared);
+        committer.emplace(core(), access, *names);
+        REQUIRE(finish(start("first")) == "done");
+    }
+    ~CommitterCluster() {
+        CHECK(sim::run_task(nodes.world, core().ports, committer->close(), seconds(60)));
+    }
+
+    node::Core& core() { return *nodes.program(1).node->cores().front(); }
+
+    void create(const std::string& name, std::int32_t partitions, std::string replicas_min = "1") {
+        nodes.run(1, [&](nodes_testing::Wire& wire) {
+            return create_replicated(
+                wire, name, partitions,
+                {{"cleanup.policy", "compact"}, {"min.insync.replicas", replicas_min}});
+        });
+        nodes.world.run_for(seconds(2));
+    }
+
+    RowCommit& start(std::string key,
+                     const Partitions& partitions = {{"t", 0}, {"t", 1}, {"t", 2}}) {
+        RowCommit& commit = commits.emplace_back(RowCommit{.key = std::move(key)});
+        for (const auto& [name, partition] : partitions) {
+            auto& record = commit.message.records.emplace_back();
+            record.topic = static_cast<std::int32_t>(commit.message.topics.size());
+            record.partition = partition;
+            record.timestamp_ms = -1;
+            record.key = record.value = protocol::Bytes(as_bytes(commit.key));
+            record.expected = -1;
+            const TopicId id = core().view->find(std::string_view(name))->topic->id;
+            commit.message.topics.push_back({.name = name, .id = node::id_text(id)});
+        }
+        core().ports.spawn.spawn(run(&commit));
+        return commit;
+    }
+    port::Task<void> run(RowCommit* commit) {
+        CommitUser user{.caller = {.is_owner = true}, .is_interrupted = commit->is_interrupted};
+        auto done = co_await committer->commit(std::move(user), &commit->message);
+        commit->outcome = done ? "done" : done.error().sqlstate;
+        if (done) commit->appended = *std::move(done);
+    }
+    std::string finish(const RowCommit& commit, Duration limit = seconds(200)) {
+        nodes.world.run_until([&] { return !commit.outcome.empty(); }, limit);
+        return commit.outcome;
+    }
+
+    /// Counts the copies of each row in "t" that a read_committed consumer sees.
+    std::map<std::string, int> row_counts() {
+        nodes_testing::MetadataResponse metadata;
+        nodes.run(1, [&](nodes_testing::Wire& wire) { return describe(&wire, &metadata); });
+        std::map<std::string, int> counts;
+        for (const auto& partition : metadata.topics.at(0).partitions) {
+            std::string values;
+            nodes.run(partition.leader_id, [&](nodes_testing::Wire& wire) {
+                return read_committed(wire, "t", partition.partition_index, values);
+            });
+            for (const std::string_view value : split_at(values, ' ')) ++counts[std::string(value)];
+        }
+        return counts;
+    }
+    static port::Task<void> describe(nodes_testing::Wire* wire,
+                                     nodes_testing::MetadataResponse* metadata) {
+        *metadata = co_await ask_metadata(*wire, "t");
+    }
+
+    /// Returns the producer id of each transactional id that the node coordinates.
+    std::map<std::string, std::int64_t> producers_on(std::int32_t node) {
+        std::map<std::string, std::int64_t> producers;
+        nodes.run(node, [&](nodes_testing::Wire& wire) -> port::Task<void> {
+            const auto reply = co_await call(wire, 0, protocol::ListTransactionsRequest());
+            for (const auto& one : reply.message.transaction_states) {
+                producers[one.transactional_id] = one.producer_id;
+            }
+        });
+        return producers;
+    }
+
+    int metric(const std::string& name) const {
+        node::MetricSums sums;
+        committer->measure(sums);
+        const std::string text = sums.text();
+        const std::string line = "\ndlog_sql_" + name + " ";
+        return std::stoi(text.substr(text.find(line) + line.size()));
+    }
+
+    void isolate(std::int32_t node, bool is_blocked) {
+        for (std::int32_t other = 1; other <= 3; ++other) {
+            if (other == node) continue;
+            const std::uint32_t from = nodes.host(node).number();
+            const std::uint32_t to = nodes.host(other).number();
+            nodes.world.network().set_blocked(from, to, is_blocked);
+            nodes.world.network().set_blocked(to, from, is_blocked);
+        }
+    }
+
+    nodes_testing::Nodes nodes;
+    InternalAccess access;
+    std::optional<TransactionNames> names;
+    std::optional<Committer> committer;
+    std::deque<RowCommit> commits;
+    int client_count = 0;
+    bool has_quota = false;
+};
+
+TEST_CASE("commits that arrive during another share one transaction, and learn their offsets") {
+    CommitterCluster cluster;
+    for (const char* key : {"a", "b", "c", "d"}) cluster.start(key);
+    // Each transaction is followed by its marker: first, a, and then b, c and d together.
+    const std::map<std::string, std::pair<std::int64_t, std::int64_t>> offsets = {
+        {"first", {0, 1}}, {"a", {2, 3}}, {"b", {4, 7}}, {"c", {5, 7}}, {"d", {6, 7}}};
+    for (const RowCommit& commit : cluster.commits) {
+        REQUIRE(cluster.finish(commit) == "done");
+        REQUIRE(commit.appended.runs.size() == 3);
+        for (const auto& run : commit.appended.runs) {
+            CHECK(std::pair(run.first, run.marker) == offsets.at(commit.key));
+            CHECK(run.positions == std::vector{run.partition});
+        }
+    }
+    CHECK(cluster.row_counts()["d"] == 3);
+    CHECK(cluster.metric("commit_groups_total") == 3);
+    CHECK(cluster.client_count == 1);
+}
+
+TEST_CASE("a commit whose condition fails does not fail the others of its group") {
+    CommitterCluster cluster;
+    for (const char* key : {"a", "b", "first", "c", "c"}) cluster.start(key);
+    std::map<std::string, int> failures;
+    for (const RowCommit& commit : cluster.commits) {
+        if (cluster.finish(commit) == "done") continue;
+        CHECK(commit.outcome == "40001");
+        ++failures[commit.key];
+    }
+    CHECK(failures["a"] + failures["b"] == 0);
+    CHECK(failures["first"] == 1);
+    CHECK(failures["c"] >= 1);
+    std::map<std::string, int> counts = cluster.row_counts();
+    CHECK(counts["b"] == 3);
+    CHECK(counts["first"] == 3);
+    CHECK(counts["c"] == 3 * (2 - failures["c"]));
+}
+
+TEST_CASE("the commits of a user with a quota are not grouped") {
+    CommitterCluster cluster;
+    cluster.has_quota = true;
+    for (const char* key : {"a", "b", "c"}) cluster.start(key);
+    for (const RowCommit& commit : cluster.commits) CHECK(cluster.finish(commit) == "done");
+    CHECK(cluster.metric("commit_groups_total") == 4);
+}
+
+TEST_CASE("a commit that waits for a partition does not hold up commits to its other partitions") {
+    CommitterCluster cluster;
+    cluster.create("strict", 1, "3");
+    cluster.nodes.world.crash(cluster.nodes.host(3));
+    cluster.nodes.world.run_for(seconds(5));
+    cluster.start("running");
+    RowCommit& stuck = cluster.start("stuck", {{"t", 0}, {"strict", 0}});
+    RowCommit& cancelled = cluster.start("cancelled", {{"t", 1}, {"strict", 0}});
+    CHECK(cluster.finish(cluster.start("same-group"), seconds(1)) == "done");
+    cluster.nodes.world.run_for(seconds(5));
+    CHECK(cluster.finish(cluster.start("later"), milliseconds(50)) == "done");
+    *cancelled.is_interrupted = true;
+    CHECK(cluster.finish(cancelled, milliseconds(500)) == "57014");
+    CHECK(stuck.outcome.empty());
+    cluster.nodes.world.restart(cluster.nodes.host(3));
+    CHECK(cluster.finish(stuck) == "done");
+    cluster.nodes.world.run_for(seconds(30));
+    std::map<std::string, int> counts = cluster.row_counts();
+    CHECK(counts["stuck"] == 1);
+    CHECK(counts["cancelled"] == 0);
+}
+
+TEST_CASE("an idle committer writes nothing, and outlives the expiry of its transactional ids") {
+    CommitterCluster cluster(
+        1, {{"transactional.id.expiration.ms", "2000"},
+            {"transaction.remove.expired.transaction.cleanup.interval.ms", "1000"}});
+    for (const char* key : {"a", "b", "c"}) {
+        CHECK(cluster.finish(cluster.start(key)) == "done");
+        cluster.nodes.world.run_for(seconds(4));
+        for (const std::int32_t node : {1, 2, 3}) CHECK(cluster.producers_on(node).empty());
+    }
+    CHECK(cluster.metric("commit_retries_total") == 0);
+}
+
+port::Task<void> bump_epoch(node::Core* core, std::string id) {
+    const auto reply = co_await coordinators::call_transaction(
+        core, id, coordination::transaction::Start{.transactional_id = id, .timeout_ms = 60'000});
+    DLOG_ASSERT(reply.has_value());
+}
+
+TEST_CASE("a producer that was fenced while idle continues, also when its epochs run out") {
+    CommitterCluster cluster;
+    // The first producer was created before node 1 led a coordinator partition, and is replaced.
+    cluster.nodes.world.run_for(seconds(11));
+    REQUIRE(cluster.finish(cluster.start("second")) == "done");
+    const auto before = cluster.producers_on(1);
+    REQUIRE(before.size() == 1);
+    const auto& [id, producer_id] = *before.begin();
+    for (int i = 0; i < INT16_MAX - 6; ++i) {
+        cluster.core().ports.spawn.spawn(bump_epoch(&cluster.core(), id));
+    }
+    cluster.nodes.world.run_for(seconds(2));
+    REQUIRE(cluster.producers_on(1).at(id) == producer_id);
+    for (int i = 0; i < 16; ++i) {
+        const RowCommit& commit = cluster.start("row" + std::to_string(i));
+        CHECK(cluster.finish(commit) == "done");
+        CHECK(commit.appended.runs.size() == 3);
+    }
+    CHECK(cluster.producers_on(1).at(id) != producer_id);
+    CHECK(cluster.metric("commit_retries_total") == 0);
+}
+
+TEST_CASE("the outcome of a commit is exact whenever a node fails or is cut off") {
+    int retries = 0;
+    for (std::uint64_t seed = 1; seed <= 18; ++seed) {
+        CAPTURE(seed);
+        CommitterCluster cluster(seed);
+        sim::World& world = cluster.nodes.world;
+        // Node 1 has the committer, so its coordinators and partitions fail over without it.
+        const auto victim = static_cast<std::int32_t>(seed % 3) + 1;
+        for (int i = 0; i < 4; ++i) cluster.start("group" + std::to_string(i));
+        cluster.start("batch", {{"t", static_cast<std::int32_t>(seed / 3 % 3)}});
+        world.run_for(microseconds(1200) * static_cast<std::int64_t>(seed));
+        const bool is_crash = victim != 1 && seed % 2 == 0;
+        is_crash ? world.crash(cluster.nodes.host(victim)) : cluster.isolate(victim, true);
+        cluster.start("during");
+        world.run_for(seconds(3));
+        is_crash ? world.restart(cluster.nodes.host(victim)) : cluster.isolate(victim, false);
+        for (const RowCommit& commit : cluster.commits) CHECK(cluster.finish(commit) == "done");
+        world.run_for(seconds(5));
+        CHECK(cluster.finish(cluster.start("after")) == "done");
+        std::map<std::string, int> counts = cluster.row_counts();
+        for (const RowCommit& commit : cluster.commits) {
+            CHECK_MESSAGE(counts[commit.key] == std::ssize(commit.message.records), commit.key);
+        }
+        CHECK(cluster.metric("commit_aborts_pending") == 0);
+        retries += cluster.metric("commit_retries_total");
+    }
+    CHECK(retries > 0);
+}
+
+}  // namespace
+}  // namespace dlog::supervisor

@@ -1,0 +1,140 @@
+#include "supervisor/commits/transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "supervisor/commits/delivery.h"
+#include "supervisor/commits/unchanged_topics.h"
+#include "supervisor/commits/visibility.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+void extend_span(WrittenSpan& whole, const WrittenSpan& next) {
+    DLOG_ASSERT(whole.end <= next.first, whole.end.value, next.first.value);
+    whole.is_keyed = whole.is_keyed || next.is_keyed;
+    whole.record_count += next.record_count;
+    whole.end = next.end;
+    if (whole.epoch != next.epoch || whole.log_append_time != next.log_append_time) {
+        whole.epoch = kNoEpoch;
+    }
+}
+
+}  // namespace
+
+contract::Error not_visible() {
+    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
+            .message = "the transaction is committed, but not yet visible to readers",
+            .hint = "Its commit marker has not reached all partitions: see dlog txn list."};
+}
+
+port::Task<CommitAttempt> KafkaTransaction::prepare(CommitContext* context,
+                                                    std::span<const RoutedRecords* const> commits,
+                                                    Instant give_up) {
+    DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
+    coordination::transaction::Partitions added;
+    for (const RoutedRecords* const commit : commits) {
+        for (const auto& [destination, share] : commit->shares) {
+            if (written_.contains(destination)) continue;
+            added[share.topic_name].insert(destination.partition);
+        }
+    }
+    if (!added.empty()) {
+        const bool is_first = producer_ == nullptr;
+        if (is_first) {
+            DLOG_CO_TRY_ASSIGN(producer_, co_await producers_.take(context, give_up));
+        }
+        DLOG_CO_TRY(co_await producer_->add(context, std::move(added), is_first, give_up));
+        identity_ = producer_->identity();
+    }
+    prepared_ = build_batches(
+        commits,
+        {.producer_id = identity_.id, .producer_epoch = identity_.epoch, .is_transactional = true},
+        written_);
+    co_return {};
+}
+
+port::Task<CommitAttempt> KafkaTransaction::write(CommitContext* context,
+                                                  std::set<Destination> first, Duration patience) {
+    std::vector<CommitBatch> batches = std::exchange(prepared_, {});
+    if (batches.empty()) co_return {};
+    std::vector<CommitBatch*> early;
+    std::vector<CommitBatch*> late;
+    for (CommitBatch& batch : batches) {
+        (first.contains(batch.destination) ? early : late).push_back(&batch);
+    }
+    const std::string& name = producer_->name();
+    CommitAttempt done = co_await deliver_batches(context, std::move(early), name, kNever);
+    if (done) {
+        done = co_await deliver_batches(context, std::move(late), name, context->now() + patience);
+    }
+    for (const CommitBatch& batch : batches) {
+        if (batch.is_written()) {
+            const auto [span, is_new] = written_.try_emplace(batch.destination, batch.span);
+            if (!is_new) extend_span(span->second, batch.span);
+            span->second.is_visible = false;
+        } else if (batch.may_be_written || (batch.error && batch.error->is_retriable())) {
+            unavailable_.insert(batch.destination);
+        }
+    }
+    co_return done;
+}
+
+port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
+                                                   const ipc::WriteRecords* message) {
+    DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
+    auto is_unchanged = co_await check_unchanged(context, message, &written_);
+    if (!is_unchanged) co_return std::unexpected(CommitFailure{std::move(is_unchanged).error()});
+    if (producer_ == nullptr) co_return {};
+    DLOG_CO_TRY(co_await producer_->commit(context));
+    // The coordinator responds before the partitions have the commit markers (KIP-98).
+    const bool has_markers =
+        co_await await_visible(context, &written_, identity_, context->now() + kCommitStepTimeout);
+    // A coordinator takes seconds to give up on the marker of a deleted topic.
+    const auto is_deleted = [context](const auto& one) {
+        return context->core().view->find(one.first.topic) == nullptr;
+    };
+    if (has_markers && std::ranges::none_of(written_, is_deleted)) {
+        producers_.give_back(std::move(producer_));
+    } else {
+        reset_ = producers_.reset(std::move(producer_));
+    }
+    const auto hides_rows = [](const auto& one) {
+        return one.second.is_keyed && !one.second.is_visible;
+    };
+    if (has_markers || std::ranges::none_of(written_, hides_rows)) co_return {};
+    co_return std::unexpected(CommitFailure{not_visible()});
+}
+
+void KafkaTransaction::abort() {
+    if (producer_ != nullptr) reset_ = producers_.reset(std::move(producer_));
+}
+
+port::Task<void> KafkaTransaction::await_abort(CommitContext* context, const RoutedRecords* records,
+                                               Instant deadline) const {
+    DLOG_ASSERT(producer_ == nullptr);
+    if (reset_ == nullptr) co_return;
+    const auto is_own = [records](const Destination& destination) {
+        return records == nullptr || records->shares.contains(destination);
+    };
+    if (std::ranges::any_of(unavailable_, is_own)) {
+        // A batch may be in the log at an unknown offset, so wait for the coordinator instead.
+        Duration backoff;
+        while (!reset_->is_done && context->now() < deadline && !context->is_interrupted() &&
+               !context->is_over()) {
+            backoff = CommitContext::longer(backoff);
+            (void)co_await reset_->done.wait_until(context->core().ports.clock,
+                                                   context->now() + backoff);
+        }
+        co_return;
+    }
+    WrittenSpans own = written_;
+    std::erase_if(own, [&](const auto& one) { return !is_own(one.first); });
+    (void)co_await await_visible(context, &own, identity_, deadline);
+}
+
+}  // namespace dlog::supervisor

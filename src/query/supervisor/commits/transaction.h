@@ -1,0 +1,63 @@
+/// One Kafka transaction of a pooled producer.
+#pragma once
+
+#include <memory>
+#include <set>
+#include <span>
+#include <vector>
+
+#include "base/time.h"
+#include "ipc/messages/log.h"
+#include "port/task.h"
+#include "supervisor/commits/context.h"
+#include "supervisor/commits/producers.h"
+#include "supervisor/commits/records.h"
+
+namespace dlog::supervisor {
+
+/// Call `prepare` and `write` one or more times, and then `commit`. Calls must not overlap. After a
+/// failure, call `abort`. Belongs to its core.
+class KafkaTransaction {
+  public:
+    explicit KafkaTransaction(ProducerPool& producers) : producers_(producers) {}
+    KafkaTransaction(const KafkaTransaction&) = delete;
+    KafkaTransaction& operator=(const KafkaTransaction&) = delete;
+    ~KafkaTransaction() { abort(); }
+
+    /// Adds all new partitions of `commits` in one call, and packs their records for `write`.
+    [[nodiscard]] port::Task<CommitAttempt> prepare(CommitContext* context,
+                                                    std::span<const RoutedRecords* const> commits,
+                                                    Instant give_up);
+    /// Writes the prepared batches. Those for the partitions in `first` go before the others, and
+    /// only the others are limited by `patience`.
+    [[nodiscard]] port::Task<CommitAttempt> write(CommitContext* context,
+                                                  std::set<Destination> first, Duration patience);
+    /// Validates the topics in `message->unchanged`, commits, and waits until the records are
+    /// visible.
+    [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context,
+                                                   const ipc::WriteRecords* message);
+    /// Starts to abort the transaction, unless it is committed.
+    void abort();
+    /// Waits until the aborted records no longer block their keys, in the partitions of `records`
+    /// or, if that is null, in all. Several members of a group may call this at once.
+    [[nodiscard]] port::Task<void> await_abort(CommitContext* context, const RoutedRecords* records,
+                                               Instant deadline) const;
+
+    [[nodiscard]] const WrittenSpans& written() const { return written_; }
+    /// The partitions that were unavailable when `write` failed.
+    [[nodiscard]] const std::set<Destination>& unavailable() const { return unavailable_; }
+
+  private:
+    ProducerPool& producers_;
+    ProducerPool::ProducerPtr producer_;
+    coordination::Producer identity_;
+    std::vector<CommitBatch> prepared_;
+    WrittenSpans written_;
+    std::set<Destination> unavailable_;
+    std::shared_ptr<ProducerReset> reset_;
+};
+
+/// Returns the error of a commit whose rows are committed but cannot be read yet.
+[[nodiscard]] contract::Error not_visible();
+
+}  // namespace dlog::supervisor
