@@ -31,6 +31,7 @@ port::Task<Calls::Result> Calls::Pending::wait(Instant deadline) {
 
 std::optional<CallError> Calls::rejection(const Buffer& body) const {
     if (body.size() > raft::kCallBodyMax) return CallError::kTooLarge;
+    if (is_down_) return CallError::kUnreachable;
     const bool is_full = pending_.size() >= limits_.calls ||
                          (!queue_.empty() && size_bytes_ + body.size() > limits_.queue_bytes);
     if (is_full) return CallError::kOverloaded;

@@ -59,6 +59,9 @@ class Calls final : public SendQueue {
     /// Queues a request and returns the correlation number to pass to `Pending`.
     [[nodiscard]] std::uint64_t request(std::uint16_t kind, const Buffer& body);
     void notice(std::uint16_t kind, const Buffer& body);
+    /// While the node is down, `rejection` returns kUnreachable. An RPC would otherwise wait for
+    /// the reconnect backoff, and then for a connection attempt to time out.
+    void set_down(bool is_down) { is_down_ = is_down; }
     [[nodiscard]] std::size_t size_bytes() const { return size_bytes_; }
 
     [[nodiscard]] bool is_empty() const override { return queue_.empty(); }
@@ -84,6 +87,7 @@ class Calls final : public SendQueue {
     std::size_t size_bytes_ = 0;
     std::map<std::uint64_t, Pending*> pending_;
     std::uint64_t next_number_ = 1;
+    bool is_down_ = false;
 };
 
 }  // namespace dlog::peers

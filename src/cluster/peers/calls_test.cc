@@ -85,6 +85,27 @@ TEST_CASE("a call ends at its deadline, with its connection, or with its node, a
     CHECK(nodes.stop(3));
 }
 
+TEST_CASE("calls to a node that is down do not wait for a connection, until it is back") {
+    std::optional<Result> connecting;
+    std::optional<Result> later;
+    std::optional<Result> echo;
+    Nodes nodes(5, 2);
+    REQUIRE(nodes.meet());
+    nodes.world.network().set_blocked(nodes.host(2).number(), nodes.host(1).number(), true);
+    call(nodes, connecting, testing::kEcho, {});
+    nodes.world.run_for(milliseconds(400));
+    REQUIRE(connecting.has_value());
+    CHECK(connecting->error() == CallError::kUnreachable);
+    call(nodes, later, testing::kEcho, {});
+    nodes.world.run_for(milliseconds(1));
+    REQUIRE(later.has_value());
+    CHECK(later->error() == CallError::kUnreachable);
+    nodes.world.network().open_all_links();
+    nodes.world.run_for(seconds(3));
+    REQUIRE(await(nodes, call(nodes, echo, testing::kEcho, {})));
+    CHECK(echo->has_value());
+}
+
 TEST_CASE(
     "more calls than the bounds allow are refused on either side, and others still answered") {
     std::vector<std::optional<Result>> results(10);

@@ -114,12 +114,18 @@ void CoreState::learn(NodeId node, const raft::PeerState& state, bool is_change)
     const raft::PeerState before = peers.of(node);
     peers.set(node, state);
     if (!is_change || stopping.is_raised()) return;
-    handler->peer_changed(node);
     Route& route = *routes.at(node);
+    // A new process is not down, although its first heartbeat may not have arrived.
+    const bool is_alive = state.is_supported || state.incarnation != before.incarnation;
+    const bool has_failed = before.is_supported && !is_alive;
+    if (is_alive || has_failed) route.calls.set_down(has_failed);
+    handler->peer_changed(node);
     // TCP may take minutes to detect a dead or unreachable peer, so close the connections now.
     if (before.is_supported && !state.is_supported) route.reset(UINT64_MAX);
     if (state.incarnation != before.incarnation) route.reset(state.incarnation);
     if (state.is_supported) route.hear();
+    // Fail the RPCs that wait for a connection too.
+    if (has_failed) route.calls.drop();
 }
 
 void CoreState::complain(std::string_view what, NodeId node, std::string_view address,

@@ -40,6 +40,7 @@ class Links {
     void send_deferred(NodeId to, const raft::GroupId& group, raft::Message message);
 
     /// Sends an RPC and awaits its response until `deadline`. `body` is at most kCallBodyMax.
+    /// Fails without waiting if the node has missed its heartbeats, so a retry needs a backoff.
     [[nodiscard]] port::Task<std::expected<Buffer, CallError>> call(NodeId to, std::uint16_t kind,
                                                                     Buffer body, Instant deadline);
     /// Sends a one-way notice, which may be lost. One core's RPCs and notices arrive in order while
