@@ -14,8 +14,8 @@ namespace dlog::coordinators {
 
 inline constexpr std::string_view kTransactionsTopicName = "__transaction_state";
 
-/// Runs the transaction coordinator with the core's current time, and passes prepared transactions
-/// to the MarkerSender.
+/// Runs the transaction coordinator with the core's current time and its view of the nodes, and
+/// passes prepared transactions to the MarkerSender.
 class TransactionMachine {
   public:
     using Input = coordination::transaction::Input;
@@ -31,7 +31,7 @@ class TransactionMachine {
                                                           const record::Record& one);
     [[nodiscard]] Effects begin() { return coordinator_.begin(now()); }
     [[nodiscard]] Effects step(const Input& input) { return coordinator_.step(now(), input); }
-    [[nodiscard]] Effects tick() { return step(coordination::transaction::Tick{}); }
+    [[nodiscard]] Effects tick();
     /// Does nothing, because `MarkerSender` skips the markers of deleted topics.
     [[nodiscard]] Effects topics_changed(const std::vector<coordination::DeletedTopic>& /*gone*/) {
         return {};
@@ -43,6 +43,7 @@ class TransactionMachine {
     [[nodiscard]] coordination::transaction::Now now() const;
 
     node::Core& core_;
+    partition::PartitionPtr log_;
     LedPartition led_;
     coordination::transaction::Coordinator coordinator_;
 };

@@ -47,6 +47,7 @@ void Transactions::measure(node::MetricSums& sums) const {
         sum.committed += counts.committed;
         sum.aborted += counts.aborted;
         sum.timed_out += counts.timed_out;
+        sum.orphaned += counts.orphaned;
     }
     sums.gauge("dlog_transactional_ids", "Transactional ids that this node coordinates.", sum.ids);
     sums.gauge("dlog_transactions_open", "Transactions that are currently open.", sum.open);
@@ -55,6 +56,9 @@ void Transactions::measure(node::MetricSums& sums) const {
     sums.counter("dlog_transactions_aborted_total", "Transactions that were aborted.", sum.aborted);
     sums.counter("dlog_transactions_timed_out_total",
                  "Transactions that were aborted because they timed out.", sum.timed_out);
+    sums.counter("dlog_transactions_orphaned_total",
+                 "SQL transactions that were aborted because their node was down or had restarted.",
+                 sum.orphaned);
     measure_unreadable(sums, shards_.unreadable_records());
 }
 

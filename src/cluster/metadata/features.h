@@ -56,8 +56,11 @@ inline constexpr std::int16_t kAuthorsLevel = 11;
 /// is recorded.
 inline constexpr std::int16_t kRequiredAuthorsLevel = 12;
 
+/// A node that supports this level names its process in the transactional ids that it uses for SQL.
+inline constexpr std::int16_t kSqlOwnersLevel = 13;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 12;
+inline constexpr std::int16_t kLatestFeatureLevel = 13;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

@@ -150,8 +150,10 @@ constexpr ConfigDefinition kNodeSettings[] = {
      "The replication factor of __transaction_state at creation. In a cluster it defaults to 3, or "
      "to the number of nodes if that is lower.",
      1, INT16_MAX},
-    {"transaction.state.log.segment.bytes", ConfigType::kInt, "104857600",
-     "The segment size of __transaction_state at creation.", 1'048'576, INT32_MAX},
+    {"transaction.state.log.segment.bytes", ConfigType::kInt, "8388608",
+     "The segment size of __transaction_state at creation. A new coordinator reads the whole "
+     "active segment, so a large one delays failover.",
+     1'048'576, INT32_MAX},
     {"transactional.id.expiration.ms", ConfigType::kInt, "604800000",
      "A transactional id expires after it has been unused for this time.", 1, INT32_MAX},
 };

@@ -97,7 +97,7 @@ struct NodeConfig {
     /// transaction.state.log.replication.factor
     std::int16_t transactions_topic_replication_factor = 1;
     /// transaction.state.log.segment.bytes
-    std::int32_t transactions_topic_segment_bytes = 104'857'600;
+    std::int32_t transactions_topic_segment_bytes = 8'388'608;
 
     /// metadata.log.segment.bytes
     std::int64_t metadata_segment_bytes = 134'217'728;

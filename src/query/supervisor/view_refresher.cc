@@ -10,14 +10,12 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
-#include "client/admin/transaction_admin.h"
 #include "live/definition.h"
 #include "live/progress.h"
 #include "metadata/config_definition.h"
 #include "node/singleton_leader.h"
 #include "port/clock.h"
 #include "schema/live.h"
-#include "supervisor/requests/writer.h"
 #include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
@@ -148,7 +146,6 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
         if (kept->has_refreshed) stands_since = clock.now();
         pause = kept->has_refreshed ? kRetryMin : std::min(pause + pause, kRetryMax);
         if (!kept->is_wanted || !views_.contains(kept->id)) break;
-        if (error.sqlstate == sqlstate::kObjectInUse) co_await end_transactions(kept->name);
         if (!may_pass(error) || clock.now() - stands_since >= kTransientErrorGrace) {
             co_await show_error(kept, reason_of(error));
         } else {
@@ -272,21 +269,6 @@ port::Task<void> ViewRefresher::show_error(KeptPtr kept, std::string reason) {
         cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = kept->name},
         std::move(changes), false, cluster().default_deadline());
     kept->is_clearing = false;
-}
-
-port::Task<void> ViewRefresher::end_transactions(std::string view) {
-    const Instant deadline = cluster().default_deadline();
-    const auto open = co_await client::open_transactions(cluster(), std::move(view), deadline);
-    if (!open || open->empty()) co_return;
-    client::TransactionFilter filter;
-    for (const client::OpenTransaction& one : *open) filter.producer_ids.push_back(one.producer_id);
-    const auto known = co_await client::list_transactions(cluster(), std::move(filter), deadline);
-    if (!known) co_return;
-    const std::string own = TransactionNames::prefix_of(core_.config.node_id);
-    for (const client::TransactionSummary& one : *known) {
-        if (!one.id.starts_with(TransactionNames::kPrefix) || one.id.starts_with(own)) continue;
-        (void)co_await client::terminate_transaction(cluster(), one.id, deadline);
-    }
 }
 
 void ViewRefresher::measure(node::MetricSums& sums) const {

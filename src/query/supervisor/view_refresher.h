@@ -77,8 +77,6 @@ class ViewRefresher {
     /// Stores `reason` in the topic setting that holds the view's last error. An empty reason
     /// removes the setting.
     [[nodiscard]] port::Task<void> show_error(KeptPtr kept, std::string reason);
-    /// Aborts the transactions that other nodes have left open in the view.
-    [[nodiscard]] port::Task<void> end_transactions(std::string view);
 
     node::Core& core_;
     const InternalAccess& access_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "coordination/transaction/owner.h"
 #include "coordination/transaction/records.h"
 
 namespace dlog::coordination::transaction {
@@ -67,10 +68,12 @@ Effects Coordinator::begin(const Now& now) {
     for (const auto& entry : ids_) {
         if (entry.second.state == State::kOngoing) open_.insert(entry.first);
         if (entry.second.is_ending()) end(step, entry);
+        if (entry.first.starts_with(kSqlIdPrefix)) next_owner_check_ = now.instant;
     }
+    began_ = now.instant;
     next_timeout_check_ = now.instant + settings_.timeout_check_interval;
     next_expiry_ = now.instant + settings_.expiration_check_interval;
-    effects.wake_at = std::min(next_timeout_check_, next_expiry_);
+    effects.wake_at = std::min({next_timeout_check_, next_owner_check_, next_expiry_});
     return effects;
 }
 
@@ -78,7 +81,7 @@ Effects Coordinator::step(const Now& now, const Input& input) {
     Effects effects;
     Step step{.now = now, .effects = effects};
     std::visit([&](const auto& each) { handle(step, each); }, input);
-    effects.wake_at = std::min(next_expiry_, next_rejection_);
+    effects.wake_at = std::min({next_expiry_, next_owner_check_, next_rejection_});
     if (!open_.empty()) effects.wake_at = std::min(effects.wake_at, next_timeout_check_);
     return effects;
 }
@@ -133,6 +136,7 @@ void Coordinator::handle(Step& step, const Add& add) {
         record_bytes_max_) {
         return reply(ErrorCode::kUnknownServerError);
     }
+    if (state.state != State::kOngoing) watch_owner(step, *entry);
     state.add(add.partitions, add.client_version, step.now.wall);
     if (open_.empty()) next_timeout_check_ = step.now.instant + settings_.timeout_check_interval;
     open_.insert(entry->first);
@@ -206,7 +210,8 @@ void Coordinator::reject_waiting(Step& step) {
     }
 }
 
-void Coordinator::handle(Step& step, const Tick& /*tick*/) {
+void Coordinator::handle(Step& step, const Tick& tick) {
+    check_owners(step, tick);
     if (step.now.instant >= next_rejection_) reject_waiting(step);
     if (step.now.instant >= next_timeout_check_) abort_timed_out(step);
     if (step.now.instant >= next_expiry_) expire_idle_ids(step);

@@ -4,8 +4,9 @@
 /// 1. Start (InitProducerId) gives the producer a new epoch, which fences older instances.
 /// 2. Add logs the partitions that the producer writes to. The transaction is now kOngoing.
 /// 3. Phase one: End (EndTxn) logs kPrepareCommit or kPrepareAbort. The outcome is final once this
-///    record is durable, and the client then gets its response. A timeout, or a Start during an
-///    open transaction, fences the producer and prepares an abort instead.
+///    record is durable, and the client then gets its response. A timeout, a Start during an
+///    open transaction, or the loss of the node that owns the id (orphans.cc) fences the producer
+///    and prepares an abort instead.
 /// 4. Phase two: the driver writes a commit or abort marker to every partition listed in
 ///    `Effects::ended`. It retries until the marker is written or the topic is deleted.
 /// 5. The driver sends Marked, and the coordinator logs kCompleteCommit or kCompleteAbort.
@@ -38,6 +39,11 @@ namespace dlog::coordination::transaction {
 
 /// How long a request waits for the markers of its producer's previous transaction.
 inline constexpr Duration kMarkerWaitTimeout = milliseconds(300);
+/// How often the owners of open SQL transactions are checked.
+inline constexpr Duration kOwnerCheckInterval = milliseconds(50);
+/// The time that a transaction has to finish even if its owner is suspected. The owner has just
+/// sent a request, so its next heartbeat may be on the way.
+inline constexpr Duration kSuspectGrace = milliseconds(300);
 
 /// Counters for metrics. Totals are since the coordinator started.
 struct Counts {
@@ -46,6 +52,7 @@ struct Counts {
     std::uint64_t committed = 0;
     std::uint64_t aborted = 0;
     std::uint64_t timed_out = 0;  ///< Also counted in `aborted`.
+    std::uint64_t orphaned = 0;   ///< Also counted in `aborted`.
 };
 
 /// A state machine without I/O that applies each decision immediately. If a step's records cannot
@@ -102,6 +109,11 @@ class Coordinator {
     void handle(Step& step, const End& end);
     void fence(Step& step, Ids::value_type& entry);
 
+    // orphans.cc
+    /// Call it when the id's transaction begins.
+    void watch_owner(Step& step, Ids::value_type& entry);
+    void check_owners(Step& step, const Tick& tick);
+
     // queries.cc
     void handle(Step& step, const Describe& describe);
     void handle(Step& step, const List& list);
@@ -120,9 +132,11 @@ class Coordinator {
     /// Requests that wait for markers, in arrival order per id. The keys point into `ids_`.
     std::multimap<std::string_view, Waiting> waiting_;
     Counts totals_;
+    Instant began_;
     /// No later than the earliest timeout (`until`) of the requests in `waiting_`.
     Instant next_rejection_ = kNever;
     Instant next_timeout_check_ = kNever;
+    Instant next_owner_check_ = kNever;
     Instant next_expiry_ = kNever;
 };
 

@@ -85,7 +85,7 @@ class World {
         const Instant until = instant + span;
         while (wake_at <= until) {
             move_to(std::max(instant, wake_at));
-            take(coordinator->step({.instant = instant, .wall = wall}, Tick{}));
+            take(coordinator->step({.instant = instant, .wall = wall}, tick));
             DLOG_ASSERT(wake_at > instant, wake_at.ns, instant.ns);
         }
         move_to(until);
@@ -96,6 +96,7 @@ class World {
     }
 
     Settings settings;
+    Tick tick;  ///< what each tick reports
     std::size_t record_bytes_max = 1 << 20;
     Instant instant{1};
     Timestamp wall{1'700'000'000'000};

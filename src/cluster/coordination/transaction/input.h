@@ -80,8 +80,23 @@ struct Marked {
     std::string_view transactional_id;
     Producer producer;
 };
-/// Sent when `Effects::wake_at` is reached.
-struct Tick {};
+
+/// The failure detector's view of a node. kUnknown means that this process has never had a
+/// heartbeat from it, or that it is not a member of the cluster.
+enum class Liveness : std::uint8_t { kUnknown, kUp, kDown };
+struct NodeReport {
+    Liveness liveness = Liveness::kUnknown;
+    /// The latest known process of the node.
+    std::uint64_t incarnation = 0;
+    /// False unless that process is known to use the current form of SQL ids (owner.h).
+    bool has_incarnation_in_ids = false;
+};
+/// Sent when `Effects::wake_at` is reached. It reports the nodes that may own SQL transactions.
+struct Tick {
+    std::map<NodeId, NodeReport> nodes = {};
+    /// The time within which the first heartbeat of a healthy node arrives.
+    Duration detection_timeout = {};
+};
 
 using Input = std::variant<Start, Add, Verify, End, Describe, List, Marked, Tick>;
 
@@ -114,6 +129,8 @@ struct Ended {
     bool is_commit = false;
     std::int16_t client_version = 0;
     Partitions partitions;
+    /// True if the coordinator has just aborted it because its owner was lost.
+    bool is_orphaned = false;
 };
 
 /// The records to write and the replies to send after the coordinator has handled one input. Its

@@ -47,6 +47,8 @@ struct Transaction {
     Timestamp started = kNoTimestamp;
     Timestamp updated;
     std::int16_t client_version = 0;
+    /// Until then, a suspicion of its owner does not abort it. It is not stored in the log.
+    Instant grace_until = {};
 
     [[nodiscard]] bool is_ending() const {
         return state == State::kPrepareCommit || state == State::kPrepareAbort;

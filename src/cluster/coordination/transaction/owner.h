@@ -1,0 +1,32 @@
+/// The transactional ids that nodes use for SQL. Each names the process that owns it, so that a
+/// coordinator can abort its transaction when that process is lost.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+
+namespace dlog::coordination::transaction {
+
+/// Transactional ids with this prefix are reserved for nodes.
+inline constexpr std::string_view kSqlIdPrefix = "dlog-sql-";
+
+/// One process of a node.
+struct Owner {
+    NodeId node;
+    /// Increases with each start of the node. It is 0 in the ids of releases before feature level
+    /// 13, which name only the node.
+    std::uint64_t incarnation = 0;
+
+    bool operator==(const Owner&) const = default;
+};
+
+/// Returns `dlog-sql-NODE-INCARNATION-NUMBER`.
+[[nodiscard]] std::string sql_id(const Owner& owner, std::uint32_t number);
+/// Also accepts the older form `dlog-sql-NODE-NUMBER`. Returns nullopt for any other id.
+[[nodiscard]] std::optional<Owner> owner_of(std::string_view transactional_id);
+
+}  // namespace dlog::coordination::transaction
