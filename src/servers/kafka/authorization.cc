@@ -6,6 +6,7 @@
 #include "access/principal.h"
 #include "access/rules.h"
 #include "base/assert.h"
+#include "coordination/transaction/owner.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
 #include "kafka/gateway.h"
@@ -78,7 +79,15 @@ bool may_use_group(const Request& request, std::string_view group_id) {
 }
 
 bool may_use_transactional_id(const Request& request, std::string_view id) {
-    return demand(request, request.api->on_transactional_ids, ResourceType::kTransactionalId, id);
+    const Operation operation = request.api->on_transactional_ids;
+    // An ACL for all ids must not let a client fence or commit the SQL transactions of other users.
+    const bool is_reserved =
+        operation == Operation::kWrite && id.starts_with(coordination::transaction::kSqlIdPrefix);
+    if (is_reserved &&
+        !demand(request, Operation::kAlter, ResourceType::kCluster, access::kClusterName)) {
+        return false;
+    }
+    return demand(request, operation, ResourceType::kTransactionalId, id);
 }
 
 bool may_use_cluster(const Request& request) {
