@@ -48,8 +48,8 @@ void refresh_until_current(DuckSession& session, TopicPtr topic) {
         try {
             is_done = view.refresh_once();
         } catch (const std::exception& thrown) {
-            // Retry, because the leader of the view's topic will end the open transaction of
-            // another node.
+            // Retry, because the other transaction will commit, or be aborted if its node has
+            // failed.
             if (sqlstate_of(thrown) != sqlstate::kObjectInUse) throw;
         }
         if (!is_done) std::this_thread::sleep_for(std::chrono::milliseconds(view.pause().least_ms));
