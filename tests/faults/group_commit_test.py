@@ -18,18 +18,14 @@ CLIENTS = 4
 
 def test_a_commit_makes_no_kafka_request_and_its_rows_are_not_read_back(tmp_path):
     with Node(tmp_path) as node, connect(node) as sql:
-        sql.execute(
-            "CREATE TABLE counters (id INT PRIMARY KEY, n INT) WITH (partitions = 4)"
-        )
+        sql.execute("CREATE TABLE counters (id INT PRIMARY KEY, n INT) WITH (partitions = 4)")
         sql.execute("INSERT INTO counters SELECT range, 0 FROM range(20)")
         sql.execute("UPDATE counters SET n = n + id")
         apis = ("ApiVersions", "InitProducerId", "Produce", "EndTxn", "ListOffsets")
         before = requests(node)
         for _ in range(20):
             sql.execute("UPDATE counters SET n = n + id")
-        assert sql.execute(
-            "SELECT count(*) FROM counters WHERE n = 21 * id"
-        ).fetchone() == (20,)
+        assert sql.execute("SELECT count(*) FROM counters WHERE n = 21 * id").fetchone() == (20,)
         after = requests(node)
         # The engine's background thread has its own connection, and may read a commit first.
         assert sum(after.get(api, 0) - before.get(api, 0) for api in apis) < 10
@@ -37,14 +33,8 @@ def test_a_commit_makes_no_kafka_request_and_its_rows_are_not_read_back(tmp_path
 
 
 def requests(node: Node) -> dict[str, float]:
-    with urllib.request.urlopen(
-        f"http://{node.host}:{node.http_port}/metrics", timeout=PATIENCE_S
-    ) as page:
-        found = re.findall(
-            r'^dlog_requests_total\{api="(\w+)"\} (\S+)$',
-            page.read().decode(),
-            re.MULTILINE,
-        )
+    with urllib.request.urlopen(f"http://{node.host}:{node.http_port}/metrics", timeout=PATIENCE_S) as page:
+        found = re.findall(r'^dlog_requests_total\{api="(\w+)"\} (\S+)$', page.read().decode(), re.MULTILINE)
     return {api: float(count) for api, count in found}
 
 
@@ -69,22 +59,14 @@ class Teller(threading.Thread):
     def transfer(self, sql: psycopg.Connection, number: int) -> None:
         source, target = random.sample(range(self.number, 10 * CLIENTS, CLIENTS), 2)
         sql.execute("BEGIN")
-        sql.execute(
-            "UPDATE accounts SET balance = balance - 1 WHERE id = %s", (source,)
-        )
-        sql.execute(
-            "UPDATE accounts SET balance = balance + 1 WHERE id = %s", (target,)
-        )
-        sql.execute(
-            "INSERT INTO transfers VALUES (%s, %s, %s)", (number, source, target)
-        )
+        sql.execute("UPDATE accounts SET balance = balance - 1 WHERE id = %s", (source,))
+        sql.execute("UPDATE accounts SET balance = balance + 1 WHERE id = %s", (target,))
+        sql.execute("INSERT INTO transfers VALUES (%s, %s, %s)", (number, source, target))
         try:
             sql.execute("COMMIT")
             self.committed.add(number)
         except psycopg.Error as error:
-            if error.sqlstate is not None and not error.sqlstate.startswith(
-                ("08", "57P")
-            ):
+            if error.sqlstate is not None and not error.sqlstate.startswith(("08", "57P")):
                 self.failed.add(number)
             raise
 
@@ -93,9 +75,7 @@ def read_books(node: Node) -> tuple[dict, list]:
     with connect(node) as sql:
         sql.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
         balances = dict(sql.execute("SELECT id, balance FROM accounts").fetchall())
-        return balances, sql.execute(
-            "SELECT id, source, target FROM transfers"
-        ).fetchall()
+        return balances, sql.execute("SELECT id, source, target FROM transfers").fetchall()
 
 
 @pytest.mark.parametrize("count", [1, pytest.param(3, marks=pytest.mark.full)])
@@ -104,21 +84,11 @@ def test_concurrent_transfers_survive_kills_exactly_once(tmp_path, count):
         if count == 1:
             nodes = [stack.enter_context(Node(tmp_path, {"cores": "1"}))]
         else:
-            nodes = list(
-                stack.enter_context(
-                    NodeCluster(tmp_path, count, steady_leaders=False)
-                ).nodes.values()
-            )
+            nodes = list(stack.enter_context(NodeCluster(tmp_path, count, steady_leaders=False)).nodes.values())
         with connect(nodes[0]) as sql:
-            sql.execute(
-                "CREATE TABLE accounts (id INT PRIMARY KEY, balance INT) WITH (partitions = 3)"
-            )
-            sql.execute(
-                "CREATE TABLE transfers (id INT, source INT, target INT) WITH (partitions = 1)"
-            )
-            sql.execute(
-                f"INSERT INTO accounts SELECT range, 0 FROM range({10 * CLIENTS})"
-            )
+            sql.execute("CREATE TABLE accounts (id INT PRIMARY KEY, balance INT) WITH (partitions = 3)")
+            sql.execute("CREATE TABLE transfers (id INT, source INT, target INT) WITH (partitions = 1)")
+            sql.execute(f"INSERT INTO accounts SELECT range, 0 FROM range({10 * CLIENTS})")
         stop = threading.Event()
         tellers = [Teller(nodes, number, stop) for number in range(CLIENTS)]
         for teller in tellers:
@@ -128,12 +98,7 @@ def test_concurrent_transfers_survive_kills_exactly_once(tmp_path, count):
 
         def await_progress() -> None:
             goals = [len(teller.committed) + 5 for teller in tellers]
-            eventually(
-                lambda: all(
-                    len(t.committed) >= g for t, g in zip(tellers, goals, strict=True)
-                ),
-                "progress",
-            )
+            eventually(lambda: all(len(t.committed) >= g for t, g in zip(tellers, goals, strict=True)), "progress")
 
         for victim in itertools.islice(itertools.cycle(nodes), 3):
             await_progress()
@@ -146,9 +111,7 @@ def test_concurrent_transfers_survive_kills_exactly_once(tmp_path, count):
         for teller in tellers:
             teller.join()
 
-        balances, transfers = eventually(
-            lambda: read_books(nodes[0]), "the tables", ignoring=psycopg.Error
-        )
+        balances, transfers = eventually(lambda: read_books(nodes[0]), "the tables", ignoring=psycopg.Error)
         numbers = {number for number, _, _ in transfers}
         assert len(numbers) == len(transfers)
         for teller in tellers:
