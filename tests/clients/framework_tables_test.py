@@ -85,7 +85,7 @@ def overlap(node: Node, first: str, second: str) -> list[str]:
         waiting = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
         eventually(lambda: response.done() or one.execute(waiting).fetchall(), "the statement ends or waits")
         one.execute("COMMIT")
-        return response.result()
+        return [" ".join(line.split()[:2]) for line in response.result()]
 
 
 def test_of_two_transactions_that_break_a_constraint_together_one_fails(node):
