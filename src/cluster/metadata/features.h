@@ -56,6 +56,8 @@ inline constexpr std::int16_t kAuthorsLevel = 11;
 /// is recorded.
 inline constexpr std::int16_t kRequiredAuthorsLevel = 12;
 
+/// A node that supports this level names its process in the transactional ids that it uses for SQL.
+inline constexpr std::int16_t kSqlOwnersLevel = 13;
 /// Adds timestamps: commit indexes, clock files, and commit timestamps in transaction markers.
 inline constexpr std::int16_t kCommitTimesLevel = 13;
 

@@ -47,6 +47,8 @@ struct Transaction {
     Timestamp started = kNoTimestamp;
     Timestamp updated;
     std::int16_t client_version = 0;
+    /// Until then, a suspicion of its owner does not abort it. It is not stored in the log.
+    Instant grace_until = {};
     /// Set in kPrepareCommit, so that a new coordinator writes the same one into the markers.
     HybridTime commit_time = {};
 
