@@ -249,6 +249,20 @@ TEST_CASE("parameters of the session are set, shown and reset") {
     CHECK(talk.query("COMMIT; SHOW transaction_read_only")[2] == "D off");
 }
 
+TEST_CASE("a new default isolation level applies from the next transaction on") {
+    for (const char* const text :
+         {"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE",
+          "SET default_transaction_isolation = serializable"}) {
+        CAPTURE(text);
+        BackendTalk talk;
+        (void)talk.query("BEGIN");
+        (void)talk.query(text);
+        CHECK(talk.query("SHOW transaction_isolation")[1] == "D read committed");
+        (void)talk.query("COMMIT");
+        CHECK(talk.query("SHOW transaction_isolation")[1] == "D serializable");
+    }
+}
+
 TEST_CASE("the engine is told the modes of a transaction, however the client names them") {
     for (const char* const text : {"BEGIN ISOLATION LEVEL SERIALIZABLE",
                                    "START TRANSACTION READ ONLY, ISOLATION LEVEL serializable",

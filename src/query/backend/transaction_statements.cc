@@ -94,6 +94,7 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::transaction_stat
                 return finish(what);
             if (what.kind != TransactionCommand::Kind::kRollbackTo) DLOG_TRY(expect_no_failure());
             if (what.kind == TransactionCommand::Kind::kSetDefaults) {
+                DLOG_TRY(keep_isolation());
                 DLOG_TRY(show_modes(client_, what.modes, true));
             } else if (what.kind == TransactionCommand::Kind::kBegin) {
                 DLOG_TRY(begin(what.modes));
@@ -145,6 +146,11 @@ Backend::Done Backend::set_mode(std::string_view setting, const std::optional<st
     if (session_->transaction() == TransactionState::kNone && !has_more_statements_) return {};
     detach_rows();
     return set_modes(shown_modes(client_));
+}
+
+Backend::Done Backend::keep_isolation() {
+    if (session_->transaction() == TransactionState::kNone) return {};
+    return show_modes(client_, {.isolation = shown_modes(client_).isolation}, false);
 }
 
 contract::Result<std::string_view> Backend::finish(const TransactionCommand& command) {
