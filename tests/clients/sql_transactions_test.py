@@ -8,6 +8,7 @@ import time
 
 import psycopg
 import pytest
+from confluent_kafka.admin import AdminClient, NewPartitions
 from node import Node, NodeCluster
 from psycopg import errors
 from waiting import PATIENCE_S, eventually
@@ -112,6 +113,17 @@ def test_the_second_to_lock_a_row_waits_and_sees_the_change(ann, bob):
         ann.execute("UPDATE rooms SET beds = 0")
         ann.execute("COMMIT")
         assert second.result(PATIENCE_S) == [(0,)]
+
+
+def test_a_statement_reads_partitions_that_were_added_during_its_transaction(node, ann, bob):
+    ann.execute("CREATE TABLE grown (n INT)")
+    ann.execute("BEGIN")
+    assert rows(ann, "SELECT n FROM grown") == []
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    admin.create_partitions([NewPartitions("grown", 2)])["grown"].result(PATIENCE_S)
+    bob.execute("INSERT INTO grown (_partition, n) VALUES (1, 7)")
+    assert rows(ann, "SELECT n FROM grown") == [(7,)]
+    ann.execute("COMMIT")
 
 
 def test_modes_are_shown_and_misplaced_statements_warn(ann):

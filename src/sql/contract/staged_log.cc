@@ -4,6 +4,7 @@
 #include <chrono>
 #include <iterator>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -33,6 +34,12 @@ Error too_many_rows(const std::string& action, std::string hint) {
 
 Error unreadable(const Topic& topic) {
     return too_many_rows("read \"" + topic.name + '"', "COMMIT first.");
+}
+
+/// The parts of a topic's metadata that determine the result of a statement.
+auto definition_of(const Topic& topic) {
+    return std::tie(topic.fields, topic.partition_count, topic.constraints, topic.indexes,
+                    topic.view, topic.sequence, topic.secrecy, topic.live.error);
 }
 
 /// Reads the committed records of a range, then the transaction's own records.
@@ -116,13 +123,18 @@ void StagedLog::expire_topics() {
     for (auto& [name, known] : found_) known.has_expired = true;
 }
 
+bool StagedLog::is_definition_fixed(const Topic& topic) {
+    const std::lock_guard lock(mutex_);
+    const auto written = writable_.find(topic.id);
+    return staged_.find(topic.id) != nullptr ||
+           (written != writable_.end() && written->second < present_step());
+}
+
 Result<bool> StagedLog::keeps_definition(const Topic& known) {
     if (staged_.find(known.id) != nullptr) return true;
     DLOG_TRY_ASSIGN(const TopicPtr now, log_->find(known.name));
     const bool exists = now && now->id == known.id;
-    if (!writable_.contains(known.id))
-        return exists && now->fields == known.fields && now->constraints == known.constraints &&
-               now->view == known.view && now->secrecy == known.secrecy;
+    if (!writable_.contains(known.id)) return exists && definition_of(*now) == definition_of(known);
     // The transaction's rows have the old columns, which newer committed rows may lack.
     const auto stays = [&](const Field& field) {
         const Field* const same = now->find_field(field.name);

@@ -84,6 +84,8 @@ class StagedLog final : public Log {
     /// Lets `find` return newer definitions of the topics that the transaction has not written. It
     /// fails with 40001 if a written topic has lost a column.
     void expire_topics();
+    /// Whether `find` would keep the topic's definition even if the current step were undone.
+    [[nodiscard]] bool is_definition_fixed(const Topic& topic);
     /// The topic without this transaction's changes; null if the transaction creates it.
     [[nodiscard]] TopicPtr committed(const TopicPtr& topic);
 
