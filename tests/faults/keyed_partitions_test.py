@@ -60,7 +60,7 @@ class Changer(threading.Thread):
     def step(self, sql: psycopg.Connection) -> None:
         number, self.next_number = self.next_number, self.next_number + 1
         with sql.transaction():
-            # A commit whose outcome was unknown may become visible between two statements.
+            # Under READ COMMITTED, a commit whose outcome was unknown could become visible after `last` is read.
             sql.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
             (last,) = sql.execute(f"SELECT number FROM {self.table}_last").fetchone()
             assert last in self.possible, f"the acknowledged transaction behind {last} is lost"
