@@ -12,6 +12,8 @@ from waiting import eventually
 pytestmark = pytest.mark.full
 
 ROWS = 1_000_000
+USER_ROWS_MAX = 262_144
+UNCOUNTED_ROWS = 128  # of each transaction
 WAITERS = 200
 ADMITTED_WAITERS_MIN = 128  # An engine may reject further ones with insufficient_resources.
 # Far less than a million locks would take at one allocation each, with their keys and queues.
@@ -59,3 +61,22 @@ def test_200_sessions_wait_for_one_row_without_blocking_others():
         eventually(lambda: sum(waiter.has_returned() for waiter in waiting), "all return", equals=len(waiting))
         assert {waiter.result for waiter in waiting} == {str(2 + number) for number in range(len(waiting))}
         assert other.execute("SELECT count FROM counters WHERE id = 1").fetchone() == (1 + len(waiting),)
+
+
+def test_ordinary_writes_succeed_while_other_sessions_use_up_the_row_locks():
+    with Node() as node, connect(node) as one, connect(node) as other, contextlib.ExitStack() as closing:
+        one.execute("CREATE TABLE parents (id INT PRIMARY KEY, value INT)")
+        one.execute("CREATE TABLE children (id INT PRIMARY KEY, parent INT REFERENCES parents)")
+        one.execute("CREATE TABLE hoard (id INT PRIMARY KEY)")
+        one.execute("INSERT INTO parents SELECT range, 0 FROM range(500)")
+        one.execute("INSERT INTO hoard SELECT range FROM range(20000)")
+        for counted in [19_000] * 13 + [USER_ROWS_MAX - 13 * 19_000]:
+            holder = closing.enter_context(connect(node))
+            holder.execute(f"BEGIN; SELECT id FROM hoard WHERE id < {counted + UNCOUNTED_ROWS} FOR SHARE")
+        with pytest.raises(psycopg.errors.OutOfMemory):
+            one.execute("SELECT id FROM parents FOR UPDATE SKIP LOCKED")
+        assert one.execute("SELECT id FROM parents LIMIT 1 FOR UPDATE SKIP LOCKED").rowcount == 1
+        assert one.execute("INSERT INTO children SELECT range, range FROM range(500)").rowcount == 500
+        with one.transaction():
+            one.execute("UPDATE parents SET value = 1 WHERE id = 1")
+            assert other.execute("SELECT id FROM parents WHERE id = 2 FOR UPDATE NOWAIT").rowcount == 1

@@ -80,6 +80,7 @@ class Marker {
         std::optional<std::size_t> columns = {};
         /// The name of a clause that forbids locking, or null if there is none.
         const char* obstacle = nullptr;
+        bool is_array = false;  ///< The parentheses are those of ARRAY(query).
     };
     struct Edit {
         std::size_t first = 0;
@@ -102,23 +103,27 @@ class Marker {
         Level& level = levels_.back();
         if (take("select")) {
             take("all");
-            level = {.columns = position(), .obstacle = is_combined_ ? level.obstacle : nullptr};
+            level.columns = position();
+            if (!is_combined_) level.obstacle = nullptr;
             if (token_.is("distinct") && !is_combined_) level.obstacle = "DISTINCT clause";
             is_combined_ = false;
             return;
         }
         if (token_.is("for") && level.columns) return read_clause(level);
+        const bool is_array = take("array");
+        if (is_array && !token_.is_sign('(')) return;
         if (token_.is("union") || token_.is("intersect") || token_.is("except")) {
             level.obstacle = "UNION/INTERSECT/EXCEPT";
             is_combined_ = true;
         } else if (token_.is_sign('(')) {
-            levels_.emplace_back();
+            levels_.push_back({.is_array = is_array});
             is_combined_ = false;
         } else if (token_.is_sign(')') && levels_.size() > 1) {
             // A locking clause may follow a parenthesized query, as in (SELECT ...) FOR UPDATE.
             const Level inner = level;
             levels_.pop_back();
-            if (!levels_.back().columns) levels_.back() = inner;
+            if (Level& outer = levels_.back(); !outer.columns)
+                outer = {inner.columns, inner.obstacle, outer.is_array};
         }
         step();
     }
@@ -138,6 +143,10 @@ class Marker {
         if (strength == nullptr) return;
         if (level.obstacle != nullptr)
             reject(std::string(strength) + " is not allowed with " + level.obstacle);
+        // DuckDB's parser would count the call below as a second column.
+        if (level.is_array)
+            reject(std::string(strength) + " is not supported directly in ARRAY(query)",
+                   "Write IN (query) instead of = ANY (ARRAY(query)), or lock in a WITH query.");
         std::string tables;
         for (bool has_more = token_.is("of"); has_more; has_more = token_.is_sign(',')) {
             step();
@@ -257,7 +266,13 @@ class ClauseReader {
                 const auto clause = clause_in(*select.select_list[0]);
                 if (!clause) break;
                 select.select_list.erase(select.select_list.begin());
+                keyless_table_.clear();
+                has_keyed_table_ = false;
                 lock(select, *clause);
+                if (!has_keyed_table_ && !keyless_table_.empty())
+                    reject(clause->strength + " cannot lock rows of \"" + keyless_table_ +
+                               "\", which has no PRIMARY KEY",
+                           "Add a PRIMARY KEY, or use LOCK TABLE or an advisory lock.");
             }
         }
         named_queries_.resize(outer_count);
@@ -312,13 +327,17 @@ class ClauseReader {
             context_, table.catalog_name, table.schema_name,
             duckdb::EntryLookupInfo(duckdb::CatalogType::TABLE_ENTRY, table.table_name),
             duckdb::OnEntryNotFound::RETURN_NULL);
-        if (entry && entry->type == duckdb::CatalogType::VIEW_ENTRY && !entry->internal)
+        const auto* const keyed = dynamic_cast<const KeyedTable*>(entry.get());
+        if ((entry && entry->type == duckdb::CatalogType::VIEW_ENTRY && !entry->internal) ||
+            (keyed != nullptr && keyed->topic()->is_materialized()))
             reject(clause.strength + " cannot be applied to a view",
                    "Select from the view's tables, or list only the other tables after OF.");
-        // Only keyed tables need locks: other topics are append-only, and temporary tables are
-        // private.
-        const auto* const keyed = dynamic_cast<const KeyedTable*>(entry.get());
-        if (keyed == nullptr) return;
+        // Temporary tables are private, and other topics are append-only.
+        if (keyed == nullptr) {
+            if (dynamic_cast<const LogTable*>(entry.get()) != nullptr) keyless_table_ = entry->name;
+            return;
+        }
+        has_keyed_table_ = true;
         const bool has_partitions = keyed->topic()->partition_count > 1;
         if (keyed->topic()->find_field("_offset") != nullptr ||
             keyed->topic()->find_field("_key") != nullptr ||
@@ -343,6 +362,9 @@ class ClauseReader {
     ClientContext& context_;
     /// The names of the WITH queries in scope, which are not tables.
     std::vector<std::string> named_queries_;
+    // The tables of the current clause. With only keyless ones, it would exclude nobody.
+    std::string keyless_table_;
+    bool has_keyed_table_ = false;
 };
 
 // ---- Step 3: replace those sort keys by locking filters in the plan
@@ -474,7 +496,7 @@ class ChunkLocker {
         for (const duckdb::idx_t row : rows)
             if (stored.emplace_back(stored_at(row))) keys.push_back(stored.back()->key);
         TransactionLocks& locks = transaction_.locks();
-        const auto grants = locks.lock_rows(transaction_, topic_, kind_, keys, most);
+        const auto grants = locks.lock_free_rows(transaction_, topic_, kind_.mode, keys, most);
         auto grant = grants.begin();
         Rows locked;
         for (std::size_t i = 0; i < rows.size(); ++i) {

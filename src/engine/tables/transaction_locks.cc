@@ -116,15 +116,19 @@ void TransactionLocks::release(contract::Step step) {
 
 // ---- Locking immediately
 
-std::vector<TransactionLocks::Grant> TransactionLocks::lock_rows(LogTransaction& transaction,
-                                                                 const TopicPtr& topic,
-                                                                 LockKind kind,
-                                                                 std::span<const std::string> keys,
-                                                                 std::size_t grants_max) {
-    auto grants = try_lock_rows(transaction, topic, kind, keys, grants_max);
-    if (kind.wait != LockWait::kSkip && has_failed_with(grants, sqlstate::kOutOfMemory))
-        return std::vector<Grant>(keys.size());
+std::vector<TransactionLocks::Grant> TransactionLocks::lock_rows(
+    LogTransaction& transaction, const TopicPtr& topic, LockKind kind,
+    std::span<const std::string> keys) {
+    auto grants = try_lock_rows(transaction, topic, kind, keys, SIZE_MAX);
+    if (has_failed_with(grants, sqlstate::kOutOfMemory)) return std::vector<Grant>(keys.size());
     return value_or_raise(std::move(grants));
+}
+
+std::vector<TransactionLocks::Grant> TransactionLocks::lock_free_rows(
+    LogTransaction& transaction, const TopicPtr& topic, LockMode mode,
+    std::span<const std::string> keys, std::size_t grants_max) {
+    return value_or_raise(
+        try_lock_rows(transaction, topic, {mode, LockWait::kSkip}, keys, grants_max));
 }
 
 contract::Result<std::vector<TransactionLocks::Grant>> TransactionLocks::try_lock_rows(
@@ -222,12 +226,11 @@ void TransactionLocks::acquire(LogTransaction& transaction) {
 }
 
 void TransactionLocks::check_definition(LogTransaction& transaction, const TopicPtr& topic) {
-    // In a transaction block, COMMIT checks the definition too. One restart is enough to try, and
-    // changes nothing if an earlier statement has written to the table.
+    // In a transaction block, COMMIT checks the definition too, so one restart is enough to try.
     SessionState& session = transaction.session();
     const bool is_autocommit = !session.block->is_open();
     if (!session.statement.can_restart || (session.statement.is_rerun && !is_autocommit) ||
-        transaction.staged().committed(topic) != topic)
+        transaction.staged().is_definition_fixed(*topic))
         return;
     const TopicPtr now = value_or_raise(session.log->find(topic->name));
     if (!now || now->id != topic->id || now->fields != topic->fields ||

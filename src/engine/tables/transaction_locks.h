@@ -5,9 +5,8 @@
 /// 2. At the end of the statement, `acquire` sends one request per table, and may wait. Keys are
 ///    sorted, so that two statements on the same rows cannot deadlock.
 /// 3. A grant returns the key's latest offset. If the statement saw another one, or another
-/// definition
-///    of the table, it is stale. It then fails with 40001, or is undone and restarted at a new
-///    snapshot, keeping its locks.
+///    definition of the table, it is stale. It then fails with 40001, or is undone and restarted at
+///    a new snapshot, keeping its locks.
 /// 4. A key that is already locked is neither requested nor checked again. Each restart therefore
 ///    holds more locks than the one before, even if a Kafka producer keeps writing the key.
 /// 5. Too many existing rows escalate to a table lock. Too many new rows stay unlocked.
@@ -75,11 +74,16 @@ class TransactionLocks {
     void acquire(LogTransaction& transaction);
 
     /// Locks rows immediately, as `contract::Locks::lock_rows` does. The caller checks the grants.
-    /// If the node has no memory for them, rows stay unlocked, unless `wait` is `kSkip`.
+    /// If the node has no memory for them, rows stay unlocked.
     [[nodiscard]] std::vector<Grant> lock_rows(LogTransaction& transaction,
                                                const contract::TopicPtr& topic, LockKind kind,
-                                               std::span<const std::string> keys,
-                                               std::size_t grants_max = SIZE_MAX);
+                                               std::span<const std::string> keys);
+    /// For SKIP LOCKED, which must not return an unlocked row, and fails instead.
+    [[nodiscard]] std::vector<Grant> lock_free_rows(LogTransaction& transaction,
+                                                    const contract::TopicPtr& topic,
+                                                    contract::LockMode mode,
+                                                    std::span<const std::string> keys,
+                                                    std::size_t grants_max);
     void lock_table(LogTransaction& transaction, const contract::TopicPtr& topic, LockKind kind);
     [[nodiscard]] bool holds(const contract::Topic& topic, const std::string& key);
     /// Whether this many more new keys may be locked.

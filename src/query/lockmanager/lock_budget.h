@@ -1,6 +1,7 @@
 /// Bounds the memory for the row locks of one node's sessions.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <mutex>
@@ -15,10 +16,16 @@ class LockBudget {
   public:
     static constexpr std::size_t kPerUserMax = std::size_t{1} << 18;
     static constexpr std::size_t kPerNodeMax = std::size_t{1} << 20;
+    /// A transaction's first rows do not count, so that other sessions cannot deny it those. They
+    /// take less memory than its session does.
+    static constexpr std::size_t kUncountedRows = 128;
 
-    /// Changes a reservation of the user from `before` to `after` rows. Returns false, and changes
-    /// nothing, if that would exceed a limit.
+    /// Changes a transaction's reservation from `before` to `after` rows. Returns false, and
+    /// changes nothing, if that would exceed a limit.
     [[nodiscard]] bool resize(const std::string& user, std::size_t before, std::size_t after) {
+        before -= std::min(before, kUncountedRows);
+        after -= std::min(after, kUncountedRows);
+        if (before == after) return true;
         const std::lock_guard lock(mutex_);
         const auto entry = users_.try_emplace(user).first;
         DLOG_ASSERT(before <= entry->second && entry->second <= total_, before, total_);

@@ -335,13 +335,15 @@ TEST_CASE("a wait ends when its table is dropped, and when its node stops") {
 
 TEST_CASE("the budget limits a user and a node, and a rejected reservation changes nothing") {
     LockBudget budget;
-    constexpr std::size_t kMax = LockBudget::kPerUserMax;
+    constexpr std::size_t kFree = LockBudget::kUncountedRows;
+    constexpr std::size_t kMax = kFree + LockBudget::kPerUserMax;
     CHECK(!budget.resize("a", 0, kMax + 1));
-    for (std::size_t i = 0; i < LockBudget::kPerNodeMax / kMax; ++i)
+    for (std::size_t i = 0; i < LockBudget::kPerNodeMax / LockBudget::kPerUserMax; ++i)
         CHECK(budget.resize(std::to_string(i), 0, kMax));
-    CHECK(!budget.resize("a", 0, 1));
+    CHECK(budget.resize("a", 0, kFree));
+    CHECK(!budget.resize("a", kFree, kFree + 1));
     CHECK(budget.resize("0", kMax, kMax - 1));
-    CHECK(budget.resize("a", 0, 1));
+    CHECK(budget.resize("a", kFree, kFree + 1));
 }
 
 }  // namespace
