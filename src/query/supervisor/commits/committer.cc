@@ -142,6 +142,7 @@ port::Task<Committer::Committed> Committer::commit_transaction(CommitContext* co
 port::Task<void> Committer::join_group(Member* member) {
     port::Clock& clock = clients_.core().ports.clock;
     member->footprint = member->records.footprint();
+    member->footprint.user = member->user.caller.principal.text();
     member->footprint.since = clock.now();
     const Instant overdue = clock.now() + kGroupWaitMax;
     waiting_.push_back(member);

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 #include <unordered_set>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -46,17 +48,21 @@ std::vector<std::size_t> next_group(std::span<const Footprint* const> waiting,
     const auto is_overdue = [now](const Footprint& one) {
         return now >= one.since + kGroupWaitMax;
     };
-    std::set<Destination> busy;
+    std::set<std::pair<Destination, std::string_view>> busy;
     for (const Footprint* const commit : running) {
         if (is_overdue(*commit)) continue;
-        for (const auto& [destination, load] : commit->partitions) busy.insert(destination);
+        for (const auto& [destination, load] : commit->partitions)
+            busy.emplace(destination, commit->user);
     }
-    const auto is_busy = [&](const auto& partition) { return busy.contains(partition.first); };
     std::vector<std::size_t> members;
     GroupFootprint group;
     for (std::size_t i = 0; i < waiting.size(); ++i) {
         const Footprint& commit = *waiting[i];
         DLOG_ASSERT(!commit.partitions.empty(), i);
+        if (!members.empty() && commit.user != waiting[members.front()]->user) continue;
+        const auto is_busy = [&](const auto& one) {
+            return busy.contains({one.first, commit.user});
+        };
         if (!is_overdue(commit) && std::ranges::any_of(commit.partitions, is_busy)) continue;
         if (group.admits(commit)) {
             group.add(commit);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
@@ -33,6 +34,7 @@ struct Footprint {
         /// The space for records in one batch of the topic.
         std::size_t bytes_max = 0;
     };
+    std::string user;
     std::map<Destination, Load> partitions;
     /// Hashes of the topic and the key of each record. A collision only separates two commits.
     std::vector<std::uint64_t> keys;
@@ -46,6 +48,9 @@ struct Footprint {
 /// A commit waits while a running one writes to one of its partitions, for at most kGroupWaitMax. A
 /// group needs only one batch per partition. It has no key twice, because a leader checks the
 /// conditions of a batch against the log, not against each other.
+///
+/// Commits of different users neither share a group nor wait for each other. Otherwise a user could
+/// stall or abort the commits of others through a table of its own.
 [[nodiscard]] std::vector<std::size_t> next_group(std::span<const Footprint* const> waiting,
                                                   std::span<const Footprint* const> running,
                                                   Instant now);

@@ -54,6 +54,14 @@ TEST_CASE("a stalled group delays no commit, and a stream of groups starves none
     CHECK(group_among({old}, {recent}, kGroupWaitMax) == GroupMembers{0});
 }
 
+TEST_CASE("the commits of different users neither share a group nor wait for each other") {
+    const Footprint own = commit_to({0, 1}, {});
+    Footprint other = own;
+    other.user = "User:bob";
+    CHECK(group_among({own, other, own}) == GroupMembers{0, 2});
+    CHECK(group_among({own, other}, {own}) == GroupMembers{1});
+}
+
 TEST_CASE("two commits with the same key are never in one group") {
     CHECK(group_among({commit_to({0, 1}, {1, 2}), commit_to({0, 1}, {3, 2}),
                        commit_to({0, 1}, {3})}) == GroupMembers{0, 2});
