@@ -164,12 +164,18 @@ void LockTable::add_edges(const Lock& lock, std::size_t count_max, std::vector<B
 }
 
 std::vector<Blocking> LockTable::edges(std::size_t count_max) const {
-    std::vector<Blocking> edges;
+    std::vector<const Lock*> awaited;
     for (const auto& [owner, state] : owners_) {
         // Each queue is visited once, through its first waiter.
         if (state.awaited && (*state.awaited)->second.queue.front().owner == owner)
-            add_edges((*state.awaited)->second, count_max, edges);
+            awaited.push_back(&(*state.awaited)->second);
     }
+    // A crowded lock must not use up the limit, which would hide the deadlocks on all others.
+    std::ranges::sort(awaited, {}, [](const Lock* lock) {
+        return lock->queue.size() * (lock->holders.size() + lock->queue.size());
+    });
+    std::vector<Blocking> edges;
+    for (const Lock* const lock : awaited) add_edges(*lock, count_max, edges);
     edges.resize(std::min(edges.size(), count_max));
     return edges;
 }

@@ -130,6 +130,14 @@ TEST_CASE("a queue of exclusive requests has two edges per waiter") {
     CHECK(locks.table.edges(10).size() == 10);
 }
 
+TEST_CASE("a crowded lock does not displace the edges of other locks") {
+    Locker locks;
+    for (Owner owner = 0; owner < 20; ++owner) (void)locks.take(owner, kExclusive);
+    CHECK(locks.take(100, kExclusive, 1));
+    CHECK(!locks.take(101, kExclusive, 1));
+    CHECK(std::ranges::count(locks.table.edges(10), 101, &Blocking::waiter) == 1);
+}
+
 /// Checks that holders are compatible, and that exactly the waiters have blockers and edges.
 void check_invariants(const LockTable& table, const std::set<Owner>& waiting, Owner owner_count,
                       std::uint64_t key_count) {
