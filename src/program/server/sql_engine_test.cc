@@ -6,6 +6,7 @@
 #include <string>
 #include <variant>
 
+#include "contract/locks.h"
 #include "locking/mode.h"
 #include "server/testing_engine.h"
 
@@ -179,7 +180,8 @@ TEST_CASE("an engine that dies takes back what it has not committed") {
     CHECK(node.ask() == "0");
 }
 
-/// Sends a lock request for the key "k" of "t", and returns "granted", "busy" or the SQLSTATE.
+/// Sends a lock request for the key "k" of "t", and returns "granted", "not enforced", "busy" or
+/// the SQLSTATE.
 Task<std::string> lock_key(Engine* engine, std::int64_t transaction,
                            void (*change)(ipc::AcquireLocks&) = nullptr) {
     ipc::AcquireLocks request;
@@ -193,7 +195,24 @@ Task<std::string> lock_key(Engine* engine, std::int64_t transaction,
     const auto response = co_await engine->call(request);
     if (const auto* const failed = std::get_if<ipc::Failed>(&response.value().message))
         co_return failed->sqlstate;
-    co_return std::get<ipc::LockGrants>(response->message).must_wait ? "busy" : "granted";
+    const auto& grants = std::get<ipc::LockGrants>(response->message);
+    if (grants.must_wait) co_return "busy";
+    co_return grants.grants.at(0).latest == contract::RowGrant::kUnknown ? "not enforced"
+                                                                         : "granted";
+}
+
+TEST_CASE("a shared lock is not enforced while the sessions of an older node take no locks") {
+    const Script script = [](Engine* engine) -> Task<void> {
+        co_await begin_with_topic(engine);
+        const auto share = [](ipc::AcquireLocks& one) {
+            one.mode = static_cast<std::int8_t>(locking::Mode::kShared);
+        };
+        co_await engine->answer(co_await lock_key(engine, 1, share), wire::Next::kEnd);
+    };
+    node::NodeConfig config = Node::open_config();
+    CHECK(Node(script, {}, config).ask() == "granted");
+    config.feature_level = metadata::kSqlOwnersLevel - 1;
+    CHECK(Node(script, {}, config).ask() == "not enforced");
 }
 
 TEST_CASE("the node validates lock requests, and releases a dead engine's locks") {
@@ -204,6 +223,9 @@ TEST_CASE("the node validates lock requests, and releases a dead engine's locks"
         CHECK(co_await lock_key(engine, 2, [](auto& one) { one.mode = 5; }) == "XX000");
         CHECK(co_await lock_key(engine, 2, [](auto& one) { one.keys.resize(2000); }) == "XX000");
         CHECK(co_await lock_key(engine, 2, [](auto& one) { one.topic_id = "old"; }) == "40001");
+        static const std::string kLarge((1 << 20) + 1, 'k');
+        CHECK(co_await lock_key(engine, 2, [](auto& one) { one.keys[0] = {as_bytes(kLarge)}; }) ==
+              "54000");
         for (int number = 3; number <= 16; ++number) (void)co_await lock_key(engine, number);
         CHECK(co_await lock_key(engine, 17) == "XX000");
         engine->die();
@@ -215,6 +237,24 @@ TEST_CASE("the node validates lock requests, and releases a dead engine's locks"
         co_await engine->answer(co_await lock_key(engine, 1), wire::Next::kEnd);
     };
     CHECK(node.ask() == "granted");
+}
+
+TEST_CASE("a session that is terminated during a statement loses its locks before it is closed") {
+    Node node([](Engine* engine) -> Task<void> {
+        co_await begin_with_topic(engine);
+        CHECK(co_await lock_key(engine, 1) == "granted");
+        ipc::SignalSession terminate;
+        terminate.is_termination = true;
+        (void)co_await engine->call(terminate);
+        co_await engine->answer("interrupted");
+        (void)co_await engine->await<ipc::Advance>();
+        co_await engine->answer(co_await lock_key(engine, 1));
+    });
+    const std::unique_ptr<Session> session = node.open();
+    node.run(node.advance(session.get()));
+    CHECK(session->has_ended());
+    CHECK(node.ask() == "granted");
+    node.run(session->close());
 }
 
 TEST_CASE("after an engine's death during COMMIT nobody says that it failed") {

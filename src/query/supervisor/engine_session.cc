@@ -133,6 +133,8 @@ port::Task<wire::Response> EngineSession::next_piece(Buffer input) {
     }
     while (is_owed()) (void)co_await changed_.wait();
     is_advancing_ = false;
+    // A client that does not read its last response can keep its connection for a long time.
+    if (loss_) release_if_locking();
     if (!answer_ || (loss_ && !has_unreported_commit_)) co_return last_answer();
     // The client must receive the outcome of its commit, even if the session has been lost.
     is_half_written_ = false;

@@ -28,12 +28,11 @@ port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Privileges
     std::map<std::int64_t, std::size_t> places;
     ipc::ActivityRequest question;
     for (const auto& [number, session] : lane->sessions()) {
-        SessionInfo info = session->info();
-        session->locks().describe(info);
+        const SessionInfo& info = session->info();
         if (viewer->oversees(session->privileges())) {
             places.emplace(number, all->size());
             question.sessions.push_back(number);
-            all->push_back(std::move(info));
+            session->locks().describe(all->emplace_back(info));
         } else if (viewer->may_at_cluster(access::Operation::kDescribe)) {
             all->push_back({.process = info.process,
                             .user = info.user,
