@@ -49,10 +49,11 @@ TEST_CASE("a statement sees rows that were merged since the previous one") {
     TestingSession writer(log, *engine);
     run_all(writer, {"CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)",
                      "INSERT INTO t SELECT range, 0 FROM range(50)"});
-    run_all(reader, {"BEGIN"});
+    run_all(reader, {"BEGIN", "PREPARE total AS SELECT sum(n) FROM t"});
     for (int round = 1; round <= 5; ++round) {
         run_all(writer, {"UPDATE t SET n = n + 1"});
         if (round % 2 == 0) run_all(writer, {"SELECT count(*) FROM t"});
+        CHECK(reader("EXECUTE total") == std::to_string(50 * round) + '\n');
         CHECK(reader("SELECT sum(n) FROM t") == std::to_string(50 * round) + '\n');
         CHECK(reader("SELECT n FROM t WHERE id = 7") == std::to_string(round) + '\n');
     }
@@ -248,6 +249,13 @@ TEST_CASE_FIXTURE(LockingSessions, "a writer that waited for a migration uses th
     CHECK(ann("SELECT id, k FROM t WHERE id > 10 ORDER BY id") == "11|7\n12|7\n");
     run_all(ann, {"BEGIN", "LOCK t", "ALTER TABLE t ADD CHECK (k > 0)"});
     CHECK(after_wait("INSERT INTO t VALUES (13, 0)") == "23514");
+}
+
+TEST_CASE_FIXTURE(LockingSessions, "a new column restarts no statement of an earlier writer") {
+    run_all(ann, {"CREATE SEQUENCE s", "BEGIN", "INSERT INTO l VALUES (0)"});
+    run_all(bob, {"ALTER TABLE l ADD COLUMN m INT"});
+    CHECK(ann("INSERT INTO l VALUES (nextval('s')) RETURNING n") == "1\n");
+    run_all(ann, {"COMMIT"});
 }
 
 TEST_CASE_FIXTURE(LockingSessions, "UNIQUE and foreign keys make conflicting writers wait") {
