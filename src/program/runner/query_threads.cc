@@ -43,8 +43,9 @@ bool QueryThreads::begin_wait(const std::string& user) {
     if (blocked_ == ipc::kWaitingStatementsMax) return false;
     ++users_[user].blocked;
     ++blocked_;
+    const bool has_job = next_user() != users_.end();
     lock.unlock();
-    sockets_.wake();
+    if (has_job) sockets_.wake();
     return true;
 }
 

@@ -114,6 +114,19 @@ TEST_CASE("a user's jobs leave half of the free threads to those who come later"
     jobs.release(8);
 }
 
+TEST_CASE("a blocked job gives its place to a queued job, or to the next one") {
+    HeldJobs jobs(1);
+    jobs.add("ann", 2);
+    jobs.begun.acquire();
+    REQUIRE(jobs.threads.begin_wait("ann"));
+    jobs.begun.acquire();
+    REQUIRE(jobs.threads.begin_wait("ann"));
+    jobs.add("ann", 1);
+    jobs.begun.acquire();
+    for (int i = 0; i < 2; ++i) jobs.threads.end_wait("ann");
+    jobs.release(3);
+}
+
 TEST_CASE("users take turns on one thread") {
     HeldJobs jobs(1);
     std::string order;
