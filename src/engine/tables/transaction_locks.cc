@@ -193,7 +193,9 @@ void TransactionLocks::request_row(const TopicPtr& topic, LockKind kind, const s
     Request& request = requests_.try_emplace({topic->id, kind}, topic).first->second;
     request.has_existing_rows = request.has_existing_rows || seen.offset != contract::kNoRecord;
     // One key beyond the limit is enough to tell `acquire` that there are too many.
-    if (request.rows.size() <= kStatementRowsMax) request.rows.try_emplace(key, seen);
+    if (request.rows.size() > kStatementRowsMax) return;
+    // Keys usually arrive in ascending order.
+    request.rows.try_emplace(request.rows.end(), key, seen);
 }
 
 void TransactionLocks::request_table(const TopicPtr& topic, LockKind kind) {
