@@ -6,6 +6,7 @@
 #include "base/key_partition.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "node/disk_reserve.h"
 #include "port/turn.h"
 #include "storage/offset_map.h"
 
@@ -62,6 +63,16 @@ contract::Error leaderless(const Item& item, const std::string& table) {
             .message = "could not obtain lock on " + describe_lock(item, table) + ": partition " +
                        std::to_string(item.partition) + " has no available leader",
             .hint = "See dlog cluster status."};
+}
+
+/// On a full disk, an open Kafka transaction cannot end. A cluster elects another leader instead.
+port::Task<Result<void>> check_can_end(node::Core* core) {
+    if (core->shared.cluster != nullptr) co_return {};
+    if (!co_await node::looks_full(&core->ports.disk, core->config.data_dir)) co_return {};
+    co_return std::unexpected(contract::Error{
+        .sqlstate = sqlstate::kDiskFull,
+        .message = "could not wait for an unfinished transaction: the node's disk is full",
+        .hint = "Free space in the node's data directory, for example by deleting a topic."});
 }
 
 }  // namespace
@@ -223,7 +234,8 @@ port::Task<Result<Outcome>> Transaction::wait_at_leader(const LockCall* call, It
     DeadlockDetector::Watch watch(
         manager_.deadlocks(), {requester_.process, item->sequence, start_ms_}, [this] { wake(); });
     const Leader leader = co_await manager_.leaders().fetch(group_of(*item));
-    for (Instant served_at = clock.now();;) {
+    const Instant began = clock.now();
+    for (Instant served_at = began;;) {
         is_woken_ = false;
         DLOG_CO_TRY(check_running(item->topic));
         const Leader current = co_await manager_.leaders().fetch(group_of(*item));
@@ -243,6 +255,8 @@ port::Task<Result<Outcome>> Transaction::wait_at_leader(const LockCall* call, It
             item->offset = outcome.offset;
             queued_ = {awaited, std::move(result.blockers)};
             watch.poll();
+            if (queued_->blockers.empty() && clock.now() - began >= kRepeatInterval)
+                DLOG_CO_TRY(co_await check_can_end(&core_));
         }
         if (is_busy || status_of(outcome) == ItemStatus::kLoading) served_at = clock.now();
         if (clock.now() - served_at >= kLeaderlessMax)
@@ -369,10 +383,6 @@ port::Task<void> Transaction::undo(locking::Sequence first) {
     DLOG_ASSERT(reserved >= reserved_rows_, reserved, reserved_rows_);
     if (reserved > reserved_rows_)
         (void)manager_.budget().resize(requester_.user, reserved, reserved_rows_);
-}
-
-bool Transaction::has_remote_locks() const {
-    return contacted_.size() > (contacted_.contains(core_.config.node_id) ? 1 : 0);
 }
 
 void Transaction::describe(contract::SessionInfo& session) const {

@@ -85,8 +85,6 @@ class Transaction {
 
     /// Makes a waiting call repeat its request.
     void wake();
-    /// Returns true if another node may keep locks of this transaction.
-    [[nodiscard]] bool has_remote_locks() const;
     /// Adds the table locks and the current wait.
     void describe(contract::SessionInfo& session) const;
 

@@ -32,13 +32,9 @@ class RemoteLocks final : public contract::Locks {
         ipc::UndoLocks request;
         request.transaction = number_;
         request.is_end = true;
-        // The client may next use NOWAIT in another session, which could overtake a release that
-        // has to reach another node.
-        if (may_be_remote_) {
-            (void)ask<ipc::Done>(link_, session_, request);
-        } else {
-            link_.tell(session_, request);
-        }
+        // Wait, because the client may next use NOWAIT in another session, which could overtake a
+        // release on its way to another core or node.
+        (void)ask<ipc::Done>(link_, session_, request);
     }
 
     contract::Result<std::vector<contract::RowGrant>> lock_rows(
@@ -121,7 +117,6 @@ class RemoteLocks final : public contract::Locks {
         auto response = ask<ipc::LockGrants>(link_, session_, request);
         if (request.may_wait) waits_.end();
         if (waits_.refresh_topics) waits_.refresh_topics();
-        may_be_remote_ = !response || response->message.has_remote_locks;
         if (!response) return std::unexpected(std::move(response).error());
         return std::move(response->message);
     }
@@ -132,7 +127,6 @@ class RemoteLocks final : public contract::Locks {
     const WaitHooks waits_;
     std::mutex mutex_;  ///< The node accepts one request per transaction at a time.
     bool is_used_ = false;
-    bool may_be_remote_ = false;
     std::uint64_t last_step_ = 0;
 };
 

@@ -11,6 +11,8 @@
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
 #include "locking/mode.h"
+#include "metadata/features.h"
+#include "metadata/nodes.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 
@@ -20,11 +22,29 @@ namespace {
 
 /// A limit that a well-behaved engine never reaches.
 constexpr std::size_t kLockingTransactionsMax = 16;
+/// Keys are hashed on the event loop, and a waiter resends its key to the leader twice a second.
+constexpr std::size_t kLockedKeyBytesMax = 1 << 20;
 
 static_assert(ipc::kLockKeysMax <= lockmanager::kKeysMax);
 
 std::unexpected<contract::Error> invalid_lock_request() {
     return contract::fail(sqlstate::kInternalError, "invalid lock request from the SQL engine");
+}
+
+contract::Result<void> check_key_sizes(const ipc::AcquireLocks& request) {
+    std::size_t total = 0;
+    for (const auto& one : request.keys) {
+        // The engine adds no key to a request that is already large.
+        if (total > kLockedKeyBytesMax) return invalid_lock_request();
+        total += one.key.size();
+        if (one.key.size() <= kLockedKeyBytesMax) continue;
+        return contract::fail(sqlstate::kProgramLimitExceeded,
+                              "a primary key of \"" + request.topic + "\" has " +
+                                  std::to_string(one.key.size()) + " bytes: the limit is " +
+                                  std::to_string(kLockedKeyBytesMax),
+                              "Use a hash of the value as the key.");
+    }
+    return {};
 }
 
 }  // namespace
@@ -51,7 +71,6 @@ port::Task<void> LockCalls::serve_request(LockCalls* self, FromEngine request) {
         response = co_await self->undo(std::get<ipc::UndoLocks>(request.message));
     }
     self->link_.release(size);
-    if (request.address.call == 0) co_return;
     (void)self->link_.send(request.address,
                            response ? *std::move(response) : ipc::to_message(response.error()));
 }
@@ -65,6 +84,7 @@ contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks
         !(request.is_table || has_valid_rows))
         return invalid_lock_request();
     DLOG_TRY(log_.check_write(request.topic));
+    DLOG_TRY(check_key_sizes(request));
     if (!is_there(log_.core(), request.topic, request.topic_id))
         return std::unexpected(was_dropped(request.topic));
     lockmanager::LockCall call{
@@ -76,8 +96,6 @@ contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks
 }
 
 port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* request) {
-    // The engine does not wait for a release, and this request may be for the same rows.
-    while (releases_.held() > 0) co_await releases_.left().wait();
     DLOG_CO_TRY_ASSIGN(const lockmanager::LockCall call, check(*request));
     if (!transactions_.contains(request->transaction)) {
         if (transactions_.size() >= kLockingTransactionsMax) co_return invalid_lock_request();
@@ -99,9 +117,14 @@ port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* requ
     if (!progress) co_return std::unexpected(progress.error());
     ipc::LockGrants response;
     response.must_wait = progress->must_wait;
-    response.has_remote_locks = open->locks.has_remote_locks();
+    // The sessions of an older node take no locks. Only a rewrite of the row at COMMIT excludes
+    // them, which a shared lock gets only if it is reported as not enforced.
+    const bool is_enforced =
+        call.options.mode != locking::Mode::kShared ||
+        metadata::common_feature_level(log_.core().view->state()) >= metadata::kSqlOwnersLevel;
     for (const auto& [is_granted, latest] : progress->grants)
-        response.grants.push_back({is_granted, latest});
+        response.grants.push_back(
+            {is_granted, is_enforced ? latest : contract::RowGrant::kUnknown});
     co_return response;
 }
 
@@ -111,7 +134,6 @@ port::Task<LockCalls::Response> LockCalls::undo(ipc::UndoLocks request) {
     const std::shared_ptr<Open> open = found->second;
     if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
     if (request.is_end) {
-        const port::Gate::Hold hold = releases_.enter();
         transactions_.erase(found);
         co_await open->locks.release();
     } else {

@@ -65,7 +65,6 @@ class LockCalls {
     const std::int32_t process_;
     std::map<std::int64_t, std::shared_ptr<Open>> transactions_;
     port::Gate calls_;
-    port::Gate releases_;
 };
 
 }  // namespace dlog::supervisor
