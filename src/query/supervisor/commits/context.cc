@@ -6,8 +6,7 @@
 #include <string>
 
 #include "base/sqlstate.h"
-#include "node/cross_core.h"
-#include "replicas/cluster.h"
+#include "lockmanager/lock_manager.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
@@ -110,21 +109,9 @@ contract::Error CommitContext::error_before_start() const {
             .hint = kUnavailableHint};
 }
 
-port::Task<std::vector<std::optional<PartitionLeader>>> CommitContext::leaders_of(
-    std::vector<Destination> partitions) {
-    node::Core& home = core();
-    std::vector<std::optional<PartitionLeader>> leaders(partitions.size(),
-                                                        PartitionLeader{home.config.node_id});
-    if (home.shared.cluster == nullptr) co_return leaders;
-    co_await node::on(&home, &home.other(node::kControllerCore), [&](node::Core& there) {
-        for (std::size_t i = 0; i < partitions.size(); ++i) {
-            const replicas::Lead* const lead = there.shared.cluster->leaders().find(
-                {.topic = partitions[i].topic, .partition = PartitionId(partitions[i].partition)});
-            leaders[i].reset();
-            if (lead != nullptr) leaders[i] = PartitionLeader{lead->leader, lead->epoch};
-        }
-    });
-    co_return leaders;
+port::Task<lockmanager::Leader> CommitContext::leader_of(const Destination& partition) const {
+    return core().part<lockmanager::LockManager>().leaders().fetch(
+        {.topic = partition.topic, .partition = PartitionId(partition.partition)});
 }
 
 InternalClient& CommitContext::client() {

@@ -5,7 +5,6 @@
 #include <deque>
 #include <expected>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -13,6 +12,7 @@
 #include "client/connection.h"
 #include "client/error.h"
 #include "contract/error.h"
+#include "lockmanager/leader_cache.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/sync.h"
@@ -70,11 +70,6 @@ class ClientPool {
     port::Gate disposals_;
 };
 
-struct PartitionLeader {
-    NodeId node;
-    LeaderEpoch epoch = kNoEpoch;  ///< unknown on a standalone node
-};
-
 /// Bounds all waits of one commit, or of one group of commits. Belongs to its core.
 class CommitContext final : private port::Timer {
   public:
@@ -104,9 +99,8 @@ class CommitContext final : private port::Timer {
     /// Returns the SQL error of a commit that may not start an attempt.
     [[nodiscard]] contract::Error error_before_start() const;
 
-    /// Returns the leader of each partition as this node knows it, without a metadata request.
-    [[nodiscard]] port::Task<std::vector<std::optional<PartitionLeader>>> leaders_of(
-        std::vector<Destination> partitions);
+    /// Returns the partition's leader as this node knows it, without a metadata request.
+    [[nodiscard]] port::Task<lockmanager::Leader> leader_of(const Destination& partition) const;
     /// Takes a client from the pool on first use. Its calls fail once `is_over`.
     [[nodiscard]] InternalClient& client();
     [[nodiscard]] port::Task<client::Result<client::ConnectionPtr>> connect(NodeId node);

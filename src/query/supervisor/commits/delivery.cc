@@ -35,24 +35,19 @@ class DeliveryRound {
         : context_(context), transactional_id_(transactional_id), give_up_(give_up) {}
 
     port::Task<void> run(std::vector<CommitBatch*> batches) {
-        std::vector<Destination> partitions;
-        for (const CommitBatch* const batch : batches) partitions.push_back(batch->destination);
-        const auto leaders = co_await context_.leaders_of(std::move(partitions));
         node::Core& core = context_.core();
         std::map<NodeId, std::vector<CommitBatch*>> remote;
-        for (std::size_t i = 0; i < batches.size(); ++i) {
-            CommitBatch& batch = *batches[i];
-            batch.error.reset();
-            if (!leaders[i]) {
-                batch.error = no_leader(batch.span.topic_name, batch.destination.partition);
-                continue;
-            }
+        for (CommitBatch* const batch : batches) {
+            const lockmanager::Leader leader = co_await context_.leader_of(batch->destination);
+            batch->error.reset();
             // Produce reports no leader epoch. `await_visible` verifies this one.
-            batch.span.epoch = leaders[i]->epoch;
-            if (leaders[i]->node == core.config.node_id) {
-                core.ports.spawn.spawn(append(&batch));
+            batch->span.epoch = leader.epoch;
+            if (!leader.node) {
+                batch->error = no_leader(batch->span.topic_name, batch->destination.partition);
+            } else if (leader.node == core.config.node_id) {
+                core.ports.spawn.spawn(append(batch));
             } else {
-                remote[leaders[i]->node].push_back(&batch);
+                remote[*leader.node].push_back(batch);
             }
         }
         while (!remote.empty()) {
@@ -197,21 +192,20 @@ std::vector<CommitBatch*> next_batches(const std::vector<CommitBatch*>& batches)
 
 port::Task<contract::Result<void>> await_leaders(CommitContext* context,
                                                  const RoutedRecords* records) {
-    std::vector<Destination> partitions;
-    for (const auto& [destination, share] : records->shares) partitions.push_back(destination);
-    for (Duration backoff;;) {
-        const auto leaders = co_await context->leaders_of(partitions);
-        const auto missing = std::ranges::find_if(leaders, [](const auto& one) { return !one; });
-        if (missing == leaders.end()) co_return {};
-        const Destination& lost = partitions[static_cast<std::size_t>(missing - leaders.begin())];
-        const std::string& name = records->shares.at(lost).topic_name;
-        if (context->core().view->find(lost.topic) == nullptr) {
-            co_return std::unexpected(was_dropped(name));
+    Duration backoff;
+    for (auto next = records->shares.begin(); next != records->shares.end();) {
+        const auto& [destination, share] = *next++;
+        if ((co_await context->leader_of(destination)).node) continue;
+        if (context->core().view->find(destination.topic) == nullptr) {
+            co_return std::unexpected(was_dropped(share.topic_name));
         }
         if (!co_await context->pause(&backoff, false)) {
-            co_return std::unexpected(context->error_of(no_leader(name, lost.partition), false));
+            co_return std::unexpected(
+                context->error_of(no_leader(share.topic_name, destination.partition), false));
         }
+        next = records->shares.begin();
     }
+    co_return {};
 }
 
 port::Task<CommitAttempt> deliver_batches(CommitContext* context, std::vector<CommitBatch*> batches,

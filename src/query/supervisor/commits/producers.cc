@@ -119,11 +119,11 @@ port::Task<bool> is_coordinator_disk_full(node::Core* core) {
 /// Rates a coordinator partition for this core's transactions; higher is better. An unreplicated
 /// one gains nothing from being local: it would fail with this node, and abort nothing.
 int rate_coordinator(const node::Core& core, const node::TopicView& topic, std::int32_t partition,
-                     const std::optional<PartitionLeader>& leader) {
+                     std::optional<NodeId> leader) {
     if (!leader) return 0;
     const bool has_failover =
         core.shared.cluster == nullptr || topic.partition(partition).replicas.size() > 1;
-    if (leader->node != core.config.node_id || !has_failover) return 1;
+    if (leader != core.config.node_id || !has_failover) return 1;
     return topic.owner(partition) == core.id() ? 3 : 2;
 }
 
@@ -160,17 +160,17 @@ port::Task<CoordinatorReply> LastingProducer::call(CommitContext* context, Input
     CoordinatorReply reply;
     for (Duration backoff;;) {
         CoordinatorResult result = transaction::Outcome{ErrorCode::kCoordinatorNotAvailable};
-        std::optional<PartitionLeader> leader;
+        std::optional<NodeId> leader;
         if (const node::TopicView* const topic =
                 core.view->find(coordinators::kTransactionsTopicName)) {
-            std::vector<Destination> partition = {
-                {topic->topic->id, coordinators::partition_of(name_, topic->partition_count())}};
-            leader = (co_await context->leaders_of(std::move(partition))).front();
+            const Destination partition{
+                topic->topic->id, coordinators::partition_of(name_, topic->partition_count())};
+            leader = (co_await context->leader_of(partition)).node;
         }
         if (leader) {
-            is_remote_ = leader->node != core.config.node_id;
+            is_remote_ = leader != core.config.node_id;
             const Instant deadline = std::min(give_up, context->now() + kCommitStepTimeout);
-            result = co_await call_coordinator_on(context, leader->node, input, deadline);
+            result = co_await call_coordinator_on(context, *leader, input, deadline);
         }
         if (result && result->error == ErrorCode::kNone) {
             co_return CoordinatorReply{.producer = result->producer};
@@ -237,7 +237,9 @@ port::Task<CommitAttempt> LastingProducer::commit(CommitContext* context) {
     if (!reply.error || !reply.may_be_executed) co_return reply.attempt(*context);
     // The producer may have been fenced after an earlier attempt had committed.
     if (reply.is_fenced() && co_await was_aborted(context)) co_return reply.attempt(*context);
-    co_return std::unexpected(CommitFailure{context->error_of(*reply.error, true)});
+    contract::Error unknown = context->error_of(*reply.error, true);
+    if (reply.is_disk_full) unknown.hint = "The node's disk is full. " + disk_full().hint;
+    co_return std::unexpected(CommitFailure{std::move(unknown)});
 }
 
 port::Task<bool> LastingProducer::was_aborted(CommitContext* context) {
@@ -261,14 +263,10 @@ port::Task<std::expected<ProducerPool::ProducerPtr, CommitFailure>> ProducerPool
     DLOG_CO_TRY(co_await await_coordinators(context, give_up));
     const node::MetadataPtr view = core.view;
     const node::TopicView* const topic = view->find(coordinators::kTransactionsTopicName);
-    std::vector<Destination> partitions;
-    for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
-        partitions.push_back({topic->topic->id, i});
-    }
     std::vector<int> ratings;
-    for (const auto& leader : co_await context->leaders_of(std::move(partitions))) {
-        ratings.push_back(
-            rate_coordinator(core, *topic, static_cast<std::int32_t>(ratings.size()), leader));
+    for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
+        const lockmanager::Leader leader = co_await context->leader_of({topic->topic->id, i});
+        ratings.push_back(rate_coordinator(core, *topic, i, leader.node));
     }
     const int best = std::ranges::max(ratings);
     const auto is_preferred = [&](std::string_view name) {

@@ -130,19 +130,16 @@ port::Task<void> poll_leader(CommitContext* context, NodeId leader, std::vector<
 /// markers, the others usually do too.
 port::Task<void> look_at_partitions(CommitContext* context, std::vector<HiddenSpan>* hidden,
                                     coordination::Producer producer, Instant until) {
-    std::vector<Destination> partitions;
-    for (const HiddenSpan& one : *hidden) partitions.push_back(one.destination);
-    const auto leaders = co_await context->leaders_of(std::move(partitions));
     node::Core& core = context->core();
     std::map<NodeId, std::vector<HiddenSpan*>> remote;
-    for (std::size_t i = 0; i < hidden->size(); ++i) {
-        HiddenSpan& one = (*hidden)[i];
+    for (HiddenSpan& one : *hidden) {
+        const lockmanager::Leader leader = co_await context->leader_of(one.destination);
         one.is_behind_others = false;
         one.others.clear();
         const node::TopicView* const topic = core.view->find(one.destination.topic);
-        if (!leaders[i] || topic == nullptr) continue;
-        if (leaders[i]->node != core.config.node_id) {
-            remote[leaders[i]->node].push_back(&one);
+        if (!leader.node || topic == nullptr) continue;
+        if (leader.node != core.config.node_id) {
+            remote[*leader.node].push_back(&one);
             continue;
         }
         node::Core& owner = core.other(topic->owner(one.destination.partition));
