@@ -15,7 +15,7 @@ def total(nodes, metric):
 
 
 def test_a_silent_node_loses_its_import_and_blocks_nobody(tmp_path):
-    # With the default timeout, a busy machine could abort the import before the test stops its node.
+    # Leaders are steady, because a false suspicion would abort the import before the test stops its node.
     with NodeCluster(tmp_path, 3) as cluster:
         first, second, silent = cluster.nodes.values()
         with connect(first) as sql, connect(silent) as importer:

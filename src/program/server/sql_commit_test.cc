@@ -22,6 +22,7 @@
 #include "protocol/messages/list_transactions.h"
 #include "sim/run_task.h"
 #include "supervisor/commits/committer.h"
+#include "supervisor/requests/writer.h"
 
 namespace dlog::supervisor {
 namespace {
@@ -74,8 +75,7 @@ struct CommitterCluster {
         nodes.world.run_for(seconds(2));
     }
 
-    RowCommit& start(std::string key,
-                     const Partitions& partitions = {{"t", 0}, {"t", 1}, {"t", 2}}) {
+    RowCommit& prepare(std::string key, const Partitions& partitions) {
         RowCommit& commit = commits.emplace_back(RowCommit{.key = std::move(key)});
         for (const auto& [name, partition] : partitions) {
             auto& record = commit.message.records.emplace_back();
@@ -87,6 +87,11 @@ struct CommitterCluster {
             const TopicId id = core().view->find(std::string_view(name))->topic->id;
             commit.message.topics.push_back({.name = name, .id = node::id_text(id)});
         }
+        return commit;
+    }
+    RowCommit& start(std::string key,
+                     const Partitions& partitions = {{"t", 0}, {"t", 1}, {"t", 2}}) {
+        RowCommit& commit = prepare(std::move(key), partitions);
         core().ports.spawn.spawn(run(&commit));
         return commit;
     }
@@ -194,6 +199,67 @@ TEST_CASE("a commit whose condition fails does not fail the others of its group"
     CHECK(counts["b"] == 3);
     CHECK(counts["first"] == 3);
     CHECK(counts["c"] == 3 * (2 - failures["c"]));
+}
+
+TEST_CASE("a commit that needs two batches in one partition is atomic") {
+    CommitterCluster cluster;
+    const auto commit_large = [&](const std::string& first, const std::string& second) {
+        const std::string filler(600'000, ' ');
+        RowCommit& commit = cluster.prepare(first, {{"t", 0}, {"t", 0}});
+        commit.message.records[1].key = protocol::Bytes(as_bytes(second));
+        const std::string values[] = {first + filler, second + filler};
+        for (const std::size_t i : {0U, 1U}) {
+            commit.message.records[i].value = protocol::Bytes(as_bytes(values[i]));
+        }
+        cluster.core().ports.spawn.spawn(cluster.run(&commit));
+        return cluster.finish(commit);
+    };
+    // The condition of the second batch fails.
+    CHECK(commit_large("a", "first") == "40001");
+    CHECK(commit_large("a", "b") == "done");
+    // The aborted "a" and its marker have the offsets 2 and 3.
+    const auto& run = cluster.commits.back().appended.runs.at(0);
+    CHECK(std::pair(run.first, run.marker) == std::pair<std::int64_t, std::int64_t>(4, 6));
+    CHECK(cluster.metric("batch_commits_total") == 0);
+}
+
+port::Task<void> stream_rows(TopicWriter* writer, RowCommit* commit) {
+    const auto done = co_await writer->write(&commit->message);
+    if (commit->message.is_commit) co_await writer->close();
+    commit->outcome = done ? "done" : done.error().message;
+}
+
+/// Returns the outcome of a write in two messages, between which one leader loses power.
+std::string stream_across_power_failure(std::uint64_t seed) {
+    CommitterCluster cluster(seed);
+    cluster.nodes.run(1, [](nodes_testing::Wire& wire) -> port::Task<void> {
+        protocol::CreateTopicsRequest request;
+        request.topics.push_back({.name = "cached", .num_partitions = 3, .replication_factor = 1});
+        request.topics.back().configs.push_back({.name = "write.caching", .value = "true"});
+        (void)co_await call(wire, 7, std::move(request));
+    });
+    cluster.nodes.world.run_for(seconds(2));
+    TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
+    const auto write = [&](bool is_commit) {
+        RowCommit& commit = cluster.prepare("a", {{"cached", 0}, {"cached", 1}, {"cached", 2}});
+        commit.message.is_commit = is_commit;
+        for (auto& record : commit.message.records) record.expected = ipc::kNoExpectation;
+        cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
+        return cluster.finish(commit);
+    };
+    CHECK(write(false) == "done");
+    cluster.nodes.world.run_for(milliseconds(200));
+    cluster.nodes.kill_and_restart(3);
+    return write(true);
+}
+
+TEST_CASE("a streamed write fails if a partition loses its earlier records") {
+    // The cached records may survive.
+    std::string outcome = "done";
+    for (std::uint64_t seed = 1; seed <= 20 && outcome == "done"; ++seed) {
+        outcome = stream_across_power_failure(seed);
+    }
+    CHECK(outcome == "a partition of cached has lost rows of this transaction");
 }
 
 TEST_CASE("the commits of a user with a quota are not grouped") {

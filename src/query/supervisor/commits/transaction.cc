@@ -14,8 +14,14 @@ namespace dlog::supervisor {
 
 namespace {
 
+CommitFailure lost_records(const WrittenSpan& span) {
+    return {{.sqlstate = sqlstate::kSerializationFailure,
+             .message = "a partition of " + span.topic_name + " has lost rows of this transaction",
+             .detail = "An unclean leader election or a power failure has truncated its log.",
+             .hint = "Run the transaction again."}};
+}
+
 void extend_span(WrittenSpan& whole, const WrittenSpan& next) {
-    DLOG_ASSERT(whole.end <= next.first, whole.end.value, next.first.value);
     whole.is_keyed = whole.is_keyed || next.is_keyed;
     whole.record_count += next.record_count;
     whole.end = next.end;
@@ -75,6 +81,9 @@ port::Task<CommitAttempt> KafkaTransaction::write(CommitContext* context,
     for (const CommitBatch& batch : batches) {
         if (batch.is_written()) {
             const auto [span, is_new] = written_.try_emplace(batch.destination, batch.span);
+            if (!is_new && batch.span.first < span->second.end) {
+                done = std::unexpected(lost_records(batch.span));
+            }
             if (!is_new) extend_span(span->second, batch.span);
             span->second.is_visible = false;
         } else if (batch.may_be_written || (batch.error && batch.error->is_retriable())) {
