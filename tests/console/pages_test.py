@@ -7,6 +7,7 @@ import urllib.parse
 import pytest
 from playwright.sync_api import expect
 from shop import MARKUP
+from sql_clients import connect
 from web import Visitor, dlog, now, password_of, time_text
 
 
@@ -253,6 +254,19 @@ def test_a_statement_that_runs_is_cancelled_by_its_button(ann):
     watcher.button("Cancel").click()
     runner.shows("Canceling statement")
     watcher.shows("No running statements")
+
+
+def test_the_session_that_blocks_a_statement_is_named_and_can_be_disconnected(visit, node):
+    with connect(node) as holder:
+        holder.execute("CREATE TABLE seats (id INT PRIMARY KEY); INSERT INTO seats VALUES (1)")
+        holder.execute("BEGIN; DELETE FROM seats")
+        waiter, watcher = visit(node, "sql"), visit(node, "running")
+        waiter.run("DELETE FROM seats RETURNING 'deleted ' || id")
+        watcher.shows(f"waits for session {holder.info.backend_pid}")
+        watcher.review("blocked")
+        watcher.button("Disconnect").click()
+        waiter.shows("deleted 1")
+        holder.close()
 
 
 def test_who_did_what_is_found_by_the_words_that_it_shows(ann):

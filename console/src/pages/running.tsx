@@ -16,14 +16,26 @@ interface Activity {
   state: string;
   query: string;
   took_ms: number;
+  /// Null unless it waits for a lock. Empty if no session holds that lock.
+  blockers: string | null;
 }
 
 /// The page's own statement is left out by a mark that nobody else knows.
 const mark = `console ${Math.random()}`;
 /// Sessions that rest in a transaction are there too: they may hold locks.
 const statement = `SELECT pid, usename, client_addr, application_name, state, query,
-  greatest(epoch_ms(now()) - epoch_ms(query_start), 0) AS took_ms
+  greatest(epoch_ms(now()) - epoch_ms(query_start), 0) AS took_ms,
+  CASE WHEN wait_event_type = 'Lock' THEN coalesce(array_to_string(pg_blocking_pids(pid), ', '), '') END AS blockers
 FROM pg_stat_activity WHERE state <> 'idle' AND NOT contains(query, '${mark}') ORDER BY query_start`;
+
+function Status({ state, query, blockers }: Activity) {
+  if (state !== 'active') return <State is="idle">{state}</State>;
+  return (
+    <>
+      {blockers !== null && <State is="warn">waits for {blockers ? `session ${blockers}` : 'a lock'}:</State>} {query}
+    </>
+  );
+}
 
 function Sessions({ node }: { node?: number }) {
   const [round, setRound] = useState(0);
@@ -43,6 +55,7 @@ function Sessions({ node }: { node?: number }) {
       order: (row) => row.took_ms,
       cell: (row) => span(row.took_ms * 1000),
     },
+    { name: 'Session', width: '76px', isNumber: true, order: (row) => row.pid, cell: (row) => row.pid },
     { name: 'User', width: '110px', isMinor: true, order: (row) => row.usename, cell: (row) => row.usename },
     {
       name: 'Client',
@@ -54,7 +67,7 @@ function Sessions({ node }: { node?: number }) {
       name: 'Statement',
       width: 'minmax(0, 1fr)',
       isData: true,
-      cell: (row) => (row.state === 'active' ? row.query : <State is="idle">{row.state}</State>),
+      cell: (row) => <Status {...row} />,
     },
     {
       name: 'Action',
