@@ -6,6 +6,7 @@ import os
 import random
 import subprocess
 
+import confluent_kafka
 import psycopg
 import pytest
 from disks import mount_small, unmount
@@ -77,3 +78,18 @@ def test_sql_writes_on_a_full_disk_fail_with_disk_full(node, tmp_path):
         filler.unlink()
         assert sql.execute("SELECT max(text) FROM notes").fetchone() == ("",)
         eventually(lambda: sql.execute(update).rowcount, equals=8, ignoring=psycopg.OperationalError)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
+def test_sql_does_not_wait_for_a_transaction_that_cannot_end_on_a_full_disk(node):
+    with connect(node) as sql:
+        sql.execute("CREATE TABLE notes (id INT PRIMARY KEY, text TEXT); INSERT INTO notes VALUES (1, '')")
+        producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "open"})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce("notes", key="1", value="{}")
+        assert producer.flush(PATIENCE_S) == 0
+        with pytest.raises(OSError, match="No space"):
+            (node.data / "filler").write_bytes(bytes(SIZE_MB << 20))
+        with pytest.raises(psycopg.errors.DiskFull, match="unfinished transaction"):
+            sql.execute("UPDATE notes SET text = 'x'")
