@@ -193,6 +193,13 @@ TEST_CASE_FIXTURE(TwoSessions, "rows that cannot be locked are refused") {
                                     "SELECT 1 UNION SELECT n FROM t", "SELECT * FROM v",
                                     "CREATE TEMP VIEW w AS SELECT n FROM t"})
         CHECK_MESSAGE(state_after(ann, query + " FOR UPDATE") == "0A000", query);
+    for (const std::string query : {"SELECT n FROM l LIMIT 1 FOR UPDATE SKIP LOCKED",
+                                    "SELECT t.n FROM t JOIN l ON l.n = t.id FOR SHARE OF l",
+                                    "SELECT * FROM (SELECT n FROM l) s FOR UPDATE",
+                                    "SELECT ARRAY(SELECT id FROM t FOR UPDATE)"})
+        CHECK_MESSAGE(state_after(ann, query) == "0A000", query);
+    CHECK(ann("WITH w AS (SELECT id FROM t WHERE id = 1 FOR UPDATE) "
+              "SELECT len(ARRAY(SELECT id FROM w)), len(ARRAY[1, 2]) FOR UPDATE") == "1|2\n");
     CHECK(state_after(ann, "SELECT n FROM t FOR UPDATE OF u") == "42P01");
     CHECK(ann("SELECT substring('for update' FROM 1 FOR 3)") == "for\n");
     run_all(ann, {"BEGIN READ ONLY"});
