@@ -26,7 +26,7 @@ contract::Error has_changed(const std::string& topic) {
         .sqlstate = sqlstate::kSerializationFailure,
         .message = "could not serialize access due to read/write dependencies among transactions",
         .detail = "Another transaction has written to " + topic + " since this one read it.",
-        .hint = "Run the transaction again."};
+        .hint = "Run the transaction again. If the table is busy, begin with LOCK TABLE."};
 }
 
 }  // namespace
