@@ -4,6 +4,7 @@ import contextlib
 import os
 import signal
 
+import psycopg
 import pytest
 from isolation_specs import WAITS, Session
 from node import Node, NodeCluster
@@ -70,6 +71,17 @@ def test_a_deadlock_of_a_row_lock_and_an_advisory_lock_is_detected(node, session
     assert f"Process {first.pid} waits for an advisory lock; blocked by process {second.pid}." in first.message
     assert result_of(second) == "1"
     assert node.metric("dlog_sql_deadlocks_total") == 1
+
+
+def test_an_idle_transaction_times_out_and_releases_its_locks(node):
+    with contextlib.closing(connect(node)) as holder:
+        holder.execute("SET idle_in_transaction_session_timeout = 50")
+        holder.execute(LOCK_ROW)
+        with connect(node) as waiter:
+            assert waiter.execute("SELECT id FROM t WHERE id = 1 FOR UPDATE").fetchone() == (1,)
+        with pytest.raises(psycopg.Error) as raised:
+            holder.execute("COMMIT")
+        assert raised.value.sqlstate == "25P03"
 
 
 def test_locks_and_waits_end_with_their_engine(node, session):

@@ -142,9 +142,9 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
 bool ServedSession::answer_client(wire::Response& answer) {
     const bool needs_input = answer.next == wire::Next::kInput;
     const std::size_t size = answer.bytes.size();
-    // Leave a final response or a pause to the node, because only the node closes or pauses a
-    // connection.
-    const bool is_end = answer.next == wire::Next::kEnd || answer.pause.has_value();
+    // Only the node closes, pauses or times out a connection, so leave those responses to it.
+    const bool is_end =
+        answer.next == wire::Next::kEnd || answer.pause.has_value() || answer.idle_timeout.ns > 0;
     const ByteView bytes = answer.bytes.view();
     const std::size_t written = is_end ? 0 : client_->write(bytes, wire::ends_ready(bytes));
     if (is_end || written < size) {

@@ -65,6 +65,10 @@ class Backend {
     /// The time after which the node is to interrupt the next `advance`; zero means never. For a
     /// statement that is sending rows, it is the rest of its `statement_timeout`.
     [[nodiscard]] Duration next_time_limit();
+    /// The setting that limits the wait for the client's next statement; zero means none.
+    [[nodiscard]] Duration idle_timeout(bool is_in_transaction) {
+        return client_.idle_timeout(is_in_transaction);
+    }
 
   private:
     /// The rest of `statement_timeout`, if it applies to a statement that is streaming rows.

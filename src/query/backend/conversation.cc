@@ -39,10 +39,13 @@ class PostgresConversation final : public Conversation {
                                     : backend_.greet(session, client_, output);
         // Free the buffer so that an idle session does not retain a large message.
         if (unread_.empty()) input_ = {};
+        const bool is_in_transaction = session.transaction() != contract::TransactionState::kNone;
+        const bool is_idle = next == wire::Next::kInput && wire::ends_ready(output.view());
         return {.bytes = output.take(),
                 .next = next,
-                .is_in_transaction = session.transaction() != contract::TransactionState::kNone,
+                .is_in_transaction = is_in_transaction,
                 .statement_timeout = backend_.next_time_limit(),
+                .idle_timeout = is_idle ? backend_.idle_timeout(is_in_transaction) : Duration(),
                 .pause = next == wire::Next::kOutput ? backend_.take_pause() : std::nullopt};
     }
     void interrupted(wire::Interrupt reason) override {

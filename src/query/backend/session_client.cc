@@ -162,7 +162,13 @@ void SessionClient::restore(wire::Settings::Changes changes) {
 
 Duration SessionClient::statement_timeout() {
     const std::lock_guard lock(mutex_);
-    return settings_.statement_timeout();
+    return settings_.timeout("statement_timeout");
+}
+
+Duration SessionClient::idle_timeout(bool is_in_transaction) {
+    const std::lock_guard lock(mutex_);
+    return settings_.timeout(is_in_transaction ? "idle_in_transaction_session_timeout"
+                                               : "idle_session_timeout");
 }
 
 bool SessionClient::has_changed() {

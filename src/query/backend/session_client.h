@@ -48,6 +48,7 @@ class SessionClient final : public contract::Client {
     [[nodiscard]] wire::Settings::Changes changes();
     void restore(wire::Settings::Changes changes);
     [[nodiscard]] Duration statement_timeout();
+    [[nodiscard]] Duration idle_timeout(bool is_in_transaction);
 
     /// Whether a setting may have changed since the last `follow`.
     [[nodiscard]] bool has_changed();

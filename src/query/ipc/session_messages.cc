@@ -105,6 +105,7 @@ Piece to_message(const wire::Response& answer) {
     message.next = static_cast<std::int8_t>(answer.next);
     message.is_in_transaction = answer.is_in_transaction;
     message.statement_timeout_ms = answer.statement_timeout.ms();
+    message.idle_timeout_ms = answer.idle_timeout.ms();
     message.http_status = static_cast<std::int16_t>(answer.http_status);
     if (answer.changed_rows) message.changed_rows = static_cast<std::int64_t>(*answer.changed_rows);
     if (!answer.pause) return message;
@@ -116,12 +117,14 @@ Piece to_message(const wire::Response& answer) {
 
 std::optional<wire::Response> answer_in(const Piece& message, Buffer bytes) {
     const auto next = value_of(message.next, wire::Next::kEnd);
-    if (!next || !is_time(message.statement_timeout_ms)) return std::nullopt;
+    if (!next || !is_time(message.statement_timeout_ms) || !is_time(message.idle_timeout_ms))
+        return std::nullopt;
     if (message.http_status < 200 || message.http_status > 599) return std::nullopt;
     wire::Response answer{.bytes = std::move(bytes),
                           .next = *next,
                           .is_in_transaction = message.is_in_transaction,
                           .statement_timeout = milliseconds(message.statement_timeout_ms),
+                          .idle_timeout = milliseconds(message.idle_timeout_ms),
                           .http_status = message.http_status};
     if (message.changed_rows >= 0) {
         answer.changed_rows = static_cast<std::uint64_t>(message.changed_rows);

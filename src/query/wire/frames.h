@@ -85,6 +85,8 @@ struct Response {
     bool is_in_transaction = false;
     /// The timeout for the next response. Zero means no limit.
     Duration statement_timeout = {};
+    /// The session ends if the client now sends nothing for this long. Zero means the default.
+    Duration idle_timeout = {};
     /// The error of an HttpStatement, sent without bytes. The listener turns it into an HTTP
     /// response. A PostgresClient receives its errors in `bytes`.
     std::optional<Error> error = {};

@@ -140,8 +140,8 @@ std::vector<contract::Setting> Settings::rows() const {
     return rows;
 }
 
-Duration Settings::statement_timeout() const {
-    const std::string* const ms = given("statement_timeout");
+Duration Settings::timeout(std::string_view name) const {
+    const std::string* const ms = given(name);
     return milliseconds(ms == nullptr ? 0 : pgtypes::number_in<std::int64_t>(*ms).value_or(0));
 }
 

@@ -42,8 +42,8 @@ class Settings {
     void reset_all();
     /// The rows of `pg_settings`.
     [[nodiscard]] std::vector<contract::Setting> rows() const;
-    /// Zero means no timeout.
-    [[nodiscard]] Duration statement_timeout() const;
+    /// Returns a setting such as `statement_timeout`. Zero means no timeout.
+    [[nodiscard]] Duration timeout(std::string_view name) const;
     /// Incremented whenever a value may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 

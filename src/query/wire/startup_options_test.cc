@@ -57,7 +57,7 @@ TEST_CASE("a time limit has a unit, and is shown in the largest that fits") {
     const auto set = [&](std::string_view value) {
         const auto changed = settings.set("statement_timeout", value);
         return changed ? *settings.find("statement_timeout") +
-                             (' ' + std::to_string(settings.statement_timeout().ms()))
+                             (' ' + std::to_string(settings.timeout("statement_timeout").ms()))
                        : changed.error().sqlstate;
     };
     CHECK(set("0") == "0 0");

@@ -25,6 +25,17 @@ constexpr Duration kMessageMax = seconds(60);
 /// A socket handoff ends after this time, so that idle sessions are detected.
 constexpr Duration kLoanMax = seconds(60);
 
+constexpr char kIdleInTransactionSessionTimeout[] = "25P03";
+
+wire::Error idle_error(const wire::Response& last) {
+    if (last.idle_timeout.ns > 0 && last.is_in_transaction) {
+        return {.sqlstate = kIdleInTransactionSessionTimeout,
+                .message = "terminating connection due to idle-in-transaction timeout"};
+    }
+    return {.sqlstate = sqlstate::kIdleSessionTimeout,
+            .message = "terminating connection due to idle-session timeout"};
+}
+
 }  // namespace
 
 void ClientConnection::Interrupter::fired() {
@@ -99,9 +110,11 @@ Buffer ClientConnection::take_messages() {
     return all.slice(0, messages.size());
 }
 
-port::Task<bool> ClientConnection::await_message() {
+port::Task<bool> ClientConnection::await_message(const wire::Response* last) {
     port::Clock& clock = core_.ports.clock;
-    Instant deadline = clock.now() + kIdleMax;
+    const bool has_timeout = last->idle_timeout.ns > 0;
+    Instant deadline =
+        clock.now() + (has_timeout ? std::min(last->idle_timeout, kIdleMax) : kIdleMax);
     bool has_begun = false;
     while (!is_closing_) {
         take_what_came();
@@ -126,13 +139,12 @@ port::Task<bool> ClientConnection::await_message() {
             if (!co_await send(std::move(notifications))) co_return false;
             continue;
         }
-        if (!has_begun && session_.may_rest()) deadline = kNever;
+        if (!has_begun && !has_timeout && session_.may_rest()) deadline = kNever;
         if (ahead_.empty() && !has_client_finished_ && !is_closing_ &&
             !co_await changed_.wait_until(clock, deadline)) {
-            co_await end_because({.sqlstate = sqlstate::kIdleSessionTimeout,
-                                  .message = has_begun
-                                                 ? "timed out waiting for the rest of a message"
-                                                 : "the session was idle for too long"});
+            wire::Error error = idle_error(*last);
+            if (has_begun) error.message = "timed out waiting for the rest of a message";
+            co_await end_because(std::move(error));
             co_return false;
         }
     }
@@ -191,7 +203,7 @@ port::Task<void> ClientConnection::serve() {
     while (co_await send(std::move(answer.bytes))) {
         if (answer.next == wire::Next::kEnd || is_closing_) co_return;
         const bool needs_input = answer.next == wire::Next::kInput;
-        if (needs_input && !co_await await_message()) co_return;
+        if (needs_input && !co_await await_message(&answer)) co_return;
         if (core_.ports.clock.now() >= ends_) {
             co_return co_await end_because(
                 {.sqlstate = sqlstate::kInvalidAuthorizationSpecification,

@@ -51,8 +51,8 @@ class ClientConnection {
 
     static port::Task<void> read_ahead(ClientConnection* self);
     [[nodiscard]] port::Task<void> serve();
-    /// Returns false if no more messages will arrive.
-    [[nodiscard]] port::Task<bool> await_message();
+    /// Waits for the client's message after `last`. Returns false if no more will arrive.
+    [[nodiscard]] port::Task<bool> await_message(const wire::Response* last);
     /// Takes all complete messages that have arrived.
     [[nodiscard]] Buffer take_messages();
     /// `worked` is the time that the session has already spent on this response.
