@@ -251,6 +251,20 @@ TEST_CASE_FIXTURE(LockingSessions, "a writer that waited for a migration uses th
     CHECK(after_wait("INSERT INTO t VALUES (13, 0)") == "23514");
 }
 
+TEST_CASE_FIXTURE(LockingSessions, "a migration that waited for a writer commits") {
+    run_all(ann, {"BEGIN", "UPDATE t SET n = 11 WHERE id = 1"});
+    run_all(bob, {"BEGIN"});
+    CHECK(after_wait("ALTER TABLE t RENAME n TO m") == "");
+    run_all(bob, {"COMMIT"});
+    CHECK(ann("SELECT m FROM t WHERE id = 1") == "11\n");
+
+    // What an earlier statement has read is still validated.
+    run_all(bob, {"BEGIN", "SELECT count(*) FROM t"});
+    run_all(ann, {"BEGIN", "UPDATE t SET m = 12 WHERE id = 1"});
+    CHECK(after_wait("ALTER TABLE t RENAME m TO k") == "");
+    CHECK(state_after(bob, "COMMIT") == "40001");
+}
+
 TEST_CASE_FIXTURE(LockingSessions, "a new column restarts no statement of an earlier writer") {
     run_all(ann, {"CREATE SEQUENCE s", "BEGIN", "INSERT INTO l VALUES (0)"});
     run_all(bob, {"ALTER TABLE l ADD COLUMN m INT"});

@@ -348,6 +348,7 @@ void TransactionBlock::run_statement(const std::function<void()>& body) {
             }
             context.CancelTransaction();
             undo(step);
+            transaction.staged().disregard_snapshots(step);
         }
     } catch (const std::exception&) {
         if (can_restart) release(depth);

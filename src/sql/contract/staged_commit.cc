@@ -280,7 +280,7 @@ class StagedLog::Commit {
         std::vector<TopicEnds> ends;
         for (const auto& [id, topic] : topics)
             if (const auto first = staged_.first_ends_.find(id); first != staged_.first_ends_.end())
-                ends.push_back({.topic = topic, .ends = first->second});
+                ends.push_back({.topic = topic, .ends = first->second.ends});
         for (const TopicEnds& since : request_.unchanged_since)
             if (!topics.contains(since.topic->id) && !StagedTopic::is_new(*since.topic))
                 ends.push_back(since);

@@ -289,7 +289,9 @@ Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics,
     DLOG_ASSERT(answers.size() == asked.size(), answers.size(), asked.size());
     for (std::size_t i = 0; i < asked.size(); ++i) {
         snapshots_[asked[i]->id].committed = std::move(answers[i]);
-        if (!first_ends_.contains(asked[i]->id)) first_ends_[asked[i]->id] = ends_of(asked[i]).ends;
+        const auto [first, is_new] = first_ends_.try_emplace(asked[i]->id);
+        if (is_new || first->second.is_disregarded)
+            first->second = {.ends = ends_of(asked[i]).ends, .step = present_step()};
     }
     return {};
 }
@@ -307,6 +309,12 @@ void StagedLog::drop_snapshots() {
         return staged == nullptr || !staged->is_truncated;
     });
     ++version_;
+}
+
+void StagedLog::disregard_snapshots(Step step) {
+    const std::lock_guard lock(mutex_);
+    for (auto& [id, first] : first_ends_)
+        if (first.step >= step) first.is_disregarded = true;
 }
 
 bool StagedLog::has_snapshot(const Topic& topic) {
@@ -388,7 +396,7 @@ std::vector<std::int64_t> StagedLog::committed_ends(const Topic& topic) {
 std::vector<std::int64_t> StagedLog::first_ends(const Topic& topic) {
     const std::lock_guard lock(mutex_);
     const auto found = first_ends_.find(topic.id);
-    return found == first_ends_.end() ? std::vector<std::int64_t>() : found->second;
+    return found == first_ends_.end() ? std::vector<std::int64_t>() : found->second.ends;
 }
 
 std::uint64_t StagedLog::version() {

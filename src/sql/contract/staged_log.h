@@ -96,6 +96,9 @@ class StagedLog final : public Log {
     /// Lets the next read of each topic take a new snapshot. A truncated topic keeps its snapshot,
     /// which says which records the commit deletes.
     void drop_snapshots();
+    /// Call it when the statement that began at `step` is restarted. Nothing depends on the
+    /// snapshots of its undone attempt, so the next ones replace them as `first_ends`.
+    void disregard_snapshots(Step step);
     [[nodiscard]] bool has_snapshot(const Topic& topic);
     [[nodiscard]] bool has_any_snapshot();
     /// Like `ranges`. The result is valid until the transaction's next change.
@@ -144,6 +147,11 @@ class StagedLog final : public Log {
         /// The ranges including the transaction's changes. Valid only if `version` is current.
         std::vector<OffsetRange> shown = {};
         std::uint64_t version = 0;
+    };
+    struct FirstEnds {
+        std::vector<std::int64_t> ends;
+        Step step = 0;
+        bool is_disregarded = false;
     };
     struct OwnRecords {
         TopicPtr topic;
@@ -194,7 +202,7 @@ class StagedLog final : public Log {
     StagedTopics staged_;
     // Keyed by topic id.
     std::map<std::string, Snapshot> snapshots_;
-    std::map<std::string, std::vector<std::int64_t>> first_ends_;
+    std::map<std::string, FirstEnds> first_ends_;
     std::map<std::string, OwnRecords> own_;
     std::map<std::string, Step> writable_;  ///< the step of the first write or locking read
     /// Staged topics that already exist in the log. A rollback drops them.
