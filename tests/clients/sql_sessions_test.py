@@ -273,7 +273,8 @@ def test_roles_and_grants_are_the_rules_of_dlog_acl(guarded, session):
     assert one(eve, "SELECT list(rolname ORDER BY rolname) FROM pg_roles") == ["dlog", "eve", "readers"]
     assert outcome(eve, "SELECT has_table_privilege('bob', 'secret', 'SELECT')") == "42704"
     root.execute("DROP USER eve")
-    assert outcome(eve, "SELECT 1") == "57P01"
+    # The node recalls a handed-off socket asynchronously.
+    eventually(lambda: outcome(eve, "SELECT 1"), "the end of the session", equals="57P01")
     with pytest.raises(psycopg.OperationalError):
         session("eve")
     audit = [json.loads(line) for line in dlog(guarded, "consume", "__audit").splitlines()]

@@ -6,8 +6,8 @@ Both have module scope: the shop's traffic and Playwright's event loop must stop
 import os
 import shutil
 
+import demo_shop as made_up
 import pytest
-import shop as made_up
 from node import Node, free_port
 from playwright.sync_api import expect, sync_playwright
 from window import PATIENCE_MS, Window

@@ -9,9 +9,9 @@ import socket
 import threading
 
 import confluent_kafka
+from demo_shop import SETTINGS, add_people
 from node import BINARY, Node, NodeCluster
 from playwright.sync_api import expect
-from shop import SETTINGS, add_people
 from waiting import PATIENCE_S, eventually
 from web import Visitor, dlog
 

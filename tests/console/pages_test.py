@@ -5,8 +5,8 @@ import time
 import urllib.parse
 
 import pytest
+from demo_shop import MARKUP
 from playwright.sync_api import expect
-from shop import MARKUP
 from sql_clients import connect
 from web import Visitor, dlog, now, password_of, time_text
 

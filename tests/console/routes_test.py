@@ -8,7 +8,7 @@ import time
 
 import confluent_kafka
 import pytest
-from shop import add_people
+from demo_shop import add_people
 from waiting import PATIENCE_S, eventually
 from web import ROWS, Visitor, add_user, dlog, now, password_of, path, time_text
 

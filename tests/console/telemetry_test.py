@@ -5,9 +5,9 @@ import urllib.parse
 
 import pytest
 import signals
+from demo_shop import MARKUP, SETTINGS, add_people
 from node import Node
 from playwright.sync_api import expect
-from shop import MARKUP, SETTINGS, add_people
 from signals import attributes, gauge, log_line, point, send, span, span_id, trace_id
 from waiting import eventually
 from web import path, time_text

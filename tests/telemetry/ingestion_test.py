@@ -8,7 +8,6 @@ import json
 import os
 import socket
 import struct
-import subprocess
 import time
 
 import confluent_kafka
@@ -187,8 +186,7 @@ def test_senders_have_the_rights_and_quotas_of_their_users(tmp_path):
         assert send("app", spans({})) == b""
         # A right on every topic is none on the spans that wait.
         for words in [("consume", "__pending_spans"), ("topic", "delete", "__pending_spans")]:
-            with pytest.raises(subprocess.CalledProcessError):
-                dlog(node, *words)
+            dlog(node, *words, code=1)
         dlog(node, "quota", "set", "--user", "app", "producer_byte_rate=1000")
         noise = spans(*[{"name": os.urandom(1000).hex()} for _ in range(100)])
         eventually(

@@ -52,10 +52,11 @@ B: ... -> UPDATE 0 [rr: error 40001]
 A: BEGIN; UPDATE test SET value = 1 WHERE id = 1
 B: BEGIN; UPDATE test SET value = value * 10 + 2 WHERE id = 1 -> waits
 C: BEGIN; UPDATE test SET value = value * 10 + 3 WHERE id = 1 RETURNING value -> waits
-A: COMMIT
+# After a COMMIT, PostgreSQL's waiters would race for the new version of the row.
+A: ROLLBACK
 B: ... -> UPDATE 1
 B: COMMIT -> COMMIT
-C: ... -> 123
+C: ... -> 1023
 
 == SKIP LOCKED locks only the rows within LIMIT @ rc rr
 A: BEGIN; SELECT id FROM test ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED -> 1
