@@ -382,9 +382,10 @@ def test_a_record_that_fails_the_query_stops_the_view_and_stays_secret(node, sql
 
 
 def test_the_rows_of_a_materialized_view_cannot_be_locked(sql):
-    sql.execute("CREATE TABLE stock (id INT PRIMARY KEY); CREATE MATERIALIZED VIEW stocked AS SELECT id FROM stock")
-    assert error_of(sql, "SELECT * FROM stocked FOR UPDATE") == "0A000 FOR UPDATE cannot be applied to a view"
-    assert error_of(sql, "SELECT * FROM stock JOIN stocked USING (id) FOR UPDATE OF stock") == ""
+    sql.execute("CREATE TABLE lockable (id INT PRIMARY KEY)")
+    sql.execute("CREATE MATERIALIZED VIEW unlockable AS SELECT id FROM lockable")
+    assert error_of(sql, "SELECT * FROM unlockable FOR UPDATE") == "0A000 FOR UPDATE cannot be applied to a view"
+    assert error_of(sql, "SELECT * FROM lockable JOIN unlockable USING (id) FOR UPDATE OF lockable") == ""
 
 
 def test_a_view_may_be_made_with_its_table_in_one_transaction(sql):
