@@ -225,7 +225,8 @@ port::Task<bool> EngineHost::end_if_idle(Duration idle_min) {
     const bool is_to_end = !is_used && std::max(now - used_at_, Duration{}) >= idle_min;
     for (node::Core* const core : settings_.cores) {
         co_await port::hop(first().ports.spawn, core->id());
-        if (EngineLane* const lane = lanes_[core->id().value].get()) {
+        // Closing can run the lane to its end, so keep it alive.
+        if (const LanePtr lane = lanes_[core->id().value]) {
             is_to_end ? lane->close() : lane->set_paused(false);
         }
         co_await port::hop(core->ports.spawn, first().id());
