@@ -65,6 +65,10 @@ class Backend {
     /// The time after which the node is to interrupt the next `advance`; zero means never. For a
     /// statement that is sending rows, it is the rest of its `statement_timeout`.
     [[nodiscard]] Duration next_time_limit();
+    /// The setting that limits the wait for the client's next statement; zero means none.
+    [[nodiscard]] Duration idle_timeout(bool is_in_transaction) {
+        return client_.idle_timeout(is_in_transaction);
+    }
 
   private:
     /// The rest of `statement_timeout`, if it applies to a statement that is streaming rows.
@@ -172,6 +176,8 @@ class Backend {
     /// Handle `transaction_isolation` and similar settings. No value means the session default.
     [[nodiscard]] static bool is_mode(std::string_view setting);
     [[nodiscard]] Done set_mode(std::string_view setting, const std::optional<std::string>& value);
+    /// Call before the default isolation level changes, which must not affect an open transaction.
+    [[nodiscard]] Done keep_isolation();
     /// Runs COMMIT or ROLLBACK, and returns the resulting command tag.
     [[nodiscard]] contract::Result<std::string_view> finish(
         const contract::TransactionCommand& command);
