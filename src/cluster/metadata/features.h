@@ -58,11 +58,12 @@ inline constexpr std::int16_t kRequiredAuthorsLevel = 12;
 
 /// A node that supports this level names its process in the transactional ids that it uses for SQL.
 inline constexpr std::int16_t kSqlOwnersLevel = 13;
+
 /// Adds timestamps: commit indexes, clock files, and commit timestamps in transaction markers.
-inline constexpr std::int16_t kCommitTimesLevel = 13;
+inline constexpr std::int16_t kCommitTimesLevel = 14;
 
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 13;
+inline constexpr std::int16_t kLatestFeatureLevel = 14;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

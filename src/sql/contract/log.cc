@@ -44,6 +44,12 @@ Result<std::vector<std::vector<OffsetRange>>> Log::ranges_after(std::span<const 
     return found;
 }
 
+Result<SnapshotRanges> Log::ranges_at(std::span<const TopicPtr> topics,
+                                      const std::optional<Snapshot>& /*snapshot*/) {
+    DLOG_TRY_ASSIGN(auto found, ranges(topics));
+    return SnapshotRanges{.snapshot = {}, .ranges = std::move(found)};
+}
+
 Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {
     DLOG_TRY_ASSIGN(const auto all, ranges({&topic, 1}));
     return all.at(0).at(static_cast<std::size_t>(partition));

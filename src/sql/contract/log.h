@@ -31,6 +31,8 @@ struct Record {
     std::string_view value;
     /// Set only if `Scan::needs_headers` is true.
     std::span<const Header> headers;
+    /// The producer id, if the record is part of a Kafka transaction.
+    std::int64_t producer = kNoTransaction;
 };
 
 /// Records of one partition in offset order. Owns the memory that they point to.
@@ -50,6 +52,20 @@ class Cursor {
     virtual ~Cursor() = default;
     /// Blocks until at least one record is available. Returns null at the end of the range.
     [[nodiscard]] virtual Result<RecordsPtr> next() = 0;
+};
+
+/// The point in time at which a transaction reads (docs/decisions/0041-snapshots.md).
+struct Snapshot {
+    /// The timestamp, in nanoseconds since 1970. 0 if the cluster assigns no timestamps yet.
+    std::int64_t time_ns = 0;
+    /// The nodes whose clocks are not included. A partition that depends on them cannot be read.
+    std::vector<std::int32_t> unpolled_nodes = {};
+};
+
+/// A snapshot, and its cut of each partition of each requested topic.
+struct SnapshotRanges {
+    Snapshot snapshot;
+    std::vector<std::vector<OffsetRange>> ranges;
 };
 
 struct Scan {
@@ -147,10 +163,16 @@ class Log {
     /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<TopicPtr> find(std::string_view name) = 0;
 
-    /// Returns the committed offset range of each partition of each topic. It includes every write
-    /// that was acknowledged before the call.
+    /// Returns the cut of each partition of each topic, in a new snapshot that includes every write
+    /// that was acknowledged before the call. It is cheaper than `ranges_at`, but has no timestamp,
+    /// so no other topic can be added to it.
     [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges(
         std::span<const TopicPtr> topics) = 0;
+    /// Returns the cuts at `snapshot`, or else at a new one, as `ranges` does. A timestamp in the
+    /// future is lowered to that of a new snapshot. Errors: 72000 if a crash has lost the
+    /// timestamps around that time, 40001 if the snapshot cannot cover a partition.
+    [[nodiscard]] virtual Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
+                                                           const std::optional<Snapshot>& snapshot);
     /// Like `ranges`, and includes each transaction that earlier reads of `earlier` have seen.
     [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges_after(
         std::span<const TopicPtr> topics, std::span<const TopicPtr> earlier);

@@ -4,8 +4,32 @@
 
 namespace dlog::contract {
 
+std::int64_t OffsetRange::stable_end() const {
+    // Retention may have deleted the start of an excluded transaction.
+    return excluded.empty() ? end : std::max(first, excluded.front().first);
+}
+
+OffsetRange OffsetRange::stable() const {
+    if (excluded.empty()) return *this;
+    OffsetRange range = *this;
+    range.end = stable_end();
+    range.record_count.reset();
+    range.excluded.clear();
+    return range;
+}
+
+bool OffsetRange::shows(std::int64_t offset, std::int64_t producer) const {
+    return offset < end && std::ranges::none_of(
+                               excluded,
+                               [&](const ExcludedTransaction& one) {
+                                   return one.producer == producer && one.first <= offset;
+                               });
+}
+
 OffsetRange OffsetRange::part(std::int64_t from, std::int64_t to) const {
-    OffsetRange range{.first = from, .end = to};
+    OffsetRange range{.first = from, .end = to, .compacted_end = compacted_end};
+    for (const ExcludedTransaction& one : excluded)
+        if (one.first < to) range.excluded.push_back(one);
     if (is_dense()) range.record_count = to - from;
     if (from == first && to == end) range.record_count = record_count;
     if (to == end) range.epoch = epoch;

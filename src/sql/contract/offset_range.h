@@ -4,12 +4,25 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "contract/read_mark.h"
 
 namespace dlog::contract {
 
-/// The half-open offset range [`first`, `end`) of one partition.
+/// The producer id of a record that is not part of a Kafka transaction.
+constexpr std::int64_t kNoTransaction = -1;
+
+/// A transaction that a snapshot does not see. It hides its producer's records from `first` on.
+struct ExcludedTransaction {
+    std::int64_t first = 0;
+    std::int64_t producer = 0;
+
+    auto operator<=>(const ExcludedTransaction&) const = default;
+};
+
+/// The records of one partition in [`first`, `end`), except those of aborted and excluded
+/// transactions. A snapshot's range of a partition is its *cut*.
 struct OffsetRange {
     std::int64_t first = 0;
     std::int64_t end = 0;
@@ -19,9 +32,23 @@ struct OffsetRange {
     std::int32_t epoch = kNoEpoch;
     /// Another node leads the partition.
     bool is_remote = false;
+    /// Sorted, and all before `end`. They may commit later, below `end` of a later cut.
+    std::vector<ExcludedTransaction> excluded = {};
+    /// Compaction may have removed records that records before this offset supersede. A read of a
+    /// keyed table from the log is therefore exact only if `stable_end()` is at least this.
+    std::int64_t compacted_end = 0;
+    /// False if commit timestamps do not describe the partition's history at this cut: its records
+    /// were copied from another log, or were written before the cluster assigned timestamps.
+    bool has_commit_times = true;
 
-    /// The position of a reader that has consumed the whole range.
-    [[nodiscard]] ReadMark mark() const { return {.end = end, .epoch = epoch}; }
+    /// Every later cut has the same records before this offset, except for deleted ones.
+    [[nodiscard]] std::int64_t stable_end() const;
+    /// Returns the subrange up to `stable_end()`. A reader that keeps only an offset reads this.
+    [[nodiscard]] OffsetRange stable() const;
+    /// Whether a committed record with this offset and producer is before `end` and not excluded.
+    [[nodiscard]] bool shows(std::int64_t offset, std::int64_t producer) const;
+    /// The position of a reader that has consumed the range up to `stable_end()`.
+    [[nodiscard]] ReadMark mark() const { return {.end = stable_end(), .epoch = epoch}; }
     /// Whether every offset is known to hold a record, with no gaps from compaction or
     /// transactions.
     [[nodiscard]] bool is_dense() const { return record_count == end - first; }

@@ -1,0 +1,42 @@
+/// Snapshots: one timestamp, and the cut of each partition at it
+/// (docs/decisions/0041-snapshots.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/hybrid_time.h"
+#include "base/time.h"
+#include "client/cluster.h"
+#include "client/error.h"
+#include "client/ranges.h"
+#include "port/task.h"
+
+namespace dlog::client {
+
+struct Snapshot {
+    /// 0 if the cluster assigns no timestamps yet.
+    HybridTime time;
+    /// The nodes whose clocks `time` does not include. Empty for time travel.
+    std::vector<std::int32_t> unpolled_nodes = {};
+};
+
+struct Cuts {
+    Snapshot snapshot;
+    /// The visible records are those in [`first`, `end`), except those of aborted transactions and
+    /// of the transactions in `excluded`.
+    TopicRanges ranges;
+};
+
+/// Returns the cuts at `snapshot`. Without one, or if its time is in the future, it takes a new
+/// snapshot, which includes every write that was acknowledged before the call. It never waits for
+/// an open transaction.
+///
+/// A cluster below feature level 14 has no timestamps. The result then has the time 0, and ranges
+/// that end at the last stable offsets and divide no transaction.
+[[nodiscard]] port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
+                                                 std::optional<Snapshot> snapshot,
+                                                 Instant deadline);
+
+}  // namespace dlog::client
