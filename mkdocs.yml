@@ -142,4 +142,6 @@ nav:
           - decisions/0038-postgresql-grammar.md
           - decisions/0039-group-commit.md
           - decisions/0040-commit-timestamps.md
+          - decisions/0041-snapshots.md
+          - decisions/0042-copies-at-a-snapshot.md
   - FAQ: faq.md
