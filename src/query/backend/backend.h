@@ -176,8 +176,6 @@ class Backend {
     /// Handle `transaction_isolation` and similar settings. No value means the session default.
     [[nodiscard]] static bool is_mode(std::string_view setting);
     [[nodiscard]] Done set_mode(std::string_view setting, const std::optional<std::string>& value);
-    /// Call before the default isolation level changes, which must not affect an open transaction.
-    [[nodiscard]] Done keep_isolation();
     /// Runs COMMIT or ROLLBACK, and returns the resulting command tag.
     [[nodiscard]] contract::Result<std::string_view> finish(
         const contract::TransactionCommand& command);

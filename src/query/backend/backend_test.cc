@@ -263,6 +263,14 @@ TEST_CASE("a new default isolation level applies from the next transaction on") 
     }
 }
 
+TEST_CASE("RESET ALL does not change the isolation level of an open transaction") {
+    BackendTalk talk;
+    (void)talk.query("SET default_transaction_isolation = serializable");
+    (void)talk.query("BEGIN");
+    (void)talk.query("RESET ALL");
+    CHECK(talk.query("SHOW transaction_isolation")[1] == "D serializable");
+}
+
 TEST_CASE("the engine is told the modes of a transaction, however the client names them") {
     for (const char* const text : {"BEGIN ISOLATION LEVEL SERIALIZABLE",
                                    "START TRANSACTION READ ONLY, ISOLATION LEVEL serializable",

@@ -39,6 +39,7 @@ Backend::Done Backend::begin_implicitly(Turn& turn, const Prepared& prepared) {
         return {};
     }
     DLOG_TRY(run_quietly(turn, "BEGIN"));
+    client_.begin_transaction();
     is_implicit_ = true;
     return {};
 }

@@ -145,6 +145,11 @@ void SessionClient::reset_all() {
     settings_.reset_all();
 }
 
+void SessionClient::begin_transaction() {
+    const std::lock_guard lock(mutex_);
+    settings_.begin_transaction();
+}
+
 void SessionClient::end_transaction(bool is_committed) {
     const std::lock_guard lock(mutex_);
     settings_.end_transaction(is_committed);

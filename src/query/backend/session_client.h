@@ -44,6 +44,7 @@ class SessionClient final : public contract::Client {
 
     // These forward to `wire::Settings` under the lock.
     void reset_all();
+    void begin_transaction();
     void end_transaction(bool is_committed);
     [[nodiscard]] wire::Settings::Changes changes();
     void restore(wire::Settings::Changes changes);

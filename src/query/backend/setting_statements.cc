@@ -89,7 +89,6 @@ std::shared_ptr<contract::Statement> Backend::set_statement(std::string_view tex
                  [this, is_local, name = std::move(name), value = std::move(value)]() -> Done {
                      DLOG_TRY(expect_no_failure());
                      if (is_mode(name)) return set_mode(name, value);
-                     if (name == "default_transaction_isolation") DLOG_TRY(keep_isolation());
                      if (!value) return client_.reset(name, is_local);
                      DLOG_TRY(client_.set(name, *value, is_local));
                      return {};

@@ -94,7 +94,6 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::transaction_stat
                 return finish(what);
             if (what.kind != TransactionCommand::Kind::kRollbackTo) DLOG_TRY(expect_no_failure());
             if (what.kind == TransactionCommand::Kind::kSetDefaults) {
-                DLOG_TRY(keep_isolation());
                 DLOG_TRY(show_modes(client_, what.modes, true));
             } else if (what.kind == TransactionCommand::Kind::kBegin) {
                 DLOG_TRY(begin(what.modes));
@@ -117,6 +116,7 @@ Backend::Done Backend::begin(const TransactionModes& modes) {
                         .message = "there is already a transaction in progress"});
     }
     DLOG_TRY(run_text(*session_, "BEGIN" + modes.text()));
+    client_.begin_transaction();
     return show_modes(client_, modes, false);
 }
 
@@ -130,6 +130,7 @@ Backend::Done Backend::set_modes(const TransactionModes& modes) {
     }
     // In the engine, a second BEGIN changes the modes of the open transaction.
     DLOG_TRY(run_text(*session_, "BEGIN" + modes.text()));
+    client_.begin_transaction();
     return show_modes(client_, modes, false);
 }
 
@@ -146,11 +147,6 @@ Backend::Done Backend::set_mode(std::string_view setting, const std::optional<st
     if (session_->transaction() == TransactionState::kNone && !has_more_statements_) return {};
     detach_rows();
     return set_modes(shown_modes(client_));
-}
-
-Backend::Done Backend::keep_isolation() {
-    if (session_->transaction() == TransactionState::kNone) return {};
-    return show_modes(client_, {.isolation = shown_modes(client_).isolation}, false);
 }
 
 contract::Result<std::string_view> Backend::finish(const TransactionCommand& command) {

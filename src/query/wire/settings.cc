@@ -17,6 +17,7 @@ using pgtypes::SettingInfo;
 
 namespace {
 
+constexpr std::string_view kIsolationKey = "transaction_isolation";
 /// Large enough for a token's claims, which some applications store in a setting.
 constexpr std::size_t kValueBytesMax = 8 << 10;
 constexpr std::size_t kNameBytesMax = 200;
@@ -59,6 +60,7 @@ const std::string* Settings::given(std::string_view key) const {
         if (const auto found = values->find(key); found != values->end()) return &found->second;
     }
     // A transaction uses the session's defaults unless it sets its own modes.
+    if (isolation_at_begin_ && key == kIsolationKey) return &*isolation_at_begin_;
     return key.starts_with("transaction_") ? given("default_" + std::string(key)) : nullptr;
 }
 
@@ -116,7 +118,12 @@ void Settings::restore(Changes changes) {
     changes_ = std::move(changes);
 }
 
+void Settings::begin_transaction() {
+    if (!isolation_at_begin_) isolation_at_begin_ = find(kIsolationKey);
+}
+
 void Settings::end_transaction(bool is_committed) {
+    isolation_at_begin_.reset();
     if (!before_) return;
     if (!is_committed) changes_ = *std::move(before_);
     changes_.of_transaction.clear();

@@ -47,6 +47,8 @@ class Settings {
     /// Incremented whenever a value may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
+    /// Until `end_transaction`, a new default isolation level has no effect. Idempotent.
+    void begin_transaction();
     /// Commits or rolls back the changes made since the last call.
     void end_transaction(bool is_committed);
     /// These two are for savepoints.
@@ -70,6 +72,8 @@ class Settings {
     Changes changes_;
     /// The values before the open transaction's first change.
     std::optional<Changes> before_;
+    /// The default isolation level when the open transaction began.
+    std::optional<std::string> isolation_at_begin_;
     std::vector<std::optional<std::string>> reported_;
     std::uint64_t version_ = 1;
     std::uint64_t reported_version_ = 0;
