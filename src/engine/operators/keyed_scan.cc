@@ -11,6 +11,7 @@
 #include <duckdb/planner/operator/logical_column_data_get.hpp>
 #include <duckdb/planner/operator/logical_delete.hpp>
 #include <duckdb/planner/operator/logical_filter.hpp>
+#include <duckdb/planner/operator/logical_materialized_cte.hpp>
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/planner_extension.hpp>
@@ -18,6 +19,7 @@
 #include "base/assert.h"
 #include "base/sorted.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "functions/corrected_functions.h"
 #include "functions/sort_key_aggregates.h"
 #include "operators/assigned_values.h"
@@ -344,6 +346,15 @@ void return_deleted(duckdb::LogicalDelete& remove) {
     }
 }
 
+/// As in PostgreSQL, NOT MATERIALIZED is ignored if the query is volatile or locks rows, because
+/// each reference would otherwise get different rows.
+void materialize_if_volatile(duckdb::LogicalMaterializedCTE& with) {
+    if (with.materialize != duckdb::CTEMaterialize::CTE_MATERIALIZE_NEVER) return;
+    for_each_expression(*with.children.at(0), [&](const BoundPtr& part) {
+        if (part->IsVolatile()) with.materialize = duckdb::CTEMaterialize::CTE_MATERIALIZE_ALWAYS;
+    });
+}
+
 void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOperator>& plan,
               std::vector<LogicalOperator*>& above) {
     place_row_locks(input.context, plan, above);
@@ -366,6 +377,8 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
     above.push_back(plan.get());
     for (auto& child : plan->children) put_rows(input, child, above);
     above.pop_back();
+    if (plan->type == duckdb::LogicalOperatorType::LOGICAL_MATERIALIZED_CTE)
+        materialize_if_volatile(plan->Cast<duckdb::LogicalMaterializedCTE>());
 }
 
 void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& statement) {

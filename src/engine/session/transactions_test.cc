@@ -187,6 +187,11 @@ TEST_CASE_FIXTURE(TwoSessions, "without locks, one of two that select a row FOR 
               "FOR UPDATE SKIP LOCKED) RETURNING id") == "2\n");
 }
 
+TEST_CASE_FIXTURE(TwoSessions, "a volatile WITH query runs once despite NOT MATERIALIZED") {
+    CHECK(ann("WITH w AS NOT MATERIALIZED (SELECT random() r FROM t) "
+              "SELECT count(*) FROM w a JOIN w b USING (r)") == "3\n");
+}
+
 TEST_CASE_FIXTURE(TwoSessions, "rows that cannot be locked are refused") {
     run_all(ann, {"CREATE TEMP VIEW v AS FROM t"});
     for (const std::string query : {"SELECT DISTINCT n FROM t", "SELECT n FROM t GROUP BY n",
