@@ -56,7 +56,6 @@ void number_batch(MutableBytes batch, const ProducerIdentity& identity, std::int
 /// The batches waiting to be sent or retried, in order. The last one may still accept records.
 struct BatchQueue {
     std::string topic;
-    TopicId topic_id = {};  ///< Zero unless `Producer::pin_topic` was called.
     std::int32_t partition = 0;
     std::deque<PendingBatchPtr> waiting;
     std::uint32_t in_flight = 0;

@@ -45,10 +45,7 @@ protocol::ProduceRequest request_of(const RequestBatches& request_batches,
     for (const RequestBatches::Item& item : request_batches.items) {
         const auto [place, is_new] =
             places.try_emplace(item.queue->topic, request.topic_data.size());
-        if (is_new) {
-            request.topic_data.emplace_back().name = item.queue->topic;
-            request.topic_data.back().topic_id = item.queue->topic_id;
-        }
+        if (is_new) request.topic_data.emplace_back().name = item.queue->topic;
         const auto token = static_cast<std::uint32_t>(externals.size());
         request.topic_data[place->second].partition_data.push_back(
             {.index = item.queue->partition,
@@ -64,19 +61,16 @@ using Outcomes = std::vector<Result<Offset>>;
 Outcomes outcomes_of(const RequestBatches& request_batches,
                      const protocol::ProduceResponse& response) {
     std::map<std::pair<std::string_view, std::int32_t>, std::size_t> places;
-    std::map<TopicId, std::string_view> names;
     for (std::size_t i = 0; i < request_batches.items.size(); ++i) {
         const BatchQueue& queue = *request_batches.items[i].queue;
         places[{queue.topic, queue.partition}] = i;
-        if (queue.topic_id != TopicId()) names[queue.topic_id] = queue.topic;
     }
     Outcomes outcomes(request_batches.items.size(),
                       unexpected(Error{.kind = ErrorKind::kBadResponse,
                                        .detail = "Produce: the response omits a partition"}));
     for (const auto& topic : response.responses) {
-        const std::string_view name = topic.name.empty() ? names[topic.topic_id] : topic.name;
         for (const auto& partition : topic.partition_responses) {
-            const auto place = places.find({name, partition.index});
+            const auto place = places.find({topic.name, partition.index});
             if (place == places.end()) continue;
             if (partition.error_code == ErrorCode::kNone) {
                 outcomes[place->second] = Offset{partition.base_offset};
@@ -192,14 +186,12 @@ class Producer::Impl final : public TransactionalSender {
     port::Task<void> close();
     [[nodiscard]] std::uint64_t undelivered_records() const { return undelivered_records_; }
     [[nodiscard]] Transactions* transactions() { return transactions_.get(); }
-    void pin_topic(std::string_view topic, TopicId id) { topic_state(topic).pinned_id = id; }
 
   private:
     struct TopicState {
         std::unique_ptr<Partitioner> partitioner;
         std::map<std::int32_t, std::unique_ptr<BatchQueue>> queues;
         bool is_learning = false;
-        TopicId pinned_id = {};
     };
     struct NodeState {
         std::uint32_t in_flight = 0;
@@ -304,7 +296,6 @@ BatchQueue& Producer::Impl::queue_of(TopicState& topic, std::string_view name,
     if (queue == nullptr) {
         queue = std::make_unique<BatchQueue>();
         queue->topic = name;
-        queue->topic_id = topic.pinned_id;
         queue->partition = partition;
     }
     return *queue;
@@ -668,10 +659,6 @@ port::Task<Result<Outcomes>> Producer::Impl::exchange(ConnectionPtr connection,
         request.transactional_id = transactions_->id();
         options.version_max = transactions_->produce_version_max();
     }
-    const auto has_id = [](const auto& topic) { return topic.topic_id != TopicId(); };
-    if (options.version_max == kLastWithNames && std::ranges::all_of(request.topic_data, has_id)) {
-        options.version_max = kLastWithNames + 1;
-    }
     request.acks = static_cast<std::int16_t>(config_.acks);
     request.timeout_ms = wire_ms(cluster_.config().request_timeout);
     const auto context = config_.tracer == nullptr ? std::nullopt : config_.tracer->begin();
@@ -699,14 +686,6 @@ void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {
     const bool is_first = queue.in_flight == 0 &&
                           (queue.waiting.empty() || queue.waiting.front()->number > batch.number);
     switch (error.code) {
-        case ErrorCode::kUnknownTopicId:
-            // A retry helps only if the leader has not yet learned of the topic.
-            if (const TopicInfoPtr known = cluster_.known_topic(queue.topic);
-                known != nullptr && known->id != queue.topic_id) {
-                error.detail = "topic " + queue.topic + " was deleted and created again";
-                return fail(queue, batch, error);
-            }
-            break;
         case ErrorCode::kOutOfOrderSequenceNumber:
             // Either an earlier batch failed and will be retried first, or the broker has lost this
             // producer's state.
@@ -788,9 +767,6 @@ Producer::~Producer() = default;
 
 void Producer::start() {
     impl_->start();
-}
-void Producer::pin_topic(std::string_view topic, TopicId id) {
-    impl_->pin_topic(topic, id);
 }
 Result<bool> Producer::try_send(const ProducerRecord& record) {
     return impl_->try_send(record);

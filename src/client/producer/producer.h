@@ -116,11 +116,6 @@ class Producer {
     ~Producer();
 
     void start();
-    /// Addresses the topic by its id (KIP-516), so that no record goes to a later topic of the same
-    /// name: it fails with UNKNOWN_TOPIC_ID instead. Call it before the first record. It has
-    /// no effect if other topics are not pinned, if the broker lacks Produce 13, or in transactions
-    /// without KIP-890.
-    void pin_topic(std::string_view topic, TopicId id);
     /// Copies the record into a batch if there is buffer space and the topic's metadata is cached.
     /// If this returns false, call `ready`. An error means that the record can never be sent.
     [[nodiscard]] Result<bool> try_send(const ProducerRecord& record);
