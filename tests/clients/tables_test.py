@@ -120,12 +120,10 @@ def test_a_commit_does_not_wait_for_a_transaction_that_another_client_keeps_open
             connection.execute("INSERT INTO held VALUES (3)")
             connection.execute("INSERT INTO free VALUES (3)")
         assert connection.execute("SELECT id FROM free").fetchall() == [(3,)]
-        assert connection.execute("SELECT id FROM held").fetchall() == []
+        assert connection.execute("SELECT id FROM held ORDER BY id").fetchall() == [(2,), (3,)]
+        assert connection.execute("DELETE FROM held WHERE id = 2").rowcount == 1
         producer.commit_transaction(PATIENCE_S)
-        # The end of a transaction is in its partitions soon after the answer.
-        while len(rows := connection.execute("SELECT id FROM held ORDER BY id").fetchall()) == 0:
-            pass
-        assert rows == [(1,), (2,), (3,)]
+        assert connection.execute("SELECT id FROM held ORDER BY id").fetchall() == [(1,), (3,)]
 
 
 def test_a_transaction_over_two_tables_is_one(node):

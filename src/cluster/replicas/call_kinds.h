@@ -10,7 +10,7 @@ enum CallKind : std::uint16_t {
     // Handled by this module.
     kIntroduce = 1,   ///< IntroductionRecord in both directions
     kLeadership = 2,  ///< LeadershipRecord, with an empty response
-    // Handled by control/controller_calls.cc, except 100 and 107, which kafka/gateway handles.
+    // Handled by control/controller_calls.cc, except 100, 107 and 109 (kafka/gateway).
     kClientCall = 100,
     kRegistrationCall = 101,
     kProducerIdsCall = 102,
@@ -19,11 +19,16 @@ enum CallKind : std::uint16_t {
     kRecordsCall = 105,
     kAppendCall = 106,
     kInnerCall = 107,
-    kSurveyCall = 108,  ///< control/replica_survey
+    kSurveyCall = 108,   ///< control/replica_survey
+    kBatchesCall = 109,  ///< control/batch_calls
     // Handled by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
     kBatchTimesCall = 203,  ///< coordinators/batch_times
+    // Handled by snapshots/snapshots.
+    kClockCall = 210,
+    kCutsCall = 211,
+    kPushCall = 212,
     // Handled by the module that the name or comment indicates.
     kSqlCall = 300,
     kTreeCall = 301,         ///< ledger/replica_trees
@@ -51,9 +56,13 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kAppendCall:
         case kInnerCall:
         case kSurveyCall:
+        case kBatchesCall:
         case kJoinCall:
         case kMarkersCall:
         case kBatchTimesCall:
+        case kClockCall:
+        case kCutsCall:
+        case kPushCall:
         case kSqlCall:
         case kTreeCall:
         case kCountersignCall:

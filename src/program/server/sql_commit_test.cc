@@ -19,6 +19,7 @@
 #include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
 #include "node/engine_directories.h"
+#include "partition/commit_times.h"
 #include "protocol/messages/list_transactions.h"
 #include "sim/run_task.h"
 #include "supervisor/commits/committer.h"
@@ -57,7 +58,7 @@ struct CommitterCluster {
                   .append = std::bind_front(&broker::Broker::append, &node),
                   .has_produce_quota = [this](CoreId, const access::Caller&) { return has_quota; }};
         names.emplace(core().shared);
-        committer.emplace(core(), access, *names);
+        committer.emplace(core(), access, *names, observed);
         REQUIRE(finish(start("first")) == "done");
     }
     ~CommitterCluster() {
@@ -158,6 +159,7 @@ struct CommitterCluster {
     nodes_testing::Nodes nodes;
     InternalAccess access;
     std::optional<TransactionNames> names;
+    ObservedTimes observed{1};
     std::optional<Committer> committer;
     std::deque<RowCommit> commits;
     int client_count = 0;
@@ -223,10 +225,49 @@ TEST_CASE("a commit that needs two batches in one partition is atomic") {
     CHECK(cluster.metric("batch_commits_total") == 0);
 }
 
+TEST_CASE("a commit is stamped above what its node has read, whichever node leads") {
+    CommitterCluster cluster;
+    const auto has_passed = [&](HybridTime read, std::int32_t number) {
+        const node::TopicView& topic = *cluster.core().view->find(std::string_view("t"));
+        return std::ranges::any_of(std::vector{1, 2, 3}, [&](std::int32_t node) {
+            node::Core& owner =
+                *cluster.nodes.program(node).node->cores()[topic.owner(number).value];
+            const auto log = owner.shard.find(topic.topic->id, PartitionId(number));
+            return log->leadership().is_here && log->commit_times().index().latest() > read;
+        });
+    };
+    for (const std::int32_t number : {0, 1, 2}) {
+        // No clock is that far yet.
+        const HybridTime read = cluster.observed.latest() + seconds(60).ns;
+        cluster.observed.observe(CoreId(0), read);
+        const RowCommit& commit = cluster.start("row" + std::to_string(number), {{"t", number}});
+        REQUIRE(cluster.finish(commit) == "done");
+        CHECK(commit.appended.runs.size() == 1);
+        CHECK(has_passed(read, number));
+        CHECK(cluster.observed.latest() > read);
+    }
+}
+
 port::Task<void> stream_rows(TopicWriter* writer, RowCommit* commit) {
     const auto done = co_await writer->write(&commit->message);
     if (commit->message.is_commit) co_await writer->close();
     commit->outcome = done ? "done" : done.error().message;
+}
+
+TEST_CASE("a commit does not wait for an open transaction in its partitions") {
+    CommitterCluster cluster;
+    TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
+    const auto write = [&](std::string key, bool is_commit) {
+        RowCommit& commit = cluster.prepare(std::move(key), {{"t", 0}, {"t", 1}, {"t", 2}});
+        commit.message.is_commit = is_commit;
+        cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
+        return cluster.finish(commit);
+    };
+    CHECK(write("open", false) == "done");
+    cluster.nodes.world.run_for(milliseconds(200));
+    CHECK(cluster.finish(cluster.start("behind"), milliseconds(200)) == "done");
+    CHECK(cluster.finish(cluster.start("batch", {{"t", 1}}), milliseconds(200)) == "done");
+    CHECK(write("last", true) == "done");
 }
 
 /// Returns the outcome of a write in two messages, between which one leader loses power.

@@ -39,7 +39,7 @@ struct RunningNode {
                   .append = std::bind_front(&broker::Broker::append, node.get()),
                   .has_produce_quota = [](CoreId, const access::Caller&) { return false; }};
         for (node::Core* const core : node->cores()) {
-            committers.push_back(std::make_unique<Committer>(*core, access, *names));
+            committers.push_back(std::make_unique<Committer>(*core, access, *names, observed));
         }
     }
     ~RunningNode() {
@@ -77,6 +77,7 @@ struct RunningNode {
     std::string failure;
     InternalAccess access;
     std::optional<TransactionNames> names;
+    ObservedTimes observed{2};
     std::vector<std::unique_ptr<Committer>> committers;  ///< by core
 };
 
@@ -160,13 +161,14 @@ class FarLog {
     std::optional<remote::RemoteLog> log_;
 };
 
-std::vector<std::string> values_in(contract::Log& log, const contract::TopicPtr& topic) {
+std::vector<std::string> values_in(contract::Log& log, const contract::TopicPtr& topic,
+                                   const std::optional<contract::Snapshot>& snapshot = {}) {
     std::vector<std::string> values;
-    const auto ranges = log.ranges(std::vector{topic});
-    REQUIRE(ranges.has_value());
+    const auto cuts = log.ranges_at(std::vector{topic}, snapshot);
+    REQUIRE(cuts.has_value());
     for (std::int32_t p = 0; p < topic->partition_count; ++p) {
         const auto cursor =
-            log.read({.topic = topic, .partition = p, .range = ranges->at(0).at(p)});
+            log.read({.topic = topic, .partition = p, .range = cuts->ranges.at(0).at(p)});
         for (;;) {
             const auto records = cursor->next();
             REQUIRE_MESSAGE(records.has_value(), records.error().message);
@@ -306,6 +308,48 @@ TEST_CASE("a large write is seen as a whole or not at all") {
     fill(*writer);
     REQUIRE(writer->commit());
     CHECK(values_in(*log, topic).size() == 300);
+}
+
+TEST_CASE("commits behind an open transaction are read at once, and old snapshots repeat") {
+    RunningNode node;
+    FarLog log(node);
+    const contract::TopicPtr topic = make_topic(*log, "events", "2");
+    const std::string large(600'000, 'x');
+    const auto open = log->write();
+    // The third message gets its response only when the first two are in the log.
+    for (int i = 0; i < 4; ++i)
+        REQUIRE(open->add({{.topic = topic, .partition = 0, .value = large}}));
+    const contract::Snapshot before = log->ranges_at({}, {}).value().snapshot;
+
+    const auto writer = log->write();
+    REQUIRE(writer->add({{.topic = topic, .partition = 0, .value = "a"},
+                         {.topic = topic, .partition = 1, .value = "b"}}));
+    REQUIRE(writer->commit());
+    REQUIRE(writer->appended().size() == 2);
+    const contract::SnapshotRanges during = log->ranges_at(std::vector{topic}, {}).value();
+    const contract::OffsetRange& cut = during.ranges.at(0).at(0);
+    REQUIRE(cut.excluded.size() == 1);
+    CHECK(cut.stable_end() == 0);
+    const auto cursor = log->read({.topic = topic, .partition = 0, .range = cut});
+    const contract::RecordsPtr records = cursor->next().value();
+    REQUIRE(records != nullptr);
+    CHECK(records->all().front().offset == writer->appended().front().first);
+    CHECK(records->all().front().producer != contract::kNoTransaction);
+
+    REQUIRE(open->commit());
+    CHECK(values_in(*log, topic, before).empty());
+    CHECK(values_in(*log, topic, during.snapshot) == std::vector<std::string>{"a", "b"});
+    CHECK(values_in(*log, topic).size() == 6);
+}
+
+TEST_CASE("an engine cannot raise a clock with a snapshot in the future") {
+    RunningNode node;
+    FarLog log(node);
+    const contract::TopicPtr topic = make_topic(*log, "events", "1");
+    constexpr std::int64_t kYear2200 = 7'258'118'400'000'000'000;
+    const auto cuts = log->ranges_at(std::vector{topic}, contract::Snapshot{.time_ns = INT64_MAX});
+    CHECK(cuts.value().snapshot.time_ns < kYear2200);
+    CHECK(node.observed.latest().value < kYear2200);
 }
 
 TEST_CASE("times lead to offsets, and what is not there is told") {

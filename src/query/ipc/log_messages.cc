@@ -43,34 +43,48 @@ contract::Error error_in(const Failed& message) {
             .position = static_cast<std::uint32_t>(std::max(message.position, 0))};
 }
 
-RangeList to_message(const TopicRanges& ranges) {
+RangeList to_message(const contract::SnapshotRanges& cuts) {
     RangeList message;
-    for (const auto& partitions : ranges) {
+    message.snapshot_time = cuts.snapshot.time_ns;
+    message.unpolled_nodes = cuts.snapshot.unpolled_nodes;
+    for (const auto& partitions : cuts.ranges) {
         auto& topic = message.topics.emplace_back();
         for (const contract::OffsetRange& range : partitions) {
             topic.partitions.push_back({.first = range.first,
                                         .end = range.end,
                                         .record_count = range.record_count.value_or(-1),
                                         .epoch = range.epoch,
-                                        .is_remote = range.is_remote});
+                                        .is_remote = range.is_remote,
+                                        .compacted_end = range.compacted_end,
+                                        .has_commit_times = range.has_commit_times});
+            for (const auto& [first, producer] : range.excluded) {
+                topic.partitions.back().excluded.push_back({.first = first, .producer = producer});
+            }
         }
     }
     return message;
 }
 
-TopicRanges ranges_in(const RangeList& message) {
-    TopicRanges ranges;
+contract::SnapshotRanges ranges_in(const RangeList& message) {
+    contract::SnapshotRanges cuts;
+    cuts.snapshot = {.time_ns = message.snapshot_time, .unpolled_nodes = message.unpolled_nodes};
     for (const auto& topic : message.topics) {
-        auto& partitions = ranges.emplace_back();
+        auto& partitions = cuts.ranges.emplace_back();
         for (const auto& range : topic.partitions) {
             partitions.push_back({.first = range.first,
                                   .end = range.end,
                                   .epoch = range.epoch,
-                                  .is_remote = range.is_remote});
+                                  .is_remote = range.is_remote,
+                                  .compacted_end = range.compacted_end,
+                                  .has_commit_times = range.has_commit_times});
             if (range.record_count >= 0) partitions.back().record_count = range.record_count;
+            for (const auto& one : range.excluded) {
+                partitions.back().excluded.push_back(
+                    {.first = one.first, .producer = one.producer});
+            }
         }
     }
-    return ranges;
+    return cuts;
 }
 
 contract::TopicPtr topic_in(const TopicList::TopicData& message) {
@@ -99,7 +113,8 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
                    .inputs = text_in(message.live_inputs),
                    .error = text_in(message.live_error),
                    .is_own = message.is_own,
-                   .owner = text_in(message.live_owner)};
+                   .owner = text_in(message.live_owner),
+                   .is_copy = message.is_copy};
     topic->authors = text_in(message.authors);
     topic->needs_hashed_claims = message.needs_hashed_claims;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {

@@ -16,10 +16,8 @@ namespace dlog::ipc {
 [[nodiscard]] Failed to_message(const contract::Error& error);
 [[nodiscard]] contract::Error error_in(const Failed& message);
 
-/// Offset ranges, indexed by topic and then by partition, as `contract::Log::ranges` returns them.
-using TopicRanges = std::vector<std::vector<contract::OffsetRange>>;
-[[nodiscard]] RangeList to_message(const TopicRanges& ranges);
-[[nodiscard]] TopicRanges ranges_in(const RangeList& message);
+[[nodiscard]] RangeList to_message(const contract::SnapshotRanges& cuts);
+[[nodiscard]] contract::SnapshotRanges ranges_in(const RangeList& message);
 
 /// Also parses the topic's schema. Invalid schemas are rejected when set, and are treated as
 /// absent.

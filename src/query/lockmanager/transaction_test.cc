@@ -184,7 +184,7 @@ TEST_CASE("a wait ends at its timeout, at an interrupt, and leaves the queue") {
     CHECK(cluster.lock(cluster.begin(cluster.third), {"a"}, kNoWait) == "granted");
 }
 
-TEST_CASE("a key counts as locked until its record is below the last stable offset") {
+TEST_CASE("a key counts as locked while an open transaction has written it, but not behind one") {
     LockCluster cluster;
     cluster.write("deleted", "1");
     cluster.write("old", "1");
@@ -209,7 +209,8 @@ TEST_CASE("a key counts as locked until its record is below the last stable offs
     cluster.write("deleted", std::nullopt);
     Client& rows = cluster.begin(cluster.follower);
     CHECK(cluster.lock(rows, {"old", "absent"}, kNoWait) == "granted");
-    CHECK(cluster.lock(rows, {"deleted"}, kNoWait) == "55P03");
+    CHECK(cluster.lock(rows, {"deleted"}, kNoWait) == "granted");
+    CHECK(cluster.lock(rows, {"open"}, kNoWait) == "55P03");
     cluster.end(rows);
     Client& table = cluster.begin(cluster.third);
     Client& waiter = cluster.begin(cluster.follower);

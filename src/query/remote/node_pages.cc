@@ -30,48 +30,61 @@ TopicId id_of(const contract::Topic& topic) {
 }
 
 contract::OffsetRange offsets_of(const shm::Range& range) {
-    contract::OffsetRange found{.first = range.first, .end = range.end, .epoch = range.epoch};
+    contract::OffsetRange found{.first = range.first,
+                                .end = range.end,
+                                .epoch = range.epoch,
+                                .compacted_end = range.compacted_end,
+                                .has_commit_times = range.has_commit_times};
     if (range.record_count >= 0) found.record_count = range.record_count;
     return found;
 }
 
 }  // namespace
 
-std::optional<shm::Range> NodePages::find(const contract::Topic& topic, std::int32_t partition,
+std::optional<shm::Range> NodePages::find(TopicId topic, std::int32_t partition,
                                           Instant now) const {
-    const TopicId id = id_of(topic);
     for (std::size_t core = 0; core < memory_.size() / shm::kCoreBytes; ++core) {
-        if (auto range = shm::page_in(memory_, core).read(id, partition, now)) return range;
+        if (auto range = shm::page_in(memory_, core).read(topic, partition, now)) {
+            // The transaction may be committed and acknowledged. Only its coordinator knows.
+            return range->has_open_transaction ? std::nullopt : range;
+        }
     }
     return std::nullopt;
 }
 
-/// A transaction has records in all its partitions before its first marker is written. A partition
-/// without an open transaction therefore includes each one that was visible anywhere before.
+/// The entries are a snapshot without a timestamp:
+/// 1. Each is read twice. If none has changed, all were current at the instant between the passes.
+/// 2. A transaction has published records in all its partitions before it commits. None was open at
+///    that instant, so each committed one is in the ranges of all its partitions.
 std::optional<std::vector<std::vector<contract::OffsetRange>>> NodePages::ranges(
-    std::span<const contract::TopicPtr> topics, bool must_be_settled) const {
-    // Read the clock once, before any lookup. The result only has to include writes that were
-    // acknowledged before this instant.
-    const Instant now = monotonic_now();
+    std::span<const contract::TopicPtr> topics) const {
+    const Instant began = monotonic_now();
     std::vector<std::vector<contract::OffsetRange>> ranges;
     for (const contract::TopicPtr& topic : topics) {
-        if (topic->partition_count != 1) return std::nullopt;
-        const std::optional<shm::Range> range = find(*topic, 0, now);
-        if (!range || (must_be_settled && range->has_open_transaction)) return std::nullopt;
-        ranges.push_back({offsets_of(*range)});
+        const TopicId id = id_of(*topic);
+        auto& partitions = ranges.emplace_back();
+        for (std::int32_t partition = 0; partition < topic->partition_count; ++partition) {
+            const std::optional<shm::Range> range = find(id, partition, began);
+            if (!range) return std::nullopt;
+            partitions.push_back(offsets_of(*range));
+        }
     }
-    // A whole transaction may have run between two lookups. If it has, an earlier one has changed.
-    for (std::size_t i = 0; must_be_settled && i + 1 < topics.size(); ++i) {
-        const std::optional<shm::Range> again = find(*topics[i], 0, now);
-        if (!again || again->has_open_transaction || again->end != ranges[i][0].end)
-            return std::nullopt;
+    if (ranges.size() == 1 && ranges.front().size() == 1) return ranges;
+    const Instant between = monotonic_now();
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        const TopicId id = id_of(*topics[i]);
+        std::int32_t partition = 0;
+        for (const contract::OffsetRange& first : ranges[i]) {
+            const std::optional<shm::Range> again = find(id, partition++, between);
+            if (!again || again->end != first.end) return std::nullopt;
+        }
     }
     return ranges;
 }
 
 std::optional<contract::OffsetRange> NodePages::range_of(const contract::Topic& topic,
                                                          std::int32_t partition) const {
-    return find(topic, partition, monotonic_now()).transform(offsets_of);
+    return find(id_of(topic), partition, monotonic_now()).transform(offsets_of);
 }
 
 }  // namespace dlog::remote

@@ -23,18 +23,18 @@ class NodePages {
         return shm::page_in(memory_, core).topics_version();
     }
     /// Like `contract::Log::ranges`, but without a privilege check. Returns nullopt if the caller
-    /// must query the node instead. With `must_be_settled`, the result includes every transaction
-    /// that it or any earlier read shows in some partition.
+    /// must query the node instead.
     [[nodiscard]] std::optional<std::vector<std::vector<contract::OffsetRange>>> ranges(
-        std::span<const contract::TopicPtr> topics, bool must_be_settled) const;
+        std::span<const contract::TopicPtr> topics) const;
 
     /// Like `ranges`, for one partition.
     [[nodiscard]] std::optional<contract::OffsetRange> range_of(const contract::Topic& topic,
                                                                 std::int32_t partition) const;
 
   private:
-    [[nodiscard]] std::optional<shm::Range> find(const contract::Topic& topic,
-                                                 std::int32_t partition, Instant now) const;
+    /// Returns nullopt unless the partition has a valid entry and no open transaction.
+    [[nodiscard]] std::optional<shm::Range> find(TopicId topic, std::int32_t partition,
+                                                 Instant now) const;
 
     ByteView memory_;
 };

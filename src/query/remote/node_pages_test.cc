@@ -10,7 +10,7 @@
 namespace dlog::remote {
 namespace {
 
-TEST_CASE("the page serves a settled snapshot only without open transactions") {
+TEST_CASE("the page serves a snapshot only of partitions without open transactions") {
     std::vector<std::uint64_t> words(shm::kCoreBytes / sizeof(std::uint64_t));
     const MutableBytes memory(reinterpret_cast<MutableBytes::pointer>(words.data()),
                               shm::kCoreBytes);
@@ -29,14 +29,26 @@ TEST_CASE("the page serves a settled snapshot only without open transactions") {
 
     publish(1, 10, false);
     publish(2, 20, true);
-    CHECK(!pages.ranges(topics, true));
-    CHECK(!pages.ranges({&topics[1], 1}, true));
-    CHECK(pages.ranges({&topics[1], 1}, false).value()[0][0].end == 20);
+    CHECK(!pages.ranges(topics));
+    CHECK(!pages.ranges({&topics[1], 1}));
+    CHECK(!pages.range_of(*topics[1], 0));
 
     publish(2, 23, false);
-    const auto settled = pages.ranges(topics, true).value();
+    const auto settled = pages.ranges(topics).value();
     CHECK(settled[0][0].end == 10);
     CHECK(settled[1][0].end == 23);
+
+    contract::Topic wide = *topics[1];
+    wide.partition_count = 2;
+    topics[1] = std::make_shared<contract::Topic>(wide);
+    CHECK(!pages.ranges(topics));
+    page.write({.topic = {.high = 0, .low = 2},
+                .end = 7,
+                .compacted_end = 5,
+                .partition = 1,
+                .until = Instant{INT64_MAX}});
+    CHECK(pages.ranges(topics).value().at(1).at(1).end == 7);
+    CHECK(pages.range_of(*topics[1], 1).value().compacted_end == 5);
 }
 
 }  // namespace

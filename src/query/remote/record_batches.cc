@@ -54,6 +54,8 @@ class BatchRecords final : public contract::Records {
         if (header.next_offset().value <= scan.range.first) return {};
         if (header.base_offset.value >= scan.range.end) return {};
         DLOG_TRY_ASSIGN(record::BatchReader reader, record::BatchReader::open(batch, scratch));
+        const std::int64_t producer =
+            header.is_transactional() ? header.producer_id.value : contract::kNoTransaction;
         record::Record record;
         for (;;) {
             DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
@@ -63,7 +65,8 @@ class BatchRecords final : public contract::Records {
                              .timestamp_ms = record.timestamp.ms,
                              .key = text_of(record.key),
                              .value = text_of(record.value),
-                             .headers = {}});
+                             .headers = {},
+                             .producer = producer});
             if (scan.needs_headers) add_headers(record.headers);
         }
         if (reader.header().is_compressed()) {

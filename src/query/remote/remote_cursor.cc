@@ -55,6 +55,9 @@ class RemoteCursor final : public contract::Cursor {
         question.partition = scan_.partition;
         question.first = scan_.range.first;
         question.end = scan_.range.end;
+        for (const auto& [first, producer] : scan_.range.excluded) {
+            question.excluded.push_back({.first = first, .producer = producer});
+        }
         next_.emplace(link_.ask(session_, question));
     }
 

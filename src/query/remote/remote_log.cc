@@ -163,17 +163,22 @@ void RemoteLog::note_read(std::span<const contract::TopicPtr> topics) {
 contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges(
     std::span<const contract::TopicPtr> topics) {
     if (has_read(topics)) {
-        if (auto shown = pages_.ranges(topics, topics.size() > 1)) return *std::move(shown);
+        if (auto shown = pages_.ranges(topics)) return *std::move(shown);
     }
-    return ask_ranges(topics, -1);
+    DLOG_TRY_ASSIGN(contract::SnapshotRanges cuts, request_ranges(topics, {}));
+    return std::move(cuts.ranges);
 }
 
-contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges_after(
-    std::span<const contract::TopicPtr> topics, std::span<const contract::TopicPtr> earlier) {
-    if (has_read(topics)) {
-        if (auto shown = pages_.ranges(topics, true)) return *std::move(shown);
+contract::Result<contract::SnapshotRanges> RemoteLog::ranges_at(
+    std::span<const contract::TopicPtr> topics, const std::optional<contract::Snapshot>& snapshot) {
+    ipc::FindRanges request;
+    request.needs_snapshot = true;
+    if (snapshot) {
+        // Nothing was committed before 1970, and the values up to 0 have other meanings.
+        request.snapshot_time = snapshot->time_ns < 0 ? 1 : snapshot->time_ns;
+        request.unpolled_nodes = snapshot->unpolled_nodes;
     }
-    return Log::ranges_after(topics, earlier);
+    return request_ranges(topics, std::move(request));
 }
 
 contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::TopicPtr& topic,
@@ -181,31 +186,31 @@ contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::Topi
     if (has_read({&topic, 1})) {
         if (const auto shown = pages_.range_of(*topic, partition)) return *shown;
     }
-    DLOG_TRY_ASSIGN(const auto ranges, ask_ranges({&topic, 1}, partition));
-    return ranges.at(0).at(static_cast<std::size_t>(partition));
+    ipc::FindRanges request;
+    request.partition = partition;
+    DLOG_TRY_ASSIGN(const auto cuts, request_ranges({&topic, 1}, std::move(request)));
+    return cuts.ranges.at(0).at(static_cast<std::size_t>(partition));
 }
 
-contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ask_ranges(
-    std::span<const contract::TopicPtr> topics, std::int32_t partition) {
-    ipc::FindRanges question;
-    question.partition = partition;
+contract::Result<contract::SnapshotRanges> RemoteLog::request_ranges(
+    std::span<const contract::TopicPtr> topics, ipc::FindRanges request) {
     for (const contract::TopicPtr& topic : topics) {
-        question.topics.push_back(topic->name);
-        question.ids.push_back(topic->id);
+        request.topics.push_back(topic->name);
+        request.ids.push_back(topic->id);
     }
-    const auto told = ask<ipc::RangeList>(link_, session_, question);
-    if (!told) {
+    const auto response = ask<ipc::RangeList>(link_, session_, request);
+    if (!response) {
         forget_topics();
-        return std::unexpected(told.error());
+        return std::unexpected(response.error());
     }
     note_read(topics);
-    ipc::TopicRanges ranges = ipc::ranges_in(told->message);
-    ranges.resize(topics.size());
+    contract::SnapshotRanges cuts = ipc::ranges_in(response->message);
+    cuts.ranges.resize(topics.size());
     // The topic may have gained partitions since the statement started.
     for (std::size_t i = 0; i < topics.size(); ++i) {
-        ranges[i].resize(static_cast<std::size_t>(topics[i]->partition_count));
+        cuts.ranges[i].resize(static_cast<std::size_t>(topics[i]->partition_count));
     }
-    return ranges;
+    return cuts;
 }
 
 contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::TopicPtr& topic,

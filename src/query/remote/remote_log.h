@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "contract/log.h"
+#include "ipc/messages/log.h"
 #include "remote/node_link.h"
 #include "remote/node_pages.h"
 #include "remote/remote_locks.h"
@@ -44,9 +45,9 @@ class RemoteLog final : public contract::Log {
                                       std::string_view topic) override;
     contract::Result<std::vector<std::vector<contract::OffsetRange>>> ranges(
         std::span<const contract::TopicPtr> topics) override;
-    contract::Result<std::vector<std::vector<contract::OffsetRange>>> ranges_after(
+    contract::Result<contract::SnapshotRanges> ranges_at(
         std::span<const contract::TopicPtr> topics,
-        std::span<const contract::TopicPtr> earlier) override;
+        const std::optional<contract::Snapshot>& snapshot) override;
     contract::Result<contract::OffsetRange> range_of(const contract::TopicPtr& topic,
                                                      std::int32_t partition) override;
     contract::Result<std::vector<std::int64_t>> first_at(const contract::TopicPtr& topic,
@@ -73,9 +74,9 @@ class RemoteLog final : public contract::Log {
     contract::Node* node() override { return node_.get(); }
 
   private:
-    /// Queries the node. A negative `partition` means all partitions.
-    contract::Result<std::vector<std::vector<contract::OffsetRange>>> ask_ranges(
-        std::span<const contract::TopicPtr> topics, std::int32_t partition);
+    /// Adds `topics` to the request, and sends it to the node.
+    contract::Result<contract::SnapshotRanges> request_ranges(
+        std::span<const contract::TopicPtr> topics, ipc::FindRanges request);
     NodeLink& link_;
     const std::int64_t session_;
     const NodePages pages_;

@@ -39,16 +39,17 @@ class RemoteWriter final : public contract::Writer {
         if (!is_open_) return;
         ipc::EndWrite end;
         end.writer = number_;
-        // Abort now, because an open transaction hides all later records from readers.
+        // Abort now, because an open transaction hides all later records from Kafka consumers.
         (void)ask<ipc::Done>(link_, session_, end);
     }
 
     contract::Result<void> add(std::vector<contract::NewRecord> records) override {
         for (contract::NewRecord& record : records) {
             DLOG_TRY(check(*record.topic));
+            // The commit keeps a record, whose timestamp is above all that the transaction read.
+            if (held_bytes_ > kBatchMax) DLOG_TRY(send_held(false));
             held_bytes_ += bytes_in(record);
             held_.push_back(std::move(record));
-            if (held_bytes_ > kBatchMax) DLOG_TRY(send_held(false));
         }
         return {};
     }

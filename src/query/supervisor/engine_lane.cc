@@ -1,4 +1,5 @@
 #include "supervisor/engine_lane.h"
+#include "supervisor/shared_services.h"
 
 #include <algorithm>
 #include <string_view>
@@ -39,7 +40,7 @@ EngineLane::EngineLane(node::Core& core, LaneParts parts, const EngineHome& home
       memory_(std::move(parts.memory)),
       notes_(std::move(parts.notes)),
       records_(shm::slots_in(memory_->bytes(), core.id().value)),
-      page_(core, shm::page_in(memory_->bytes(), core.id().value)),
+      page_(core, shm::page_in(memory_->bytes(), core.id().value), home.services.observed()),
       loans_(std::move(parts.lender), shm::notes_in(notes_->bytes(), core.id().value)),
       privileges_(std::move(privileges)),
       used_at_(core.ports.clock.now()) {}
@@ -197,26 +198,32 @@ void EngineLane::view_changed() {
 }
 
 void EngineLane::show_range(const std::string& topic, std::int32_t partition) {
+    // A wider table would displace the other entries of the page.
+    constexpr std::int32_t kShownPartitionsMax = 64;
     const node::TopicView* const known = core_.view->find(std::string_view(topic));
-    // Shared memory cannot provide a consistent snapshot across several partitions.
-    if (known == nullptr || (partition < 0 && known->partition_count() != 1)) return;
-    partition = std::max(partition, 0);
-    if (partition >= std::min<std::int32_t>(known->partition_count(), INT16_MAX) ||
-        !known->is_held(partition))
+    if (known == nullptr || (partition < 0 && known->partition_count() > kShownPartitionsMax))
         return;
-    core_.ports.spawn.spawn(show_range_at(this, &core_.other(known->owner(partition)),
-                                          known->topic->id, static_cast<std::int16_t>(partition)));
+    const std::int32_t count = std::min<std::int32_t>(known->partition_count(), INT16_MAX);
+    const std::int32_t end = partition < 0 ? count : std::min(partition + 1, count);
+    std::map<CoreId, std::vector<std::int16_t>> by_owner;
+    for (std::int32_t i = std::max(partition, 0); i < end; ++i) {
+        if (known->is_held(i)) by_owner[known->owner(i)].push_back(static_cast<std::int16_t>(i));
+    }
+    for (auto& [owner, partitions] : by_owner) {
+        core_.ports.spawn.spawn(
+            show_range_at(this, &core_.other(owner), known->topic->id, std::move(partitions)));
+    }
 }
 
 port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, TopicId topic,
-                                           std::int16_t partition) {
+                                           std::vector<std::int16_t> partitions) {
     const port::Gate::Hold hold = self->work_.enter();
-    co_await node::on(&self->core_, owner, [self, topic, partition](node::Core& there) {
+    co_await node::on(&self->core_, owner, [&](node::Core& there) {
         const std::shared_ptr<EngineLane>& lane = self->home_.lanes[there.id().value];
         // Check that the core is still connected to the same engine process. A newer process may
         // have different privileges.
-        if (lane != nullptr && lane->memory_ == self->memory_)
-            lane->page_.show_range(topic, partition);
+        if (lane == nullptr || lane->memory_ != self->memory_) return;
+        for (const std::int16_t partition : partitions) lane->page_.show_range(topic, partition);
     });
 }
 

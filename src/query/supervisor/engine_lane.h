@@ -149,7 +149,7 @@ class EngineLane {
     [[nodiscard]] bool receive_start(const ipc::Started& started);
     static port::Task<void> run_questions(EngineLane* self);
     static port::Task<void> show_range_at(EngineLane* self, node::Core* owner, TopicId topic,
-                                          std::int16_t partition);
+                                          std::vector<std::int16_t> partitions);
 
     node::Core& core_;
     const EngineHome& home_;

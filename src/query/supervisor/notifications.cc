@@ -57,14 +57,14 @@ std::int32_t sender_of(record::RecordHeaders headers) {
     return process;
 }
 
-/// Returns the topic's last stable offset.
-port::Task<client::Result<std::int64_t>> find_end(InternalClient* client, Instant deadline) {
+/// Returns the topic's last stable offset, or its high watermark.
+port::Task<client::Result<std::int64_t>> find_end(InternalClient* client,
+                                                  client::Isolation isolation, Instant deadline) {
     const port::Gate::Hold hold = client->users().enter();
     std::vector<std::int32_t> partitions = {0};
-    DLOG_CO_TRY_ASSIGN(const auto ends,
-                       co_await client::list_offsets(client->cluster(), topic_name(),
-                                                     std::move(partitions), client::kLatestOffset,
-                                                     deadline, client::Isolation::kReadCommitted));
+    DLOG_CO_TRY_ASSIGN(const auto ends, co_await client::list_offsets(
+                                            client->cluster(), topic_name(), std::move(partitions),
+                                            client::kLatestOffset, deadline, isolation));
     co_return ends.at(0).offset.value;
 }
 
@@ -99,7 +99,8 @@ port::Task<contract::Result<void>> Notifications::listen(ListenerPtr listener, s
             "a session can listen on at most " + std::to_string(kChannelsMax) + " channels");
     }
     const EndAtInterrupt watch(*client);
-    const auto end = co_await find_end(client, client->cluster().default_deadline());
+    const auto end = co_await find_end(client, client::Isolation::kReadCommitted,
+                                       client->cluster().default_deadline());
     if (!end) co_return std::unexpected(client->error_of(end.error()));
     listener->channels.emplace(channel, *end);
     by_channel_[channel].insert(listener);
@@ -141,7 +142,8 @@ port::Task<void> Notifications::catch_up(InternalClient* client) {
     port::Clock& clock = core_.ports.clock;
     const Instant deadline = clock.now() + kCatchUpMax;
     if (topic_id().empty()) co_return;
-    const auto end = co_await find_end(client, deadline);
+    // A commit returns even if an earlier, still open transaction hides it from the follower.
+    const auto end = co_await find_end(client, client::Isolation::kReadUncommitted, deadline);
     while (end && follower_ != nullptr && follower_->position < *end &&
            co_await moved_.wait_until(clock, deadline)) {
     }

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include "metadata/features.h"
+#include "partition/commit_times.h"
 #include "partition/committed_range.h"
 
 namespace dlog::supervisor {
@@ -17,18 +19,19 @@ void SharedMemoryWriter::show_range(TopicId topic, std::int16_t number) {
     const std::size_t place = shm::Page::place_of(topic, number);
     const auto known = followers_.find(place);
     if (known != followers_.end() && !known->second.follows(partition)) followers_.erase(known);
-    followers_.try_emplace(place, page_, partition).first->second.write();
+    followers_.try_emplace(place, *this, partition).first->second.write();
 }
 
-SharedMemoryWriter::Follower::Follower(shm::Page& page, const partition::PartitionPtr& partition)
-    : page_(page),
+SharedMemoryWriter::Follower::Follower(SharedMemoryWriter& writer,
+                                       const partition::PartitionPtr& partition)
+    : writer_(writer),
       unknown_{.topic = partition->key().topic_id,
                .partition = static_cast<std::int16_t>(partition->key().partition.value),
                .until = {}},
       partition_(partition) {}
 
 SharedMemoryWriter::Follower::~Follower() {
-    page_.write(unknown_);
+    writer_.page_.write(unknown_);
 }
 
 void SharedMemoryWriter::Follower::write() {
@@ -38,17 +41,21 @@ void SharedMemoryWriter::Follower::write() {
         // This node has no leader lease. The engine now requests the range from the node instead,
         // and such a request republishes it if this node becomes leader again.
         stop_listening();
-        return page_.write(unknown_);
+        return writer_.page_.write(unknown_);
     }
     const partition::CommittedRange range = partition::committed_range(*partition);
-    page_.write({.topic = unknown_.topic,
-                 .first = range.first.value,
-                 .end = range.end.value,
-                 .record_count = range.record_count.value_or(-1),
-                 .epoch = range.epoch.value,
-                 .has_open_transaction = range.end < partition->high_watermark(),
-                 .partition = unknown_.partition,
-                 .until = until});
+    writer_.observed_.observe(writer_.core_.id(), partition->commit_times().index().latest());
+    writer_.page_.write({.topic = unknown_.topic,
+                         .first = range.first.value,
+                         .end = range.end.value,
+                         .record_count = range.record_count.value_or(-1),
+                         .compacted_end = range.compacted_end.value,
+                         .epoch = range.epoch.value,
+                         .has_open_transaction = range.end < partition->high_watermark(),
+                         .has_commit_times = writer_.core_.view->state().feature_level() >=
+                                             metadata::kCommitTimesLevel,
+                         .partition = unknown_.partition,
+                         .until = until});
     if (!is_listening()) partition->bounds().add(*this);
 }
 

@@ -10,13 +10,15 @@
 #include "node/core.h"
 #include "partition/partition.h"
 #include "port/sync.h"
+#include "supervisor/commits/observed_times.h"
 
 namespace dlog::supervisor {
 
-/// Belongs to its core. `page` must outlive this object.
+/// Belongs to its core. `page` and `observed` must outlive this object.
 class SharedMemoryWriter {
   public:
-    SharedMemoryWriter(node::Core& core, shm::Page& page) : core_(core), page_(page) {
+    SharedMemoryWriter(node::Core& core, shm::Page& page, ObservedTimes& observed)
+        : core_(core), page_(page), observed_(observed) {
         show_version();
     }
     SharedMemoryWriter(const SharedMemoryWriter&) = delete;
@@ -33,7 +35,7 @@ class SharedMemoryWriter {
     /// Writes a partition's range whenever it changes.
     class Follower final : public port::Notifier::Listener {
       public:
-        Follower(shm::Page& page, const partition::PartitionPtr& partition);
+        Follower(SharedMemoryWriter& writer, const partition::PartitionPtr& partition);
         /// Invalidates the published range.
         ~Follower();
         [[nodiscard]] bool follows(const partition::PartitionPtr& partition) const {
@@ -44,7 +46,7 @@ class SharedMemoryWriter {
       private:
         void notified() override { write(); }
 
-        shm::Page& page_;
+        SharedMemoryWriter& writer_;
         /// An entry whose lease has already expired. Writing it invalidates the partition's
         /// published range.
         const shm::Range unknown_;
@@ -53,6 +55,7 @@ class SharedMemoryWriter {
 
     node::Core& core_;
     shm::Page& page_;
+    ObservedTimes& observed_;
     /// Keyed by `shm::Page::place_of`.
     std::map<std::size_t, Follower> followers_;
 };

@@ -10,15 +10,17 @@
 namespace dlog::supervisor {
 
 SharedServices::SharedServices(const std::vector<node::Core*>& cores, const InternalAccess& access,
-                               FindLanes find_lanes)
+                               Service& service, FindLanes find_lanes)
     : first_(*cores.front()),
+      service_(service),
       find_lanes_(std::move(find_lanes)),
       locks_(first_, access, [this](std::int32_t process) { return end_lock_holder(process); }),
       names_(first_.shared),
+      observed_(cores.size()),
       last_serial_(kClientSerialsMax) {
     for (node::Core* const core : cores) {
         notifications_.push_back(std::make_unique<Notifications>(*core, access));
-        committers_.push_back(std::make_unique<Committer>(*core, access, names_));
+        committers_.push_back(std::make_unique<Committer>(*core, access, names_, observed_));
     }
 }
 

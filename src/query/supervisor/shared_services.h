@@ -12,14 +12,15 @@
 #include "node/core.h"
 #include "port/task.h"
 #include "supervisor/commits/committer.h"
+#include "supervisor/commits/transaction_names.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/locks/advisory_locks.h"
 #include "supervisor/notifications.h"
-#include "supervisor/requests/transaction_names.h"
 
 namespace dlog::supervisor {
 
 class EngineLane;
+class Service;
 
 /// Outlives all sessions.
 class SharedServices {
@@ -27,15 +28,17 @@ class SharedServices {
     /// Returns a core's lanes. Must be called on that core.
     using FindLanes = std::function<std::vector<std::shared_ptr<EngineLane>>(CoreId)>;
 
-    /// `access` must outlive this object.
+    /// `access` and `service` must outlive this object.
     SharedServices(const std::vector<node::Core*>& cores, const InternalAccess& access,
-                   FindLanes find_lanes);
+                   Service& service, FindLanes find_lanes);
     SharedServices(const SharedServices&) = delete;
     SharedServices& operator=(const SharedServices&) = delete;
 
     /// The core to which `locks` belongs.
     [[nodiscard]] node::Core& first() const { return first_; }
+    [[nodiscard]] Service& service() const { return service_; }
     [[nodiscard]] AdvisoryLocks& locks() { return locks_; }
+    [[nodiscard]] ObservedTimes& observed() { return observed_; }
     [[nodiscard]] Committer& committer(CoreId core) const { return *committers_[core.value]; }
     [[nodiscard]] Notifications& notifications(CoreId core) { return *notifications_[core.value]; }
     [[nodiscard]] std::vector<std::shared_ptr<EngineLane>> lanes(CoreId core) const {
@@ -50,10 +53,12 @@ class SharedServices {
     [[nodiscard]] port::Task<void> end_lock_holder(std::int32_t process);
 
     node::Core& first_;
+    Service& service_;
     const FindLanes find_lanes_;
     AdvisoryLocks locks_;
     std::vector<std::unique_ptr<Notifications>> notifications_;  ///< by core
     TransactionNames names_;
+    ObservedTimes observed_;
     std::vector<std::unique_ptr<Committer>> committers_;  ///< by core
     std::mutex mutex_;
     std::int32_t last_serial_ = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "control/batch_calls.h"
 #include "control/controller_calls.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
@@ -12,6 +13,7 @@
 #include "kafka/core_affinity.h"
 #include "kafka/handshake.h"
 #include "kafka/internal_net.h"
+#include "kafka/internal_produce.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
@@ -131,7 +133,10 @@ std::vector<node::Call> Gateway::calls() {
              [](node::Core& core, Buffer question) {
                  return answer_client_call(&core, std::move(question));
              }},
-            {replicas::kInnerCall, answer_inner_call}};
+            {replicas::kInnerCall, answer_inner_call},
+            {replicas::kBatchesCall, [](node::Core& core, Buffer request) {
+                 return control::serve_batches_call(&core, std::move(request), produce_inner);
+             }}};
 }
 
 Task<std::optional<Buffer>> Gateway::answer_client_call(node::Core* core, Buffer question) {

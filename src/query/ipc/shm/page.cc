@@ -7,7 +7,7 @@ namespace dlog::shm {
 
 namespace {
 
-using Words = std::array<std::uint64_t, 7>;
+using Words = std::array<std::uint64_t, 8>;
 static_assert(sizeof(Words) == sizeof(Range) && std::is_trivially_copyable_v<Range>);
 
 }  // namespace

@@ -18,9 +18,11 @@ struct Range {
     std::int64_t first = 0;
     std::int64_t end = 0;
     std::int64_t record_count = -1;  ///< -1 if unknown without a scan
-    std::int32_t epoch = 0;          ///< leader epoch of the last record
-    /// The last stable offset, `end`, is below the high watermark.
+    std::int64_t compacted_end = 0;
+    std::int32_t epoch = 0;  ///< leader epoch of the last record
+    /// The last stable offset, `end`, is below the high watermark. The range is then no cut.
     bool has_open_transaction = false;
+    bool has_commit_times = false;
     std::int16_t partition = 0;
     /// Leader lease expiry (CLOCK_MONOTONIC). After it, another node may lead the partition.
     Instant until;
@@ -49,7 +51,7 @@ class Page {
     /// Linux/NUMA Systems", 2005).
     struct Place {
         std::atomic<std::uint64_t> sequence = 0;  ///< odd during a write
-        std::array<std::atomic<std::uint64_t>, 7> words = {};
+        std::array<std::atomic<std::uint64_t>, 8> words = {};
     };
     static_assert(std::atomic<std::uint64_t>::is_always_lock_free, "another process reads it");
 

@@ -11,10 +11,11 @@
 #include "base/sqlstate.h"
 #include "control/producer_ids.h"
 #include "coordination/transaction/transaction.h"
+#include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
+#include "supervisor/commits/stable_wait.h"
 #include "supervisor/commits/transaction.h"
 #include "supervisor/commits/unchanged_topics.h"
-#include "supervisor/commits/visibility.h"
 
 namespace dlog::supervisor {
 
@@ -97,14 +98,15 @@ port::Task<Committer::Committed> Committer::commit_batch(CommitContext* context,
         build_batches(commits, {.producer_id = producer.id, .producer_epoch = producer.epoch}, {});
     DLOG_ASSERT(batches.size() == 1, batches.size());
     CommitBatch& batch = batches.front();
-    CommitAttempt done = co_await deliver_batches(context, std::vector(1, &batch), "", kNever);
+    CommitAttempt done =
+        co_await deliver_batches(context, &observed_, std::vector(1, &batch), "", kNever);
     if (!coordination::transaction::is_exhausted(producer.epoch)) idempotent_.push_back(producer);
     if (!done) co_return std::unexpected(std::move(done).error().error);
     ++batch_commits_;
-    WrittenSpans written = {{batch.destination, batch.span}};
-    if (batch.span.is_keyed &&
-        !co_await await_visible(context, &written, {}, context->now() + kCommitStepTimeout)) {
-        co_return std::unexpected(not_visible());
+    const WrittenSpans written = {{batch.destination, batch.span}};
+    if (batch.span.is_keyed && !batch.span.is_stable &&
+        !co_await snapshots::are_snapshots_enabled(&context->core())) {
+        co_await await_stable(context, &written);
     }
     co_return locate_records(commits, 0, written, false);
 }
@@ -195,7 +197,7 @@ port::Task<void> Committer::attempt(CommitContext* context, std::vector<Member*>
     DLOG_ASSERT(members.size() == 1 || first.records.message->unchanged.empty());
     std::vector<const RoutedRecords*> commits;
     for (const Member* const member : members) commits.push_back(&member->records);
-    const auto transaction = std::make_shared<KafkaTransaction>(producers_);
+    const auto transaction = std::make_shared<KafkaTransaction>(producers_, observed_);
     const Duration patience = first.is_groupable ? kUnavailablePartitionWait : kCommitTimeout;
     CommitAttempt done =
         co_await transaction->prepare(context, commits, context->now() + kCommitGrace);

@@ -8,9 +8,12 @@
 ///    waiting commits, and they share one Kafka transaction with one batch per partition.
 /// 3. Take a pooled producer, and add all partitions in one call to its coordinator (first sync).
 /// 4. Write all batches in parallel (second sync). Each leader validates its batch as for Produce,
-///    checks the conditions, and verifies that the transaction is still open (KIP-890).
-/// 5. Commit at the coordinator (third sync). The outcome is now final.
-/// 6. Wait until the markers make the records visible (fourth sync), and return their offsets.
+///    checks the conditions, verifies that the transaction is still open (KIP-890), and stamps
+///    the batch above everything that this node's sessions have read (`ObservedTimes`).
+/// 5. Commit at the coordinator, above these timestamps (third sync). The outcome is now final, and
+///    every new snapshot has the records.
+/// 6. Wait briefly for the transaction's own markers (fourth sync), and return the offsets. The
+///    next reader would wait for them anyway, and with them it needs only the shared page.
 ///
 /// If step 3, 4 or 5 fails without committing, the transaction is aborted. Each member waits for
 /// the abort markers in its own partitions, and then retries alone, so it fails only for a cause of
@@ -34,10 +37,11 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
+#include "supervisor/commits/observed_times.h"
 #include "supervisor/commits/producers.h"
 #include "supervisor/commits/records.h"
+#include "supervisor/commits/transaction_names.h"
 #include "supervisor/internal_client.h"
-#include "supervisor/requests/transaction_names.h"
 
 namespace dlog::supervisor {
 
@@ -45,8 +49,9 @@ namespace dlog::supervisor {
 class Committer {
   public:
     /// All arguments must outlive this object.
-    Committer(node::Core& core, const InternalAccess& access, TransactionNames& names)
-        : clients_(core, access), producers_(clients_, names) {}
+    Committer(node::Core& core, const InternalAccess& access, TransactionNames& names,
+              ObservedTimes& observed)
+        : clients_(core, access), producers_(clients_, names), observed_(observed) {}
     Committer(const Committer&) = delete;
     Committer& operator=(const Committer&) = delete;
 
@@ -58,6 +63,7 @@ class Committer {
     // A write that spans several messages runs its own transaction with these.
     [[nodiscard]] ClientPool& clients() { return clients_; }
     [[nodiscard]] ProducerPool& producers() { return producers_; }
+    [[nodiscard]] ObservedTimes& observed() { return observed_; }
 
     void measure(node::MetricSums& sums) const;
     [[nodiscard]] port::Task<void> close();
@@ -78,6 +84,7 @@ class Committer {
 
     ClientPool clients_;
     ProducerPool producers_;
+    ObservedTimes& observed_;
     /// Idle idempotent producers. Each batch takes a new epoch (KIP-360), so it has sequence number
     /// 0 whatever its partition and the outcome of the previous batch.
     std::vector<coordination::Producer> idempotent_;

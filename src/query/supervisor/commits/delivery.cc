@@ -11,6 +11,8 @@
 #include "base/result.h"
 #include "client/partition_text.h"
 #include "client/producer/producer.h"
+#include "control/batch_calls.h"
+#include "metadata/features.h"
 #include "protocol/messages/produce.h"
 #include "supervisor/errors.h"
 
@@ -31,31 +33,36 @@ client::Error no_leader(const std::string& topic, std::int32_t partition) {
 /// One attempt to write one batch to each of several partitions.
 class DeliveryRound {
   public:
-    DeliveryRound(CommitContext& context, const std::string& transactional_id, Instant give_up)
-        : context_(context), transactional_id_(transactional_id), give_up_(give_up) {}
+    DeliveryRound(CommitContext& context, ObservedTimes& observed,
+                  const std::string& transactional_id, Instant give_up)
+        : context_(context),
+          observed_(observed),
+          above_(observed.latest()),
+          transactional_id_(transactional_id),
+          give_up_(give_up) {}
 
     port::Task<void> run(std::vector<CommitBatch*> batches) {
         node::Core& core = context_.core();
-        std::map<NodeId, std::vector<CommitBatch*>> remote;
+        BatchesByNode remote;
         for (CommitBatch* const batch : batches) {
             const lockmanager::Leader leader = co_await context_.leader_of(batch->destination);
             batch->error.reset();
-            // Produce reports no leader epoch. `await_visible` verifies this one.
-            batch->span.epoch = leader.epoch;
             if (!leader.node) {
                 batch->error = no_leader(batch->span.topic_name, batch->destination.partition);
             } else if (leader.node == core.config.node_id) {
-                core.ports.spawn.spawn(append(batch));
+                core.ports.spawn.spawn(append_here(batch));
             } else {
                 remote[*leader.node].push_back(batch);
             }
         }
-        while (!remote.empty()) {
-            auto entry = remote.extract(remote.begin());
-            core.ports.spawn.spawn(produce(entry.key(), std::move(entry.mapped())));
+        const bool has_rpc = core.view->state().feature_level() >= metadata::kCommitTimesLevel;
+        for (auto& [node, some] : remote) {
+            core.ports.spawn.spawn(has_rpc ? append_there(node, std::move(some))
+                                           : produce(node, std::move(some)));
         }
         while (tasks_.held() > 0) co_await tasks_.left().wait();
-        if (!declined_.empty()) co_await produce(core.config.node_id, std::move(declined_));
+        for (auto& [node, some] : declined_) core.ports.spawn.spawn(produce(node, std::move(some)));
+        while (tasks_.held() > 0) co_await tasks_.left().wait();
     }
 
     /// Returns the failure that ends the delivery, if the error of `batch` is one.
@@ -76,6 +83,8 @@ class DeliveryRound {
     }
 
   private:
+    using BatchesByNode = std::map<NodeId, std::vector<CommitBatch*>>;
+
     /// Returns true if a retry is pointless: only a partition with one replica cannot fail over.
     bool is_stuck_on_full_disk(const CommitBatch& batch) const {
         const node::TopicView* const topic = context_.core().view->find(batch.destination.topic);
@@ -95,26 +104,47 @@ class DeliveryRound {
         batch.span.log_append_time = log_append_time;
     }
 
-    port::Task<void> append(CommitBatch* batch) {
+    node::InternalAppend internal_append(const CommitBatch& batch, Buffer bytes) const {
+        return {.caller = context_.caller(),
+                .client_id = kClientId,
+                .topic = batch.destination.topic,
+                .partition = batch.destination.partition,
+                .batch = std::move(bytes),
+                .transactional_id = transactional_id_,
+                .above = above_};
+    }
+
+    port::Task<void> append_here(CommitBatch* batch) {
         const port::Gate::Hold hold = tasks_.enter();
-        node::InternalAppend wanted{.caller = context_.caller(),
-                                    .client_id = kClientId,
-                                    .topic = batch->destination.topic,
-                                    .partition = batch->destination.partition,
-                                    .batch = Buffer::copy_of(batch->bytes.view()),
-                                    .transactional_id = transactional_id_};
-        node::InternalAppended appended =
-            co_await context_.access().append(context_.core().id(), &wanted);
-        if (appended.is_declined) {
-            declined_.push_back(batch);
-        } else if (appended.error != ErrorCode::kNone) {
-            fail(*batch, client::broker_error(appended.error, std::move(appended.message)),
-                 appended.may_be_written);
-        } else {
-            succeed(*batch, appended.first, appended.log_append_time);
-            batch->span.epoch = appended.epoch;
-            batch->span.is_visible = appended.is_visible;
+        const node::Core& core = context_.core();
+        node::InternalAppend wanted = internal_append(*batch, Buffer::copy_of(batch->bytes.view()));
+        node::InternalAppended appended = co_await context_.access().append(core.id(), &wanted);
+        take(*batch, core.config.node_id, std::move(appended));
+    }
+
+    port::Task<void> append_there(NodeId node, std::vector<CommitBatch*> batches) {
+        const port::Gate::Hold hold = tasks_.enter();
+        std::vector<node::InternalAppend> wanted;
+        for (const CommitBatch* const batch : batches) {
+            wanted.push_back(internal_append(*batch, batch->bytes));
         }
+        auto appended = co_await control::append_on_node(&context_.core(), node, wanted);
+        for (std::size_t i = 0; i < batches.size(); ++i) {
+            take(*batches[i], node, std::move(appended[i]));
+        }
+    }
+
+    void take(CommitBatch& batch, NodeId leader, node::InternalAppended appended) {
+        if (appended.is_declined) return declined_[leader].push_back(&batch);
+        if (appended.error != ErrorCode::kNone) {
+            return fail(batch, client::broker_error(appended.error, std::move(appended.message)),
+                        appended.may_be_written);
+        }
+        succeed(batch, appended.first, appended.log_append_time);
+        batch.span.epoch = appended.epoch;
+        batch.span.time = appended.time;
+        batch.span.is_stable = appended.is_visible;
+        observed_.observe(context_.core().id(), appended.time);
     }
 
     port::Task<void> produce(NodeId node, std::vector<CommitBatch*> batches) {
@@ -169,10 +199,13 @@ class DeliveryRound {
     }
 
     CommitContext& context_;
+    ObservedTimes& observed_;
+    const HybridTime above_;
     const std::string& transactional_id_;
     const Instant give_up_;
-    /// The batches for local partitions that need a request, as when a quota applies.
-    std::vector<CommitBatch*> declined_;
+    /// The batches that need a Produce request, as when a quota applies. Their leaders have raised
+    /// their clocks to `above_` nevertheless.
+    BatchesByNode declined_;
     port::Gate tasks_;
 };
 
@@ -208,13 +241,14 @@ port::Task<contract::Result<void>> await_leaders(CommitContext* context,
     co_return {};
 }
 
-port::Task<CommitAttempt> deliver_batches(CommitContext* context, std::vector<CommitBatch*> batches,
+port::Task<CommitAttempt> deliver_batches(CommitContext* context, ObservedTimes* observed,
+                                          std::vector<CommitBatch*> batches,
                                           std::string transactional_id, Instant give_up) {
     DLOG_ASSERT(!transactional_id.empty() || (batches.size() == 1 && give_up == kNever));
     for (Duration backoff;;) {
         const std::vector<CommitBatch*> next = next_batches(batches);
         if (next.empty()) co_return {};
-        DeliveryRound round(*context, transactional_id, give_up);
+        DeliveryRound round(*context, *observed, transactional_id, give_up);
         co_await round.run(next);
         const CommitBatch* failed = nullptr;
         for (const CommitBatch* const batch : next) {

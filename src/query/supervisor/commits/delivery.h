@@ -8,6 +8,7 @@
 #include "contract/error.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
+#include "supervisor/commits/observed_times.h"
 #include "supervisor/commits/records.h"
 
 namespace dlog::supervisor {
@@ -18,10 +19,12 @@ namespace dlog::supervisor {
                                                                const RoutedRecords* records);
 
 /// Writes the batches with acks=all: all partitions in parallel, and each partition's batches in
-/// order. A local leader is called directly, and each other node gets one Produce request. Failed
-/// batches are resent until `give_up`, after which the failure is retriable. `transactional_id` is
-/// empty, and `give_up` is kNever, for an idempotent producer.
+/// order. A local leader is called directly, and each other node gets one RPC. Each batch is
+/// stamped above the times in `observed`, which then includes it. Failed batches are resent until
+/// `give_up`, after which the failure is retriable. `transactional_id` is empty, and `give_up` is
+/// kNever, for an idempotent producer.
 [[nodiscard]] port::Task<CommitAttempt> deliver_batches(CommitContext* context,
+                                                        ObservedTimes* observed,
                                                         std::vector<CommitBatch*> batches,
                                                         std::string transactional_id,
                                                         Instant give_up);

@@ -133,6 +133,7 @@ int rate_coordinator(const node::Core& core, const node::TopicView& topic, std::
 struct CoordinatorReply {
     std::optional<client::Error> error = {};
     coordination::Producer producer = {};
+    HybridTime commit_time = {};
     /// An attempt failed in such a way that the coordinator may have executed it.
     bool may_be_executed = false;
     bool is_disk_full = false;
@@ -173,7 +174,8 @@ port::Task<CoordinatorReply> LastingProducer::call(CommitContext* context, Input
             result = co_await call_coordinator_on(context, *leader, input, deadline);
         }
         if (result && result->error == ErrorCode::kNone) {
-            co_return CoordinatorReply{.producer = result->producer};
+            co_return CoordinatorReply{.producer = result->producer,
+                                       .commit_time = result->commit_time};
         }
         reply.error = result ? client::broker_error(result->error, "transactional id " + name_)
                              : result.error();
@@ -224,14 +226,17 @@ port::Task<CommitAttempt> LastingProducer::add(CommitContext* context,
     }
 }
 
-port::Task<CommitAttempt> LastingProducer::commit(CommitContext* context) {
+port::Task<CommitAttempt> LastingProducer::commit(CommitContext* context, ObservedTimes* observed,
+                                                  std::optional<HybridTime> batches_until) {
     const CoordinatorReply reply =
         co_await call(context,
                       transaction::End{.transactional_id = name_,
                                        .producer = identity_,
                                        .is_commit = true,
-                                       .client_version = transaction::kEpochBumpVersion},
+                                       .client_version = transaction::kEpochBumpVersion,
+                                       .batches_until = batches_until},
                       context->now() + kCommitStepTimeout);
+    observed->observe(context->core().id(), reply.commit_time);
     // The reply has a new producer id if the epochs of the old one are exhausted.
     if (!reply.error) identity_ = reply.producer;
     if (!reply.error || !reply.may_be_executed) co_return reply.attempt(*context);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/time.h"
@@ -11,7 +12,8 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
-#include "supervisor/requests/transaction_names.h"
+#include "supervisor/commits/observed_times.h"
+#include "supervisor/commits/transaction_names.h"
 
 namespace dlog::supervisor {
 
@@ -44,7 +46,10 @@ class LastingProducer {
                                                 coordination::transaction::Partitions partitions,
                                                 bool is_first, Instant give_up);
     /// Returns when the decision is durable. The markers follow. An unknown outcome is 08007.
-    [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context);
+    /// Without `batches_until`, the coordinator requests it from the leaders. Adds the commit
+    /// timestamp to `observed`, if a coordinator on this node reports it.
+    [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context, ObservedTimes* observed,
+                                                   std::optional<HybridTime> batches_until);
 
   private:
     template <class Input>

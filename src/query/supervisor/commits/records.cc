@@ -180,7 +180,7 @@ ipc::Appended locate_records(std::span<const RoutedRecords* const> commits, std:
     std::set<TopicId> omitted;
     for (const auto& [destination, share] : commit.shares) {
         const WrittenSpan& span = written.at(destination);
-        const bool is_located = span.is_visible && span.epoch != kNoEpoch &&
+        const bool is_located = span.epoch != kNoEpoch &&
                                 span.end.since(span.first) == span.record_count &&
                                 (!is_transaction || span.marker != kNoOffset);
         if (!is_located) omitted.insert(destination.topic);

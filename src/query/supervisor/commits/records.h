@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/error.h"
@@ -60,9 +61,13 @@ struct WrittenSpan {
     LeaderEpoch epoch = kNoEpoch;
     /// Set if the topic uses LogAppendTime.
     Timestamp log_append_time = kNoTimestamp;
+    /// The timestamp of the last batch. A Produce response does not report it.
+    std::optional<HybridTime> time = {};
     /// The offset of the transaction's marker, if it is known and has the same leader epoch.
     Offset marker = kNoOffset;
-    bool is_visible = false;
+    bool has_marker = false;
+    /// The records are known to be below the last stable offset.
+    bool is_stable = false;
 };
 using WrittenSpans = std::map<Destination, WrittenSpan>;
 

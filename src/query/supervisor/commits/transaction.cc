@@ -1,18 +1,24 @@
 #include "supervisor/commits/transaction.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
+#include "supervisor/commits/markers.h"
+#include "supervisor/commits/stable_wait.h"
 #include "supervisor/commits/unchanged_topics.h"
-#include "supervisor/commits/visibility.h"
 
 namespace dlog::supervisor {
 
 namespace {
+
+/// Markers that take longer are left to the readers, which wait for them anyway.
+constexpr Duration kCommitMarkersWait = seconds(1);
 
 CommitFailure lost_records(const WrittenSpan& span) {
     return {{.sqlstate = sqlstate::kSerializationFailure,
@@ -25,18 +31,29 @@ void extend_span(WrittenSpan& whole, const WrittenSpan& next) {
     whole.is_keyed = whole.is_keyed || next.is_keyed;
     whole.record_count += next.record_count;
     whole.end = next.end;
+    whole.time = next.time;
     if (whole.epoch != next.epoch || whole.log_append_time != next.log_append_time) {
         whole.epoch = kNoEpoch;
     }
 }
 
-}  // namespace
+/// Returns a timestamp that no batch exceeds, if the leaders have reported theirs.
+std::optional<HybridTime> batches_until(const WrittenSpans& written) {
+    HybridTime latest;
+    for (const auto& [destination, span] : written) {
+        if (!span.time) return std::nullopt;
+        latest = std::max(latest, *span.time);
+    }
+    return latest;
+}
 
 contract::Error not_visible() {
     return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
             .message = "the transaction is committed, but not yet visible to readers",
             .hint = "Its commit marker has not reached all partitions: see dlog txn list."};
 }
+
+}  // namespace
 
 port::Task<CommitAttempt> KafkaTransaction::prepare(CommitContext* context,
                                                     std::span<const RoutedRecords* const> commits,
@@ -74,9 +91,11 @@ port::Task<CommitAttempt> KafkaTransaction::write(CommitContext* context,
         (first.contains(batch.destination) ? early : late).push_back(&batch);
     }
     const std::string& name = producer_->name();
-    CommitAttempt done = co_await deliver_batches(context, std::move(early), name, kNever);
+    CommitAttempt done =
+        co_await deliver_batches(context, &observed_, std::move(early), name, kNever);
     if (done) {
-        done = co_await deliver_batches(context, std::move(late), name, context->now() + patience);
+        done = co_await deliver_batches(context, &observed_, std::move(late), name,
+                                        context->now() + patience);
     }
     for (const CommitBatch& batch : batches) {
         if (batch.is_written()) {
@@ -85,7 +104,6 @@ port::Task<CommitAttempt> KafkaTransaction::write(CommitContext* context,
                 done = std::unexpected(lost_records(batch.span));
             }
             if (!is_new) extend_span(span->second, batch.span);
-            span->second.is_visible = false;
         } else if (batch.may_be_written || (batch.error && batch.error->is_retriable())) {
             unavailable_.insert(batch.destination);
         }
@@ -99,10 +117,12 @@ port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
     auto is_unchanged = co_await check_unchanged(context, message, &written_);
     if (!is_unchanged) co_return std::unexpected(CommitFailure{std::move(is_unchanged).error()});
     if (producer_ == nullptr) co_return {};
-    DLOG_CO_TRY(co_await producer_->commit(context));
+    DLOG_CO_TRY(co_await producer_->commit(context, &observed_, batches_until(written_)));
     // The coordinator responds before the partitions have the commit markers (KIP-98).
-    const bool has_markers =
-        co_await await_visible(context, &written_, identity_, context->now() + kCommitStepTimeout);
+    const bool is_visible = co_await snapshots::are_snapshots_enabled(&context->core());
+    const bool has_markers = co_await await_markers(
+        context, &written_, identity_,
+        context->now() + (is_visible ? kCommitMarkersWait : kCommitStepTimeout));
     // A coordinator takes seconds to give up on the marker of a deleted topic.
     const auto is_deleted = [context](const auto& one) {
         return context->core().view->find(one.first.topic) == nullptr;
@@ -112,8 +132,10 @@ port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
     } else {
         reset_ = producers_.reset(std::move(producer_));
     }
+    if (is_visible) co_return {};
+    if (has_markers) co_await await_stable(context, &written_);
     const auto hides_rows = [](const auto& one) {
-        return one.second.is_keyed && !one.second.is_visible;
+        return one.second.is_keyed && !one.second.has_marker;
     };
     if (has_markers || std::ranges::none_of(written_, hides_rows)) co_return {};
     co_return std::unexpected(CommitFailure{not_visible()});
@@ -143,7 +165,7 @@ port::Task<void> KafkaTransaction::await_abort(CommitContext* context, const Rou
     }
     WrittenSpans own = written_;
     std::erase_if(own, [&](const auto& one) { return !is_own(one.first); });
-    (void)co_await await_visible(context, &own, identity_, deadline);
+    (void)co_await await_markers(context, &own, identity_, deadline);
 }
 
 }  // namespace dlog::supervisor

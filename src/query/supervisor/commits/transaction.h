@@ -19,7 +19,8 @@ namespace dlog::supervisor {
 /// failure, call `abort`. Belongs to its core.
 class KafkaTransaction {
   public:
-    explicit KafkaTransaction(ProducerPool& producers) : producers_(producers) {}
+    KafkaTransaction(ProducerPool& producers, ObservedTimes& observed)
+        : producers_(producers), observed_(observed) {}
     KafkaTransaction(const KafkaTransaction&) = delete;
     KafkaTransaction& operator=(const KafkaTransaction&) = delete;
     ~KafkaTransaction() { abort(); }
@@ -32,8 +33,7 @@ class KafkaTransaction {
     /// only the others are limited by `patience`.
     [[nodiscard]] port::Task<CommitAttempt> write(CommitContext* context,
                                                   std::set<Destination> first, Duration patience);
-    /// Validates the topics in `message->unchanged`, commits, and waits until the records are
-    /// visible.
+    /// Validates the topics in `message->unchanged`, commits, and waits for the markers.
     [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context,
                                                    const ipc::WriteRecords* message);
     /// Starts to abort the transaction, unless it is committed.
@@ -49,6 +49,7 @@ class KafkaTransaction {
 
   private:
     ProducerPool& producers_;
+    ObservedTimes& observed_;
     ProducerPool::ProducerPtr producer_;
     coordination::Producer identity_;
     std::vector<CommitBatch> prepared_;
@@ -56,8 +57,5 @@ class KafkaTransaction {
     std::set<Destination> unavailable_;
     std::shared_ptr<ProducerReset> reset_;
 };
-
-/// Returns the error of a commit whose rows are committed but cannot be read yet.
-[[nodiscard]] contract::Error not_visible();
 
 }  // namespace dlog::supervisor

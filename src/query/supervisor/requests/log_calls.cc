@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -13,6 +14,7 @@
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/find_ranges.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -33,6 +35,24 @@ constexpr std::size_t kCopyStep = 256 << 10;
 /// The error for a request that a well-behaved engine never sends.
 contract::Error nonsense() {
     return {.message = "invalid request from the SQL engine"};
+}
+
+RecordRange range_in(const ipc::ReadNext& request) {
+    RecordRange range{.topic = request.topic,
+                      .topic_id = request.topic_id,
+                      .partition = request.partition,
+                      .first = request.first,
+                      .end = request.end};
+    for (const auto& one : request.excluded) {
+        range.excluded.push_back(
+            {.first = Offset(one.first), .producer = ProducerId(one.producer)});
+    }
+    return range;
+}
+
+/// Returns true if the shared page could have provided the cut.
+bool fits_page(const contract::OffsetRange& range) {
+    return !range.is_remote && range.excluded.empty();
 }
 
 std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
@@ -121,10 +141,19 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckPrivilege request
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindRanges question) {
-    const auto ranges = co_await log_.find_ranges(question);
-    if (!ranges) co_return fail(call, ranges.error());
-    tell(call, ipc::to_message(*ranges));
-    for (const std::string& topic : question.topics) on_ranges_(topic, question.partition);
+    const auto cuts = co_await find_ranges(&log_, &question);
+    if (!cuts) co_return fail(call, cuts.error());
+    committer_.observed().observe(core_.id(), HybridTime(cuts->snapshot.time_ns));
+    tell(call, ipc::to_message(*cuts));
+    if (question.needs_snapshot) co_return;
+    for (std::size_t i = 0; i < question.topics.size(); ++i) {
+        const std::span<const contract::OffsetRange> all = cuts->ranges[i];
+        const auto requested = question.partition < 0
+                                   ? all
+                                   : all.subspan(static_cast<std::size_t>(question.partition), 1);
+        if (std::ranges::all_of(requested, fits_page))
+            on_ranges_(question.topics[i], question.partition);
+    }
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindOffsets question) {
@@ -152,12 +181,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
     if (const auto known = readers_.find(question.cursor); known != readers_.end()) {
         reader = known->second;
     } else if (question.partition >= 0 && question.first >= 0 && readers_.size() < kReadersMax) {
-        reader = std::make_shared<RangeReader>(log_.client(),
-                                               RecordRange{.topic = question.topic,
-                                                           .topic_id = question.topic_id,
-                                                           .partition = question.partition,
-                                                           .first = question.first,
-                                                           .end = question.end});
+        reader = std::make_shared<RangeReader>(log_.client(), range_in(question));
         readers_.emplace(question.cursor, reader);
     }
     if (reader == nullptr || reader->is_reading()) co_return fail(call, nonsense());

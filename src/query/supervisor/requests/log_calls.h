@@ -42,7 +42,7 @@ class LogCalls {
     /// Handles a request asynchronously. Returns false if the engine violates the protocol.
     [[nodiscard]] bool ask(FromEngine question);
 
-    /// `listener` is called for each topic whose offset ranges the session has fetched.
+    /// `listener` is called for each topic whose ranges the shared page could have provided.
     void on_ranges(RangeListener listener) { on_ranges_ = std::move(listener); }
 
     [[nodiscard]] NodeLog& log() { return log_; }

@@ -156,6 +156,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =
         core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
+    topic.is_copy = view.config.is_copy;
     topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
     if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
         topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
@@ -260,52 +261,6 @@ std::unique_ptr<InternalClient> NodeLog::make_writing_client() {
     return std::make_unique<InternalClient>(core_, access_, writing_caller(), is_interrupted_);
 }
 
-port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(ipc::FindRanges question) {
-    const std::vector<std::string>& topics = question.topics;
-    question.ids.resize(topics.size());
-    client::TopicSizes sizes;
-    for (const std::string& topic : topics) {
-        DLOG_CO_TRY(check_read(topic));
-        const node::TopicView* const known = core_.view->find(std::string_view(topic));
-        if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
-        if (question.partition >= known->partition_count())
-            co_return std::unexpected(was_dropped(topic));
-        sizes[topic] = known->partition_count();
-    }
-    InternalClient& client = this->client();
-    const port::Gate::Hold hold = client.users().enter();
-    const EndAtInterrupt watch(client);
-    const Instant deadline = client.cluster().default_deadline();
-    const auto found = co_await (
-        question.partition < 0 ? client::list_ranges(client.cluster(), std::move(sizes), deadline)
-                               : client::list_ranges_of(client.cluster(), std::move(sizes),
-                                                        question.partition, deadline));
-    if (!found) co_return std::unexpected(client.error_of(found.error()));
-    ipc::TopicRanges ranges;
-    for (std::size_t i = 0; i < topics.size(); ++i) {
-        // The client has just used these leaders, so their metadata is cached.
-        const auto led =
-            co_await client.cluster().shape_of(topics[i], client.cluster().default_deadline());
-        if (!led) co_return std::unexpected(client.error_of(led.error()));
-        auto& partitions = ranges.emplace_back();
-        for (const client::RangeResponse& range : found->at(topics[i])) {
-            // A leader that runs an earlier version returns no topic id.
-            if (!range.topic_id.is_zero() && id_text(range.topic_id) != question.ids[i]) {
-                co_return std::unexpected(was_dropped(topics[i]));
-            }
-            const std::size_t number = partitions.size();
-            const bool is_led_here = number < (*led)->partitions.size() &&
-                                     (*led)->partitions[number].leader == core_.config.node_id;
-            partitions.push_back({.first = range.first,
-                                  .end = range.end,
-                                  .epoch = range.epoch,
-                                  .is_remote = !is_led_here});
-            if (range.record_count >= 0) partitions.back().record_count = range.record_count;
-        }
-    }
-    co_return ranges;
-}
-
 port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     std::string topic, std::int64_t timestamp_ms) {
     DLOG_CO_TRY(check_read(topic));
@@ -319,7 +274,7 @@ port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     const auto listed = co_await client::list_offsets(
         client.cluster(), std::move(topic), all_partitions(*known),
         Timestamp{std::max<std::int64_t>(timestamp_ms, 0)}, client.cluster().default_deadline(),
-        client::Isolation::kReadCommitted);
+        client::Isolation::kReadUncommitted);
     if (!listed) co_return std::unexpected(client.error_of(listed.error()));
     for (const client::ListedOffset& one : *listed) {
         if (one.offset == kNoOffset) continue;

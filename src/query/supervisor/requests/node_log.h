@@ -58,8 +58,6 @@ class NodeLog {
     [[nodiscard]] contract::Result<void> check_write(std::string_view topic) const;
     [[nodiscard]] contract::Result<void> check_drop(std::string_view topic) const;
 
-    [[nodiscard]] port::Task<contract::Result<ipc::TopicRanges>> find_ranges(
-        ipc::FindRanges question);
     [[nodiscard]] port::Task<contract::Result<std::vector<std::int64_t>>> find_offsets(
         std::string topic, std::int64_t timestamp_ms);
     [[nodiscard]] port::Task<contract::Result<bool>> still_has(std::string topic,

@@ -22,6 +22,11 @@ std::int32_t fetch_bytes_for(const RecordRange& range) {
     return static_cast<std::int32_t>(std::min(count, kFetchBytes / kRecordBytes) * kRecordBytes);
 }
 
+/// A cut that excludes nothing ends at or before the last stable offset.
+client::Isolation isolation_for(const RecordRange& range) {
+    return range.excluded.empty() ? client::Isolation::kReadCommitted : client::Isolation::kReadCut;
+}
+
 /// Merges batches that are contiguous in the response frame into one buffer.
 std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
     std::vector<Buffer> pieces;
@@ -45,9 +50,10 @@ RangeReader::RangeReader(InternalClient& client, RecordRange range)
       range_(std::move(range)),
       fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
                                   .partition_bytes_max = fetch_bytes_for(range_),
-                                  .isolation = client::Isolation::kReadCommitted}),
+                                  .isolation = isolation_for(range_)}),
       hold_(client.users().enter()) {
-    fetcher_.assign(range_.topic, range_.partition, Offset(range_.first));
+    fetcher_.assign(range_.topic, range_.partition, Offset(range_.first),
+                    {.end = Offset(range_.end), .excluded = range_.excluded});
 }
 
 bool RangeReader::is_secret() const {

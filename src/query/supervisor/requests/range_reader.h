@@ -14,13 +14,14 @@
 
 namespace dlog::supervisor {
 
-/// The committed records in [first, end) of the topic with this id.
+/// The committed records in [first, end) of the topic with this id, except the excluded ones.
 struct RecordRange {
     std::string topic;
     std::string topic_id;
     std::int32_t partition = 0;
     std::int64_t first = 0;
     std::int64_t end = 0;
+    std::vector<client::CutFilter::Excluded> excluded = {};
 };
 
 /// Consecutive complete batches. The first ones may start before the range.

@@ -16,7 +16,8 @@ TopicWriter::~TopicWriter() {
 port::Task<contract::Result<ipc::Appended>> TopicWriter::write(const ipc::WriteRecords* message) {
     if (transaction_ == nullptr) {
         if (message->is_commit) co_return co_await committer_.commit(user_, message);
-        transaction_ = std::make_unique<KafkaTransaction>(committer_.producers());
+        transaction_ =
+            std::make_unique<KafkaTransaction>(committer_.producers(), committer_.observed());
     }
     while (writing_.held() > 0) co_await writing_.left().wait();
     if (!failure_) {

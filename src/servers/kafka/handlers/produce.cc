@@ -33,6 +33,7 @@
 #include "protocol/messages/produce.h"
 #include "record/batch.h"
 #include "record/builder.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::kafka {
 
@@ -515,7 +516,7 @@ Response answer_without_acks(const ProduceResponse& response) {
 /// Returns null if the batch must be sent as a regular request, to be rejected or throttled there.
 const node::TopicView* find_inner_topic(const node::Core& home,
                                         const node::InternalAppend& wanted) {
-    if (home.view == nullptr || home.stopping.is_raised()) return nullptr;
+    if (home.view == nullptr) return nullptr;
     const node::TopicView* const topic = home.view->find(wanted.topic);
     if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
     if (!accepts_writer(*topic, wanted.transactional_id)) return nullptr;
@@ -553,11 +554,15 @@ port::Task<node::InternalAppended> append_inner(node::Core* owner, ProducePart* 
 }  // namespace
 
 port::Task<node::InternalAppended> produce_inner(node::Core* home, node::InternalAppend* wanted) {
+    if (home->stopping.is_raised()) {
+        co_return node::InternalAppended{.error = ErrorCode::kNotLeaderOrFollower};
+    }
     const port::Gate::Hold hold = home->work.enter();
+    node::Core& owner = home->other(replicas::owner_of(
+        wanted->topic, PartitionId(wanted->partition), home->ports.spawn.core_count()));
     ProduceResult answer;
     ProducePart part;
     part.topic = find_inner_topic(*home, *wanted);
-    if (part.topic == nullptr) co_return node::InternalAppended{.is_declined = true};
     part.topic_id = wanted->topic;
     part.partition = wanted->partition;
     part.batch = std::move(wanted->batch);
@@ -571,10 +576,10 @@ port::Task<node::InternalAppended> produce_inner(node::Core* home, node::Interna
     work.may_use_transactional_id = wanted->caller.is_owner;
     work.deadline = home->ports.clock.now() + kInnerPatience;
     work.queue_deadline = home->ports.clock.now() + kQueuePatienceMin;
-    node::Core& owner = home->other(part.topic->owner(part.partition));
     co_await port::hop(home->ports.spawn, owner.id());
     owner.shard.hybrid_clock().observe(wanted->above);
-    node::InternalAppended appended = co_await append_inner(&owner, &part, &work);
+    node::InternalAppended appended{.is_declined = true};
+    if (part.topic != nullptr) appended = co_await append_inner(&owner, &part, &work);
     // Yield even on the same core: the partition resumed this coroutine, and the caller may run for
     // a long time.
     if (&owner == home) co_await port::yield(home->ports.spawn);

@@ -1,4 +1,4 @@
-#include "supervisor/requests/transaction_names.h"
+#include "supervisor/commits/transaction_names.h"
 
 #include <cstdint>
 #include <utility>

@@ -1,0 +1,135 @@
+#include "supervisor/requests/find_ranges.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "snapshots/cuts.h"
+#include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
+#include "supervisor/requests/untimed_ranges.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// How long a statement waits for the leaders of its partitions.
+constexpr Duration kCutsTimeout = seconds(30);
+
+/// Fails unless the user may read the topics, and they are still those that the engine knows.
+contract::Result<std::vector<const node::TopicView*>> requested_topics(
+    const NodeLog& log, const ipc::FindRanges& request) {
+    std::vector<const node::TopicView*> topics;
+    for (const std::string& name : request.topics) {
+        DLOG_TRY(log.check_read(name));
+        const node::TopicView* const topic = log.core().view->find(std::string_view(name));
+        if (topic == nullptr) return std::unexpected(no_such_topic(name));
+        const bool is_same = topics.size() < request.ids.size() &&
+                             id_text(topic->topic->id) == request.ids[topics.size()];
+        if (!is_same || request.partition >= topic->partition_count()) {
+            return std::unexpected(was_dropped(name));
+        }
+        topics.push_back(topic);
+    }
+    return topics;
+}
+
+contract::OffsetRange range_of_cut(const snapshots::Cut& cut, NodeId self) {
+    contract::OffsetRange range{.first = cut.range.first.value,
+                                .end = cut.range.end.value,
+                                .record_count = cut.range.record_count,
+                                .epoch = cut.range.epoch.value,
+                                .is_remote = cut.leader != self,
+                                .compacted_end = cut.range.compacted_end.value,
+                                .has_commit_times = cut.has_commit_times};
+    for (const auto& one : cut.excluded) {
+        range.excluded.push_back(
+            {.first = one.first_offset.value, .producer = one.producer_id.value});
+    }
+    return range;
+}
+
+contract::Error cuts_error(const NodeLog& log, snapshots::Error error) {
+    if (*log.interruption()) {
+        return {.sqlstate = sqlstate::kQueryCanceled,
+                .message = "canceling statement due to user request",
+                .detail = "It was waiting to retry after: " + error.message};
+    }
+    if (error.code == snapshots::kInGap) {
+        return {.sqlstate = sqlstate::kSnapshotTooOld, .message = std::move(error.message)};
+    }
+    if (error.code == snapshots::kNotCovered) {
+        return {.sqlstate = sqlstate::kSerializationFailure,
+                .message = "could not serialize access: " + error.message,
+                .hint = "Run the transaction again."};
+    }
+    if (error.code == protocol::ErrorCode::kUnknownTopicOrPartition ||
+        error.code == protocol::ErrorCode::kCorruptMessage) {
+        const bool is_corrupt = error.code == protocol::ErrorCode::kCorruptMessage;
+        return {.sqlstate = is_corrupt ? sqlstate::kDataCorrupted : sqlstate::kUndefinedTable,
+                .message = std::move(error.message)};
+    }
+    return {.sqlstate = sqlstate::kCannotConnectNow,
+            .message = "cannot take a snapshot: " + error.message,
+            .hint = "See dlog cluster status."};
+}
+
+}  // namespace
+
+port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
+                                                                   const ipc::FindRanges* request) {
+    node::Core& core = log->core();
+    // The topics point into this metadata.
+    const node::MetadataPtr view = core.view;
+    DLOG_CO_TRY_ASSIGN(const auto topics, requested_topics(*log, *request));
+    const auto is_requested = [request](std::int32_t partition) {
+        return request->partition < 0 || request->partition == partition;
+    };
+    snapshots::CutsRequest wanted{.deadline = core.ports.clock.now() + kCutsTimeout,
+                                  .is_cancelled = [log] { return log->interruption()->load(); }};
+    if (wanted.is_cancelled()) {
+        co_return contract::fail(sqlstate::kQueryCanceled,
+                                 "canceling statement due to user request");
+    }
+    for (const node::TopicView* const topic : topics) {
+        for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
+            if (is_requested(i)) wanted.partitions.push_back({topic->topic->id, PartitionId(i)});
+        }
+    }
+    if (request->snapshot_time >= 0) {
+        wanted.snapshot = {
+            .time = HybridTime(std::min(request->snapshot_time, kHybridTimeMax.value - 1)),
+            .unpolled_nodes = request->unpolled_nodes};
+    }
+    const std::size_t count = wanted.partitions.size();
+    auto found = co_await snapshots::find_cuts(&core, std::move(wanted));
+    if (!found) {
+        DLOG_CO_TRY(requested_topics(*log, *request));
+        co_return std::unexpected(cuts_error(*log, std::move(found).error()));
+    }
+    if (found->snapshot.time == HybridTime{}) {
+        co_return co_await find_untimed_ranges(log, topics, request->partition);
+    }
+    DLOG_ASSERT(found->cuts.size() == count, found->cuts.size(), count);
+    contract::SnapshotRanges cuts;
+    cuts.snapshot = {.time_ns = found->snapshot.time.value,
+                     .unpolled_nodes = std::move(found->snapshot.unpolled_nodes)};
+    auto next = found->cuts.begin();
+    for (const node::TopicView* const topic : topics) {
+        auto& ranges = cuts.ranges.emplace_back();
+        for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
+            ranges.push_back(is_requested(i) ? range_of_cut(*next++, core.config.node_id)
+                                             : contract::OffsetRange());
+        }
+    }
+    co_return cuts;
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,17 @@
+/// Takes snapshots and cuts for an SQL session.
+#pragma once
+
+#include "contract/error.h"
+#include "contract/log.h"
+#include "ipc/messages/log.h"
+#include "port/task.h"
+#include "supervisor/requests/node_log.h"
+
+namespace dlog::supervisor {
+
+/// See `contract::Log::ranges_at`. It checks the user's read privilege, and calls the leaders
+/// without a Kafka client. If the request names one partition, the ranges of the others are empty.
+[[nodiscard]] port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(
+    NodeLog* log, const ipc::FindRanges* request);
+
+}  // namespace dlog::supervisor

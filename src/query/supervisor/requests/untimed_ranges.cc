@@ -1,0 +1,55 @@
+#include "supervisor/requests/untimed_ranges.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "client/untimed_ranges.h"
+#include "supervisor/errors.h"
+
+namespace dlog::supervisor {
+
+port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
+    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition) {
+    client::TopicSizes sizes;
+    for (const node::TopicView* const topic : topics) {
+        sizes[topic->topic->name] = topic->partition_count();
+    }
+    InternalClient& client = log->client();
+    client::Cluster& cluster = client.cluster();
+    const port::Gate::Hold hold = client.users().enter();
+    const EndAtInterrupt watch(client);
+    const Instant deadline = cluster.default_deadline();
+    const auto found = co_await (
+        partition < 0 ? client::list_ranges(cluster, std::move(sizes), deadline)
+                      : client::list_ranges_of(cluster, std::move(sizes), partition, deadline));
+    if (!found) co_return std::unexpected(client.error_of(found.error()));
+    contract::SnapshotRanges cuts;
+    for (const node::TopicView* const topic : topics) {
+        const std::string& name = topic->topic->name;
+        // The client has just used these leaders, so their metadata is cached.
+        const auto led = co_await cluster.shape_of(name, cluster.default_deadline());
+        if (!led) co_return std::unexpected(client.error_of(led.error()));
+        auto& ranges = cuts.ranges.emplace_back();
+        for (const client::RangeResponse& range : found->at(name)) {
+            // A leader that runs an earlier version returns no topic id.
+            if (!range.topic_id.is_zero() && range.topic_id != topic->topic->id) {
+                co_return std::unexpected(was_dropped(name));
+            }
+            const std::size_t number = ranges.size();
+            const bool is_led_here =
+                number < (*led)->partitions.size() &&
+                (*led)->partitions[number].leader == log->core().config.node_id;
+            ranges.push_back({.first = range.first,
+                              .end = range.end,
+                              .epoch = range.epoch,
+                              .is_remote = !is_led_here,
+                              .compacted_end = range.compacted_end,
+                              .has_commit_times = false});
+            if (range.record_count >= 0) ranges.back().record_count = range.record_count;
+        }
+    }
+    co_return cuts;
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,20 @@
+/// Serves feature levels below 14, at which a snapshot has no timestamp.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "contract/error.h"
+#include "contract/log.h"
+#include "node/metadata_snapshot.h"
+#include "port/task.h"
+#include "supervisor/requests/node_log.h"
+
+namespace dlog::supervisor {
+
+/// Returns ranges that end at the last stable offsets and divide no transaction. A negative
+/// `partition` means all partitions.
+[[nodiscard]] port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
+    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition);
+
+}  // namespace dlog::supervisor
