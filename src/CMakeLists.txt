@@ -6,7 +6,8 @@ include(${CMAKE_SOURCE_DIR}/cmake/blake3.cmake)
 # which has its own compiler option.
 foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_follower.cc
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
-        cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc log/storage/batches.cc
+        cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
+        cluster/snapshots/push.cc log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc system/reactor/net_test.cc)
     list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
 endforeach()
@@ -62,6 +63,7 @@ dlog_module(node TEST_LIBRARIES dlog_sim)
 dlog_module(control COLD TEST_LIBRARIES dlog_sim)
 dlog_module(monitor COLD)
 dlog_module(coordinators TEST_LIBRARIES dlog_sim)
+dlog_module(snapshots TEST_LIBRARIES dlog_broker dlog_sim)
 
 dlog_module(client TEST_LIBRARIES dlog_sim)
 
@@ -173,6 +175,9 @@ dlog_mutant(bump coordination/transaction/producers.cc ".epoch = now.epoch + 1}"
     ".epoch = is_new ? ProducerEpoch(0) : now.epoch}")
 dlog_mutant(unmet storage/latest_records.cc "if (is_met) continue;" "if (is_met || true) continue;")
 dlog_mutant(early coordinators/batch_times.cc "std::max(latest, log->commit_times().index().latest())" "HybridTime{}")
+dlog_mutant(poll snapshots/clock_poll.cc "HybridTime(reply->time))" "HybridTime(incarnation == 0 ? reply->time : 0))")
+dlog_mutant(push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")
+dlog_mutant(hasty snapshots/push.cc "return Fate::kCommitted" "return Fate::kSettled")
 dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(persisted_, keep)" "")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>

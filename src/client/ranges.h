@@ -1,4 +1,4 @@
-/// Finds the offset ranges that a statement reads: a consistent snapshot across several topics.
+/// Requests the offset ranges of partitions from their leaders.
 #pragma once
 
 #include <cstdint>
@@ -22,24 +22,24 @@ using TopicSizes = std::map<std::string, std::int32_t>;
 using RangeResponse = protocol::ListRangesResponse::RangesPartitionResponse;
 using TopicRanges = std::map<std::string, std::vector<RangeResponse>>;
 
-/// Returns the committed offset range [`first`, `end`) of each partition. A transaction is inside
-/// the ranges of all its partitions or of none: this waits while its markers have reached only some
-/// of them. (Producers before Kafka 4.0 keep their epoch across transactions, so their transactions
-/// cannot be distinguished.)
-[[nodiscard]] port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
-                                                          Instant deadline);
+struct RangesQuery {
+    const TopicSizes& topics;
+    /// The range ends and epochs to query. Null: the current ones.
+    const TopicRanges* ends = nullptr;
+    std::vector<std::int64_t> producers = {};
+    bool wants_columns = false;
+    /// Queries only the partitions with this number, and leaves the other entries empty.
+    std::optional<std::size_t> only_partition = {};
+};
 
-/// Like `list_ranges`, but queries only the partitions with this number, and leaves the other
-/// entries empty. It does not wait for transactions.
-[[nodiscard]] port::Task<Result<TopicRanges>> list_ranges_of(Cluster& cluster, TopicSizes topics,
-                                                             std::int32_t partition,
-                                                             Instant deadline);
+/// Returns the range of each partition up to its last stable offset, and retries during leader
+/// changes. The ranges may divide a transaction; `list_cuts` (snapshot.h) does not.
+[[nodiscard]] port::Task<Result<TopicRanges>> query_ranges(Cluster& cluster, RangesQuery query,
+                                                           Instant deadline);
 
-/// Like `list_ranges`, but each `end` is the high watermark. An open transaction therefore hides no
-/// other records, and a transaction's markers are inside all ranges or none.
-[[nodiscard]] port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster,
-                                                                  TopicSizes topics,
-                                                                  Instant deadline);
+/// Copies the partitions of `response` to their entries in `ranges`, or returns the first error.
+[[nodiscard]] Result<void> take_ranges(TopicRanges& ranges,
+                                       const protocol::ListRangesResponse& response);
 
 /// Returns in `epoch_end` the end offset of each leader epoch. `epochs` is indexed by partition.
 [[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(
@@ -49,11 +49,5 @@ using TopicRanges = std::map<std::string, std::vector<RangeResponse>>;
 /// `column_files`, `column_bytes` and `column_offsets`.
 [[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_column_files(
     Cluster& cluster, std::string topic, std::int32_t partition_count, Instant deadline);
-
-/// Describes a transaction that is visible in one partition's range but not yet in another's, if
-/// there is one. `unseen` and `seen` are responses for the same range ends, requested in that
-/// order.
-[[nodiscard]] std::optional<std::string> find_torn(const TopicRanges& unseen,
-                                                   const TopicRanges& seen);
 
 }  // namespace dlog::client

@@ -9,6 +9,7 @@
 #include "base/hybrid_time.h"
 #include "base/time.h"
 #include "client/cluster.h"
+#include "client/consumer/read_committed.h"
 #include "client/error.h"
 #include "client/ranges.h"
 #include "port/task.h"
@@ -29,14 +30,26 @@ struct Cuts {
     TopicRanges ranges;
 };
 
+/// The broker errors for a timestamp that a crash has lost in some partition, and for a snapshot
+/// that may lack a write of its unpolled nodes. A new snapshot fails with neither.
+inline constexpr protocol::ErrorCode kSnapshotInGap = protocol::ErrorCode::kSnapshotNotFound;
+inline constexpr protocol::ErrorCode kSnapshotNotCovered =
+    protocol::ErrorCode::kInconsistentVoterSet;
+
 /// Returns the cuts at `snapshot`. Without one, or if its time is in the future, it takes a new
 /// snapshot, which includes every write that was acknowledged before the call. It never waits for
-/// an open transaction.
+/// an open transaction. The markers of the visible transactions are below the high watermarks.
 ///
 /// A cluster below feature level 14 has no timestamps. The result then has the time 0, and ranges
 /// that end at the last stable offsets and divide no transaction.
 [[nodiscard]] port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
                                                  std::optional<Snapshot> snapshot,
                                                  Instant deadline);
+
+/// Returns the filter with which a `Fetcher` reads `cut` under `Isolation::kReadCut`.
+[[nodiscard]] CutFilter filter_of(const RangeResponse& cut);
+
+/// Whether the broker's version can return and read cuts.
+[[nodiscard]] bool has_cuts(const Connection& connection);
 
 }  // namespace dlog::client

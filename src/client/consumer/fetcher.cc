@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "client/partition_text.h"
+#include "client/snapshot.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/messages/fetch.h"
@@ -21,10 +22,17 @@ namespace {
 /// Later Fetch versions identify topics by id, and this client reliably knows only their names.
 constexpr std::int16_t kLastFetchWithNames = 12;
 
+/// A broker without cuts would take kReadCut for kReadUncommitted. Its ranges end at the last
+/// stable offset, so kReadCommitted reaches all of their records.
+Isolation isolation_for(const Connection& connection, const FetcherConfig& config) {
+    if (config.isolation != Isolation::kReadCut) return config.isolation;
+    return has_cuts(connection) ? Isolation::kReadCut : Isolation::kReadCommitted;
+}
+
 }  // namespace
 
-void Fetcher::assign(std::string topic, std::int32_t partition, Offset from) {
-    places_[{std::move(topic), partition}] = {.position = from};
+void Fetcher::assign(std::string topic, std::int32_t partition, Offset from, CutFilter cut) {
+    places_[{std::move(topic), partition}] = {.position = from, .cut = std::move(cut)};
 }
 
 void Fetcher::unassign(const std::string& topic, std::int32_t partition) {
@@ -141,7 +149,6 @@ port::Task<Result<void>> Fetcher::ask_leader(NodeId leader, std::vector<Wanted> 
     request.max_wait_ms = wire_ms(config_.wait_max, 0);
     request.min_bytes = config_.bytes_min;
     request.max_bytes = config_.bytes_max;
-    request.isolation_level = static_cast<std::int8_t>(config_.isolation);
     for (const Wanted& one : wanted) {
         if (request.topics.empty() || request.topics.back().topic != one.key.topic) {
             request.topics.emplace_back().topic = one.key.topic;
@@ -153,6 +160,7 @@ port::Task<Result<void>> Fetcher::ask_leader(NodeId leader, std::vector<Wanted> 
     }
     DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection,
                        co_await cluster_.connection_to(leader, Lane::kWaits));
+    request.isolation_level = static_cast<std::int8_t>(isolation_for(*connection, config_));
     const Instant deadline = cluster_.default_deadline() + config_.wait_max;
     DLOG_CO_TRY_ASSIGN(
         const auto answer,
@@ -209,10 +217,11 @@ Result<Fetched> Fetcher::take_answer(const Key& key, const Buffer& frame, const 
 
 /// Verifies the batch's CRC, and returns whether to hide the batch from the caller.
 record::Result<bool> Fetcher::must_skip(const record::BatchSplitter::Item& batch,
-                                        AbortedTransactions& aborted) const {
+                                        AbortedTransactions& aborted, const CutFilter& cut) const {
     DLOG_TRY(record::verify_crc(batch.bytes));
     if (config_.isolation == Isolation::kReadUncommitted || config_.keeps_all_batches) return false;
-    return aborted.must_skip(batch.header, batch.bytes);
+    DLOG_TRY_ASSIGN(const bool is_skipped, aborted.must_skip(batch.header, batch.bytes));
+    return is_skipped || cut.hides(batch.header);
 }
 
 /// Validates the batches and advances the partition's position past them. A partial last batch is
@@ -232,7 +241,7 @@ Fetched Fetcher::take(const Key& key, const Buffer& frame, ByteView records,
         if (is_cut && (has_whole || records.empty())) break;
         if (item && !item->has_value()) break;
         const record::Result<bool> skips =
-            item ? must_skip(**item, aborted) : unexpected(item.error());
+            item ? must_skip(**item, aborted, place.cut) : unexpected(item.error());
         if (!skips) {
             fetched.error =
                 Error{.kind = ErrorKind::kCorrupt,

@@ -61,8 +61,9 @@ class Fetcher {
     Fetcher(const Fetcher&) = delete;
     Fetcher& operator=(const Fetcher&) = delete;
 
-    /// Adds the partition, starting at offset `from`.
-    void assign(std::string topic, std::int32_t partition, Offset from);
+    /// Adds the partition, starting at offset `from`. With kReadCut, only the batches that `cut`
+    /// does not hide are returned. The last one may have records beyond `cut.end`.
+    void assign(std::string topic, std::int32_t partition, Offset from, CutFilter cut = {});
     void unassign(const std::string& topic, std::int32_t partition);
     /// Continues at `from`, and resumes a partition that an error has suspended.
     void seek(const std::string& topic, std::int32_t partition, Offset from);
@@ -95,6 +96,7 @@ class Fetcher {
         bool is_paused = false;
         /// Orders the partitions by when a fetch response last had records for them.
         std::uint64_t served = 0;
+        CutFilter cut = {};
     };
     /// One partition in a request.
     struct Wanted {
@@ -114,7 +116,8 @@ class Fetcher {
                                AbortedTransactions aborted);
 
     [[nodiscard]] record::Result<bool> must_skip(const record::BatchSplitter::Item& batch,
-                                                 AbortedTransactions& aborted) const;
+                                                 AbortedTransactions& aborted,
+                                                 const CutFilter& cut) const;
 
     Cluster& cluster_;
     const FetcherConfig config_;

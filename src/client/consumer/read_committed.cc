@@ -30,6 +30,13 @@ record::Result<bool> is_abort(ByteView batch) {
 
 }  // namespace
 
+bool CutFilter::hides(const record::BatchHeader& header) const {
+    if (header.base_offset >= end) return true;
+    return header.is_transactional() && std::ranges::any_of(excluded, [&](const Excluded& one) {
+               return one.producer == header.producer_id && one.first <= header.last_offset();
+           });
+}
+
 record::Result<bool> AbortedTransactions::must_skip(const record::BatchHeader& header,
                                                     ByteView batch) {
     DLOG_ASSERT(batch.size() == header.size_bytes(), batch.size(), header.size_bytes());

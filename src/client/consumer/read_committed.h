@@ -18,6 +18,22 @@ enum class Isolation : std::uint8_t {
     kReadUncommitted = 0,
     /// Skips aborted transactions, and stops at the first open transaction.
     kReadCommitted = 1,
+    /// DLog extension, for Fetch only. Skips aborted transactions, and reads past open ones, which
+    /// the reader's `CutFilter` must exclude.
+    kReadCut = 100,
+};
+
+/// Selects the batches that a snapshot sees in one partition (client/snapshot.h).
+struct CutFilter {
+    struct Excluded {
+        Offset first;
+        ProducerId producer;
+    };
+    Offset end{INT64_MAX};
+    /// Each hides its producer's batches from `first` on.
+    std::vector<Excluded> excluded = {};
+
+    [[nodiscard]] bool hides(const record::BatchHeader& header) const;
 };
 
 /// Finds the batches of aborted transactions in one partition of a Fetch response. The broker lists

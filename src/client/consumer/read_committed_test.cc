@@ -68,6 +68,19 @@ AbortedTransactions aborted(const Begun& begun) {
     return result;
 }
 
+TEST_CASE("a cut hides an excluded producer from its first offset on, and all after its end") {
+    Log log;
+    log.add(1, Kind::kTransactional).add(1, Kind::kCommit).add(1, Kind::kTransactional);
+    log.add(2, Kind::kTransactional).add(-1, Kind::kPlain, 2).add(-1, Kind::kPlain);
+    const CutFilter cut{.end = Offset(5), .excluded = {{Offset(2), ProducerId(1)}}};
+    Offsets hidden;
+    for (const Buffer& batch : log.batches) {
+        const auto header = record::read_batch_header(batch.view()).value();
+        if (cut.hides(header)) hidden.push_back(header.base_offset.value);
+    }
+    CHECK(hidden == Offsets{2, 6});
+}
+
 TEST_CASE("of two transactions side by side only the committed one is read") {
     Log log;
     log.add(1, Kind::kTransactional, 2).add(2, Kind::kTransactional).add(-1, Kind::kPlain);

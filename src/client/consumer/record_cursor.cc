@@ -9,10 +9,11 @@
 namespace dlog::client {
 
 port::Task<Result<Fetched>> fetch_once(Cluster* cluster, std::string topic, std::int32_t partition,
-                                       Offset from, bool keeps_all_batches) {
-    Fetcher fetcher(
-        *cluster, {.isolation = Isolation::kReadCommitted, .keeps_all_batches = keeps_all_batches});
-    fetcher.assign(topic, partition, from);
+                                       Offset from, bool keeps_all_batches,
+                                       std::optional<CutFilter> cut) {
+    Fetcher fetcher(*cluster, {.isolation = cut ? Isolation::kReadCut : Isolation::kReadCommitted,
+                               .keeps_all_batches = keeps_all_batches});
+    fetcher.assign(topic, partition, from, std::move(cut).value_or(CutFilter{}));
     const Instant deadline = cluster->default_deadline();
     Result<std::vector<Fetched>> polled;
     const auto has_news = [&] {

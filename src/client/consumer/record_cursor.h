@@ -10,10 +10,12 @@
 namespace dlog::client {
 
 /// Fetches about a megabyte of committed records from `from` on. Times out if the partition has
-/// none by the cluster's default deadline. For `keeps_all_batches`, see `FetcherConfig`.
+/// none by the cluster's default deadline. For `keeps_all_batches`, see `FetcherConfig`. With a
+/// `cut`, it reads past open transactions.
 [[nodiscard]] port::Task<Result<Fetched>> fetch_once(Cluster* cluster, std::string topic,
                                                      std::int32_t partition, Offset from,
-                                                     bool keeps_all_batches = false);
+                                                     bool keeps_all_batches = false,
+                                                     std::optional<CutFilter> cut = {});
 
 /// Iterates over the records of a fetch, from the requested offset on. The fetch must outlive the
 /// iteration.

@@ -43,8 +43,14 @@ Task<ErrorCode> ask_coordinator(node::Core* core, const JoinRequest* request, In
     const auto leaders =
         co_await find_leaders(core, {{.topic = topic->topic->id, .partition = partition}});
     if (!leaders[0]) co_return ErrorCode::kCoordinatorNotAvailable;
-    if (*leaders[0] == core->config.node_id) co_return co_await join_here(core, *request);
-    co_return co_await send_join_call(core, *leaders[0], *request, deadline);
+    auto join = *leaders[0] == core->config.node_id
+                    ? join_here(core, *request)
+                    : send_join_call(core, *leaders[0], *request, deadline);
+    const ErrorCode code = co_await std::move(join);
+    if (code == ErrorCode::kNone) {
+        core->part<Transactions>().note_coordinator(request->producer.id, partition);
+    }
+    co_return code;
 }
 
 }  // namespace

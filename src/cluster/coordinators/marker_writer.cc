@@ -1,5 +1,6 @@
 #include "coordinators/marker_writer.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 
@@ -9,6 +10,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/errors.h"
+#include "partition/hybrid_clock.h"
 #include "port/spawn.h"
 #include "port/sync.h"
 #include "port/time_slice.h"
@@ -31,6 +33,16 @@ struct Written {
 bool is_late(const partition::Partition& log, const PlacedMarker& one) {
     return one.version >= coordination::transaction::kEpochBumpVersion &&
            log.has_open_transaction(one.marker.producer_id, one.marker.producer_epoch);
+}
+
+/// A commit that was decided below feature level 14 has no timestamp, and some of its markers may
+/// precede every snapshot. The later ones get the earliest timestamp, so that it is seen whole.
+record::EndMarker with_commit_time(node::Core& owner, const PlacedMarker& one) {
+    record::EndMarker marker = one.marker;
+    if (marker.is_commit && one.is_from_coordinator && owner.shard.hybrid_clock().is_enabled()) {
+        marker.commit_time = std::max(marker.commit_time, HybridTime(1));
+    }
+    return marker;
 }
 
 /// The group coordinator writes this marker, and applies or drops the transaction's offsets.
@@ -58,8 +70,9 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
         one->marker.producer_epoch);
     if (topic->topic->name == kOffsetsTopicName) co_return co_await end_offsets(owner, one);
     const Timestamp now = owner->ports.clock.wall_now();
-    const auto admitted = log->append(record::build_end_marker(one->marker, now), now, nullptr,
-                                      one->marker.commit_time);
+    const record::EndMarker marker = with_commit_time(*owner, *one);
+    const auto admitted =
+        log->append(record::build_end_marker(marker, now), now, nullptr, marker.commit_time);
     if (!admitted) co_return node::error_code_of(admitted.error());
     const auto committed = co_await log->committed(*admitted, deadline);
     co_return committed ? ErrorCode::kNone : node::error_code_of(committed.error());

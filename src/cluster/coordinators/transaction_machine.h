@@ -38,6 +38,9 @@ class TransactionMachine {
     }
     void written(Effects effects);
     [[nodiscard]] Counts counts() const { return coordinator_.counts(); }
+    [[nodiscard]] const coordination::transaction::Coordinator& coordinator() const {
+        return coordinator_;
+    }
 
   private:
     [[nodiscard]] coordination::transaction::Now now() const;

@@ -27,6 +27,7 @@ namespace {
 
 /// The retry backoff while a leader has no lease and rejects requests.
 constexpr Duration kLeaderRetryPause = milliseconds(20);
+constexpr std::size_t kKnownCoordinatorsMax = 16 << 10;
 
 }  // namespace
 
@@ -63,6 +64,27 @@ void Transactions::measure(node::MetricSums& sums) const {
                  "SQL transactions that were aborted because their node was down or had restarted.",
                  sum.orphaned);
     measure_unreadable(sums, shards_.unreadable_records());
+}
+
+const transaction::Coordinator* Transactions::serving(PartitionId partition,
+                                                      LeaderEpoch epoch) const {
+    const auto found = shards_.all().find(partition);
+    if (found == shards_.all().end() || found->second->epoch() != epoch) return nullptr;
+    const TransactionMachine* const machine = found->second->serving();
+    return machine == nullptr ? nullptr : &machine->coordinator();
+}
+
+void Transactions::note_coordinator(ProducerId producer, PartitionId coordinator) {
+    known_coordinators_[producer] = coordinator;
+    // Producer ids increase, so the first is the oldest.
+    if (known_coordinators_.size() > kKnownCoordinatorsMax) {
+        known_coordinators_.erase(known_coordinators_.begin());
+    }
+}
+
+std::optional<PartitionId> Transactions::coordinator_of(ProducerId producer) const {
+    const auto found = known_coordinators_.find(producer);
+    return found == known_coordinators_.end() ? std::nullopt : std::optional(found->second);
 }
 
 void Transactions::marked(const LedPartition& led, const transaction::Ended& ended) {

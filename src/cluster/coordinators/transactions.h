@@ -1,7 +1,9 @@
 /// The transaction coordinators of one core, and request routing by transactional id.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,6 +37,14 @@ class Transactions final : public node::Part, private MarkerListener {
         return shards_.ask(partition, std::move(input));
     }
     [[nodiscard]] std::vector<PartitionId> partitions() const { return shards_.partitions(); }
+    /// Returns null unless the partition's coordinator of this leader epoch is serving. Its state
+    /// may include uncommitted decisions.
+    [[nodiscard]] const coordination::transaction::Coordinator* serving(PartitionId partition,
+                                                                        LeaderEpoch epoch) const;
+
+    /// Caches the coordinator of a producer that writes to this core's partitions.
+    void note_coordinator(ProducerId producer, PartitionId coordinator);
+    [[nodiscard]] std::optional<PartitionId> coordinator_of(ProducerId producer) const;
 
     [[nodiscard]] MarkerSender& markers() { return markers_; }
     /// The pending transaction verifications of this core's partitions.
@@ -52,6 +62,7 @@ class Transactions final : public node::Part, private MarkerListener {
     CoreShards<TransactionMachine> shards_;
     MarkerSender markers_;
     Joins joins_;
+    std::map<ProducerId, PartitionId> known_coordinators_;
 };
 
 /// Runs a request on the local core that coordinates the id, allocating a producer id if needed,

@@ -73,7 +73,7 @@ ReadResult LogReader::empty_read() const {
 
 /// Must be called before compaction can run, because it drops aborted records and their metadata.
 void LogReader::add_aborted(const ReadRequest& request, ReadResult& result) const {
-    if (request.isolation != Isolation::kCommitted || result.size_bytes == 0) return;
+    if (request.isolation == Isolation::kUncommitted || result.size_bytes == 0) return;
     result.aborted = log_.transactions().aborted_in(request.from, result.next_offset);
 }
 

@@ -72,6 +72,9 @@ enum class Isolation : std::uint8_t {
     /// Only records before the last stable offset. Aborted records are included, and
     /// `ReadResult::aborted` identifies them.
     kCommitted,
+    /// Like kCommitted, but up to the high watermark. The reader must have a cut, which tells it
+    /// the open transactions to skip.
+    kCut,
 };
 
 struct ReadRequest {
@@ -94,7 +97,7 @@ struct ReadResult {
     Offset high_watermark;
     Offset last_stable_offset;
     Offset log_start_offset;
-    /// The aborted transactions that may have records in what was read; only for kCommitted.
+    /// The aborted transactions that may have records in what was read; not for kUncommitted.
     std::vector<storage::AbortedTransaction> aborted = {};
 };
 

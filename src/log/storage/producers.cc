@@ -111,7 +111,7 @@ void ProducerTable::update(const record::BatchHeader& header, Timestamp now, Und
     if (header.is_transactional() && !header.is_control()) {
         if (!state.has_open_transaction()) {
             state.transaction_start = header.base_offset;
-            open_.insert(header.base_offset);
+            open_.emplace(header.base_offset, header.producer_id);
             has_transactions_ = true;
         }
         count_records(state.transaction_records, header);
@@ -146,7 +146,7 @@ std::optional<EndedTransaction> ProducerTable::update(const record::EndMarker& m
     if (!state.has_open_transaction()) return std::nullopt;
     const Offset start = std::exchange(state.transaction_start, kNoOffset);
     DLOG_ASSERT(start < offset, start, offset);
-    note_start(start, kNoOffset);
+    note_start(marker.producer_id, start, kNoOffset);
     return EndedTransaction{.producer_id = marker.producer_id,
                             .first_offset = start,
                             .marker_offset = offset,
@@ -155,10 +155,10 @@ std::optional<EndedTransaction> ProducerTable::update(const record::EndMarker& m
                             .commit_time = marker.commit_time};
 }
 
-void ProducerTable::note_start(Offset before, Offset after) {
+void ProducerTable::note_start(ProducerId id, Offset before, Offset after) {
     if (before == after) return;
     if (before != kNoOffset) open_.erase(before);
-    if (after != kNoOffset) open_.insert(after);
+    if (after != kNoOffset) open_.emplace(after, id);
 }
 
 void ProducerTable::apply(const Undo& undo) {
@@ -166,7 +166,7 @@ void ProducerTable::apply(const Undo& undo) {
         if (before) {
             restore(id, *before);
         } else if (const auto found = states_.find(id); found != states_.end()) {
-            note_start(found->second.transaction_start, kNoOffset);
+            note_start(id, found->second.transaction_start, kNoOffset);
             states_.erase(found);
         }
     }
@@ -174,14 +174,14 @@ void ProducerTable::apply(const Undo& undo) {
 
 void ProducerTable::restore(ProducerId id, const ProducerState& state) {
     ProducerState& known = states_[id];
-    note_start(known.transaction_start, state.transaction_start);
+    note_start(id, known.transaction_start, state.transaction_start);
     known = state;
     if (state.has_open_transaction() || state.marker_offset != kNoOffset) has_transactions_ = true;
 }
 
 std::optional<Offset> ProducerTable::first_open() const {
     if (open_.empty()) return std::nullopt;
-    return *open_.begin();
+    return open_.begin()->first;
 }
 
 std::size_t ProducerTable::expire(Timestamp now, std::int64_t expiration_ms) {

@@ -5,8 +5,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <unordered_map>
 
 #include "base/ids.h"
@@ -97,14 +97,16 @@ class ProducerTable {
     [[nodiscard]] bool has_transactions() const { return has_transactions_; }
     /// Returns the first offset of the oldest open transaction.
     [[nodiscard]] std::optional<Offset> first_open() const;
+    /// The producer of each open transaction, by the transaction's first offset.
+    [[nodiscard]] const std::map<Offset, ProducerId>& open() const { return open_; }
 
   private:
     /// Returns the producer's state for modification, after saving it in `undo`.
     ProducerState& change(ProducerId id, ProducerEpoch epoch, Undo* undo);
-    void note_start(Offset before, Offset after);
+    void note_start(ProducerId id, Offset before, Offset after);
 
     ProducerMap states_;
-    std::set<Offset> open_;  ///< the first offsets of the open transactions
+    std::map<Offset, ProducerId> open_;
     bool has_transactions_ = false;
 };
 

@@ -13,6 +13,7 @@
 #include "lockmanager/lock_manager.h"
 #include "node/core.h"
 #include "postgres/server.h"
+#include "snapshots/snapshots.h"
 #include "supervisor/service_part.h"
 
 namespace dlog::broker {
@@ -29,6 +30,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);
     core.parts.add<coordinators::Groups>(core);
+    core.parts.add<snapshots::Snapshots>(core);
     core.parts.add<lockmanager::LockManager>(core);
 }
 

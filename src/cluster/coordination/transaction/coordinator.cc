@@ -67,6 +67,9 @@ Effects Coordinator::begin(const Now& now) {
     Step step{.now = now, .effects = effects};
     for (const auto& entry : ids_) {
         if (entry.second.state == State::kOngoing) open_.insert(entry.first);
+        if (entry.second.state == State::kOngoing || entry.second.is_ending()) {
+            unfinished_[entry.second.producer.id] = &entry.second;
+        }
         if (entry.second.is_ending()) end(step, entry);
         if (entry.first.starts_with(kSqlIdPrefix)) next_owner_check_ = now.instant;
     }
@@ -91,6 +94,11 @@ Counts Coordinator::counts() const {
     counts.ids = ids_.size();
     counts.open = open_.size();
     return counts;
+}
+
+const Transaction* Coordinator::find_unfinished(ProducerId producer) const {
+    const auto found = unfinished_.find(producer);
+    return found == unfinished_.end() ? nullptr : found->second;
 }
 
 Coordinator::Ids::value_type* Coordinator::find(std::string_view transactional_id) {
@@ -141,6 +149,7 @@ void Coordinator::handle(Step& step, const Add& add) {
     state.add(add.partitions, add.client_version, step.now.wall);
     if (open_.empty()) next_timeout_check_ = step.now.instant + settings_.timeout_check_interval;
     open_.insert(entry->first);
+    unfinished_[state.producer.id] = &state;
     write(step, *entry);
     reply(ErrorCode::kNone);
 }
@@ -179,6 +188,7 @@ void Coordinator::handle(Step& step, const Marked& marked) {
     // Markers are written more than once if their responses are lost.
     if (!state.is_ending() || state.producer != marked.producer) return;
     ++(state.state == State::kPrepareCommit ? totals_.committed : totals_.aborted);
+    unfinished_.erase(state.producer.id);
     state.complete(step.now.wall);
     write(step, *entry);
     // The first deferred request may end a transaction, which defers the others again.

@@ -76,6 +76,8 @@ class Coordinator {
     [[nodiscard]] Effects step(const Now& now, const Input& input);
 
     [[nodiscard]] Counts counts() const;
+    /// Returns the producer's transaction if it is ongoing or prepared, and else null.
+    [[nodiscard]] const Transaction* find_unfinished(ProducerId producer) const;
 
   private:
     using Ids = std::map<std::string, Transaction, std::less<>>;
@@ -129,6 +131,8 @@ class Coordinator {
     Ids ids_;
     /// The ids with an open transaction. The views point into `ids_`.
     std::set<std::string_view> open_;
+    /// The transactions between their first Add and Marked. They point into `ids_`.
+    std::map<ProducerId, const Transaction*> unfinished_;
     /// Requests that wait for markers, in arrival order per id. The keys point into `ids_`.
     std::multimap<std::string_view, Waiting> waiting_;
     Counts totals_;

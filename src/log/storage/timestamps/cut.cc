@@ -11,6 +11,10 @@ void CutFinder::add(const CommitPage& page) {
     if (!has_end_) {
         const auto later = std::ranges::upper_bound(page.entries, time_, {}, &CommitEntry::latest);
         cut_.end = later == page.entries.begin() ? page.start : std::prev(later)->end;
+        if (!page.entries.empty()) {
+            const CommitEntry& near = later == page.entries.begin() ? *later : *std::prev(later);
+            cut_.has_commit_times = !near.is_copy && near.latest > HybridTime{};
+        }
         if (later == page.entries.end()) return;
         has_end_ = true;
         if (later->earliest <= time_) {

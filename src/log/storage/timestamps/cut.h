@@ -28,7 +28,12 @@ struct PartitionCut {
     std::vector<TransactionStart> excluded = {};
     /// The first offset of the first excluded transaction, or `end`.
     Offset stable = {};
-    bool operator==(const PartitionCut&) const = default;
+    /// False if the batches at `end` were copied from another log, or have the timestamp 0.
+    bool has_commit_times = true;
+    /// Cuts are equal if they show the same batches in the same way.
+    bool operator==(const PartitionCut& other) const {
+        return end == other.end && excluded == other.excluded && stable == other.stable;
+    }
 };
 
 /// The cut is unknown at the timestamps in [earliest, latest).

@@ -14,7 +14,7 @@
 #include "client/partition_text.h"
 #include "client/producer/producer.h"
 #include "client/producer/transactions.h"
-#include "client/ranges.h"
+#include "client/snapshot.h"
 #include "port/clock.h"
 #include "record/expectation.h"
 
@@ -49,6 +49,7 @@ std::vector<std::int32_t> first_partitions(std::int32_t count) {
 struct RewoundPartition {
     std::string topic;
     std::int32_t partition = 0;
+    client::CutFilter cut = {};
 
     [[nodiscard]] std::string text() const { return client::partition_text(topic, partition); }
 };
@@ -59,7 +60,7 @@ Task<Result<client::Fetched>> fetch(Rewind* rewind, const RewoundPartition* plac
                                     bool keeps_all_batches = false) {
     DLOG_CO_TRY_ASSIGN(client::Fetched fetched,
                        co_await client::fetch_once(&rewind->cluster, place->topic, place->partition,
-                                                   from, keeps_all_batches));
+                                                   from, keeps_all_batches, place->cut));
     rewind->on_read(fetched.frame.size());
     co_return fetched;
 }
@@ -120,7 +121,7 @@ Task<Result<void>> fence(client::Cluster* cluster, std::string transactional_id)
     co_return fenced;
 }
 
-/// Returns the committed offset ranges once they include everything written before the call. If a
+/// Returns the cuts of a snapshot once they include everything written before the call. If a
 /// transaction is open, first fences `fenced_id`, unless it is empty.
 Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, client::TopicSizes sizes,
                                                  std::string fenced_id) {
@@ -134,17 +135,17 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
                                      cluster->ports().clock.now() + kOpenTransactionWaitMax);
     while (true) {
         DLOG_CO_TRY_ASSIGN(
-            client::TopicRanges ranges,
-            co_await client::list_ranges(*cluster, sizes, cluster->default_deadline()));
+            client::Cuts cuts,
+            co_await client::list_cuts(*cluster, sizes, {}, cluster->default_deadline()));
         std::string open;
         for (const auto& [topic, ends] : written) {
             for (const client::ListedOffset& end : ends) {
-                const auto& range = ranges.at(topic).at(static_cast<std::size_t>(end.partition));
-                if (range.end < end.offset.value)
-                    open = client::partition_text(topic, end.partition);
+                const auto& cut = cuts.ranges.at(topic).at(static_cast<std::size_t>(end.partition));
+                const auto stable = cut.excluded.empty() ? cut.end : cut.excluded[0].first_offset;
+                if (stable < end.offset.value) open = client::partition_text(topic, end.partition);
             }
         }
-        if (open.empty()) co_return ranges;
+        if (open.empty()) co_return std::move(cuts.ranges);
         if (!fenced_id.empty()) {
             DLOG_CO_TRY(co_await fence(cluster, std::exchange(fenced_id, {})));
             continue;
@@ -160,11 +161,11 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
 /// Returns the offset of the first record at or after `time_ms`, as SQL does, capped at `end`.
 Task<Result<Offset>> first_at(client::Cluster* cluster, const RewoundPartition* place,
                               std::int64_t time_ms, Offset end) {
-    DLOG_CO_TRY_ASSIGN(const auto listed,
-                       co_await client::list_offsets(
-                           *cluster, place->topic, std::vector(1, place->partition),
-                           Timestamp{std::max<std::int64_t>(time_ms, 0)},
-                           cluster->default_deadline(), client::Isolation::kReadCommitted));
+    DLOG_CO_TRY_ASSIGN(
+        const auto listed,
+        co_await client::list_offsets(*cluster, place->topic, std::vector(1, place->partition),
+                                      Timestamp{std::max<std::int64_t>(time_ms, 0)},
+                                      cluster->default_deadline()));
     const Offset offset = listed.at(0).offset;
     co_return offset == kNoOffset ? end : std::min(offset, end);
 }
@@ -194,7 +195,7 @@ std::string history_loss_text(HistoryLoss loss, const RewoundPartition& place, O
 Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
                                   const client::RangeResponse* range, RewindPoint point) {
     client::Cluster* const cluster = &rewind->cluster;
-    const RewoundPartition place{topic->topic, range->partition_index};
+    const RewoundPartition place{topic->topic, range->partition_index, client::filter_of(*range)};
     const Offset start(range->first);
     const Offset end(range->end);
     Offset cut = point.offset;

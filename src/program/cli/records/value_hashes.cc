@@ -10,7 +10,6 @@
 #include "client/admin/admin.h"
 #include "client/consumer/fetcher.h"
 #include "client/partition_text.h"
-#include "client/ranges.h"
 #include "record/reader.h"
 #include "schema/constraints.h"
 
@@ -57,13 +56,11 @@ port::Task<client::Result<bool>> has_value_hashes(Session& session, std::string 
     const auto shape = co_await session.cluster.shape_of(topic, session.deadline());
     if (!shape && shape.error().code == protocol::ErrorCode::kUnknownTopicOrPartition)
         co_return false;
-    const client::TopicSizes sizes = {{topic, 1}};
-    DLOG_CO_TRY_ASSIGN(const auto ranges, co_await client::list_written_ranges(
-                                              session.cluster, sizes, session.deadline()));
-    const client::RangeResponse& range = ranges.at(topic).at(0);
-    if (range.first >= range.end) co_return false;
+    DLOG_CO_TRY_ASSIGN(const auto starts,
+                       co_await client::list_offsets(session.cluster, topic, std::vector(1, 0),
+                                                     client::kEarliestOffset, session.deadline()));
     client::Fetcher fetcher(session.cluster, {.wait_max = Duration()});
-    fetcher.assign(topic, 0, Offset(range.first));
+    fetcher.assign(topic, 0, starts.at(0).offset);
     auto found = co_await scan_for_hashes(session, &fetcher, std::move(names));
     co_await fetcher.close();
     co_return found;

@@ -207,6 +207,14 @@ bool check_range(const Partition& partition, FetchPart& part, Offset offset, Iso
     return part.error == ErrorCode::kNone;
 }
 
+/// A cut relies on the abort markers before its end. Only a leader with a lease is sure to have
+/// them all.
+bool may_serve(const Partition& partition, const Pass& pass) {
+    const partition::Leadership& leadership = partition.leadership();
+    if (pass.isolation != Isolation::kCut) return leadership.is_here || pass.may_read_followers;
+    return leadership.is_here && leadership.knows_committed && partition.may_serve_reads();
+}
+
 /// Replaces the stored values with the decrypted ones.
 port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::PartitionPtr partition,
                          const Pass* pass) {
@@ -237,7 +245,7 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
         co_return;
     }
     part.leader = hint_of(owner, *partition);
-    if (!partition->leadership().is_here && !pass.may_read_followers) {
+    if (!may_serve(*partition, pass)) {
         part.error = ErrorCode::kNotLeaderOrFollower;
         co_return;
     }
@@ -399,7 +407,7 @@ FetchResponse::PartitionData partition_answer(const FetchPart& part, Isolation i
     answer.last_stable_offset = part.last_stable_offset;
     // Null for read_uncommitted consumers, as in Kafka.
     answer.aborted_transactions.reset();
-    if (isolation == Isolation::kCommitted) {
+    if (isolation != Isolation::kUncommitted) {
         auto& listed = answer.aborted_transactions.emplace();
         for (const storage::AbortedTransaction& aborted : part.aborted) {
             listed.push_back({.producer_id = aborted.producer_id.value,
@@ -515,7 +523,7 @@ port::Task<Response> handle_fetch(Request request) {
         static_cast<std::size_t>(std::clamp(body->max_bytes, 0, core.config.fetch_bytes_max)));
     const auto bytes_min = static_cast<std::size_t>(std::max(0, body->min_bytes));
     const Instant deadline = begin + milliseconds(std::max(0, body->max_wait_ms));
-    const Isolation isolation = isolation_of(body->isolation_level);
+    const Isolation isolation = fetch_isolation_of(body->isolation_level);
     const bool may_read_followers = request.version >= kFirstVersionWithFollowers;
     std::string_view rack = body->rack_id;
     RequestQuota& quota = *request.quota;

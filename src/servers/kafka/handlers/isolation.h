@@ -14,4 +14,10 @@ namespace dlog::kafka {
                                    : partition::Isolation::kUncommitted;
 }
 
+/// Fetch also has a DLog extension, the level 100, which reads a cut (client/snapshot.h).
+[[nodiscard]] constexpr partition::Isolation fetch_isolation_of(std::int8_t level) {
+    constexpr std::int8_t kReadCut = 100;
+    return level == kReadCut ? partition::Isolation::kCut : isolation_of(level);
+}
+
 }  // namespace dlog::kafka

@@ -1,4 +1,4 @@
-#include "client/ranges.h"
+#include "client/untimed_ranges.h"
 
 #include <doctest/doctest.h>
 

@@ -1,15 +1,17 @@
-/// ListRanges: the offset ranges and transactions that are visible to a read_committed reader.
+/// ListRanges: the offset ranges and transactions that are visible to a read_committed reader, or
+/// the cuts of partitions at a snapshot.
 #include <algorithm>
 #include <vector>
 
-#include "kafka/handlers/column_files.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/partition_routing.h"
+#include "kafka/handlers/ranges/column_files.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
 #include "partition/committed_range.h"
 #include "protocol/messages/list_ranges.h"
+#include "snapshots/cuts.h"
 
 namespace dlog::kafka {
 
@@ -19,6 +21,10 @@ using protocol::ListRangesRequest;
 using protocol::ListRangesResponse;
 using RangesResult = ListRangesResponse::RangesPartitionResponse;
 using RangesPart = RequestedPartition<ListRangesRequest::RangesPartition, RangesResult>;
+
+constexpr Duration kCutsTimeoutMax = seconds(30);
+/// Far more than a cluster has. It bounds the RPCs that repeat the list.
+constexpr std::size_t kUnpolledNodesMax = 1024;
 
 /// Finds the transactions that a read_committed reader of the offsets up to `end` does not see.
 /// Also finds the last visible transaction of each producer in `asked`, which is sorted. A commit
@@ -59,6 +65,7 @@ port::Task<void> find_range(node::Core* owner, RangesPart* part,
     answer.record_count = range.record_count.value_or(-1);
     answer.is_plain = !partition->has_transactions();
     answer.epoch = range.epoch.value;
+    answer.compacted_end = range.compacted_end.value;
     // For an epoch without records in the log, `end_of_epoch` returns the end of the previous
     // epoch.
     const LeaderEpoch epoch{part->asked->epoch};
@@ -67,6 +74,50 @@ port::Task<void> find_range(node::Core* owner, RangesPart* part,
     if (part->asked->end >= 0 && !answer.is_plain) {
         compare(partition->producers(), Offset{part->asked->end}, *producers, answer);
     }
+}
+
+void put_cut(const snapshots::Cut& cut, RangesPart& part) {
+    RangesResult& result = *part.answer;
+    result.topic_id = part.topic_id;
+    result.first = cut.range.first.value;
+    result.end = cut.range.end.value;
+    result.record_count = cut.range.record_count.value_or(-1);
+    result.epoch = cut.range.epoch.value;
+    result.compacted_end = cut.range.compacted_end.value;
+    result.has_commit_times = cut.has_commit_times;
+    for (const storage::TransactionStart& one : cut.excluded) {
+        result.excluded.push_back({one.first_offset.value, one.producer_id.value});
+    }
+}
+
+/// This node need not lead the partitions.
+port::Task<void> put_cuts(node::Core* core, const ListRangesRequest* body,
+                          std::vector<RangesPart> parts, ListRangesResponse* response) {
+    if (body->snapshot_time < 0 || body->unpolled_nodes.size() > kUnpolledNodesMax) {
+        response->error_code = protocol::ErrorCode::kInvalidRequest;
+        response->error_message = "the snapshot has a negative time or too many unpolled nodes";
+        co_return;
+    }
+    snapshots::CutsRequest wanted{
+        .partitions = {},
+        .wants_current_time = true,
+        .deadline = core->ports.clock.now() +
+                    std::clamp(milliseconds(body->timeout_ms), Duration{}, kCutsTimeoutMax)};
+    if (body->snapshot_time > 0) {
+        wanted.snapshot = {HybridTime(body->snapshot_time), body->unpolled_nodes};
+    }
+    for (const RangesPart& part : parts) {
+        wanted.partitions.push_back({part.topic_id, PartitionId(part.asked->partition_index)});
+    }
+    auto found = co_await snapshots::find_cuts(core, std::move(wanted));
+    if (!found) {
+        response->error_code = found.error().code;
+        response->error_message = std::move(found.error().message);
+        co_return;
+    }
+    response->snapshot_time = found->snapshot.time.value;
+    response->unpolled_nodes = std::move(found->snapshot.unpolled_nodes);
+    for (std::size_t i = 0; i < found->cuts.size(); ++i) put_cut(found->cuts[i], parts[i]);
 }
 
 }  // namespace
@@ -82,6 +133,10 @@ port::Task<Response> handle_list_ranges(Request request) {
         *body, response, topics_for(request), [&](const node::TopicView& topic, const auto& asked) {
             return named.take(topic, asked.partition_index);
         });
+    if (body->wants_cuts) {
+        co_await put_cuts(&core, &*body, std::move(parts), &response);
+        co_return respond(request, response);
+    }
     co_await visit_owners(&core, &parts, [&](node::Core* owner, RangesPart* part) {
         return find_range(owner, part, &body->producers);
     });

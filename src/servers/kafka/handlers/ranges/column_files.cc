@@ -1,4 +1,4 @@
-#include "kafka/handlers/column_files.h"
+#include "kafka/handlers/ranges/column_files.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,0 +1,136 @@
+#include "snapshots/clock_poll.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "node/core.h"
+#include "node/cross_core.h"
+#include "partition/hybrid_clock.h"
+#include "snapshots/messages/snapshot_calls.h"
+#include "snapshots/node_call.h"
+#include "snapshots/run_all.h"
+
+namespace dlog::snapshots {
+
+using port::Task;
+
+namespace {
+
+/// The responses to one poll.
+struct PollResult {
+    HybridTime time;
+    /// The nodes that any response has listed.
+    std::set<std::int32_t> members;
+    std::set<std::int32_t> polled;
+    /// The incarnation of each node that has responded.
+    std::map<NodeId, std::uint64_t> reached;
+};
+
+Task<void> read_core_clock(node::Core* home, node::Core* owner, ClockCall call, ClockReply* reply) {
+    const auto [time, is_refilling] = co_await node::on(home, owner, [call](node::Core& there) {
+        partition::HybridClock& clock = there.shard.hybrid_clock();
+        // The caller is at feature level 14, so this node is too, even if its metadata lags.
+        clock.enable();
+        const bool advances = call.wants_current_time || clock.last() == HybridTime{};
+        return std::pair(advances ? clock.read() : clock.last(),
+                         there.id() == node::kControllerCore && there.shared.dir.meta.is_refilling);
+    });
+    reply->time = std::max(reply->time, time.value);
+    reply->is_refilling = reply->is_refilling || is_refilling;
+}
+
+Task<ClockReply> read_node_clock(node::Core* home, ClockCall call) {
+    ClockReply reply;
+    if (home->shared.cluster != nullptr) {
+        for (const auto& [node, state] : home->view->state().nodes()) {
+            reply.nodes.push_back(node.value);
+        }
+    }
+    std::vector<Task<void>> reads;
+    for (node::Core* const core : home->shared.cores) {
+        reads.push_back(read_core_clock(home, core, call, &reply));
+    }
+    co_await run_all(&home->ports.spawn, std::move(reads));
+    co_return reply;
+}
+
+Task<void> poll_node(node::Core* home, NodeId node, ClockCall call, PollResult* result) {
+    std::optional<ClockReply> reply;
+    std::uint64_t incarnation = 0;
+    if (node == home->config.node_id) {
+        reply = co_await read_node_clock(home, call);
+    } else {
+        const auto peer = home->shared.cluster->at(home->id()).links().peers().of(node);
+        if (!peer.is_supported) co_return;
+        incarnation = peer.incarnation;
+        reply = co_await call_node<ClockReply>(home, node, replicas::kClockCall, call,
+                                               home->ports.clock.now());
+    }
+    if (!reply || !is_hybrid_time(reply->time)) co_return;
+    result->time = std::max(result->time, HybridTime(reply->time));
+    result->members.insert(reply->nodes.begin(), reply->nodes.end());
+    if (!reply->is_refilling) result->polled.insert(node.value);
+    result->reached[node] = incarnation;
+}
+
+Task<PollResult> poll_nodes(node::Core* home, ClockCall call) {
+    // The time 0 means that there are no timestamps.
+    PollResult result{.time = HybridTime(1)};
+    std::vector<Task<void>> polls;
+    polls.push_back(poll_node(home, home->config.node_id, call, &result));
+    for (const auto& [node, state] : home->view->state().nodes()) {
+        if (home->shared.cluster == nullptr || node == home->config.node_id) continue;
+        polls.push_back(poll_node(home, node, call, &result));
+    }
+    co_await run_all(&home->ports.spawn, std::move(polls));
+    co_return result;
+}
+
+}  // namespace
+
+Task<Snapshot> ClockPoll::take(bool wants_current_time) {
+    DLOG_ASSERT(core_.shard.hybrid_clock().is_enabled());
+    // A poll in flight may have read a clock before a write that this caller must see.
+    const std::uint64_t needed = started_ + 1;
+    next_wants_current_time_ = next_wants_current_time_ || wants_current_time;
+    while (finished_ < needed) {
+        if (started_ > finished_) {
+            co_await polled_.wait();
+            continue;
+        }
+        ++started_;
+        latest_ = co_await poll(std::exchange(next_wants_current_time_, false));
+        ++finished_;
+        polled_.notify_all();
+    }
+    co_return latest_;
+}
+
+Task<Snapshot> ClockPoll::poll(bool wants_current_time) {
+    ClockCall call;
+    call.wants_current_time = wants_current_time;
+    PollResult result;
+    // Until its first poll, a node may decide commits without a timestamp, which every snapshot
+    // sees (marker_writer.cc). Only a second poll is certain to be after all of their batches.
+    do {
+        for (const auto& [node, incarnation] : result.reached) enabled_[node] = incarnation;
+        result = co_await poll_nodes(&core_, call);
+    } while (!std::ranges::includes(enabled_, result.reached));
+    core_.shard.hybrid_clock().observe(result.time);
+    Snapshot snapshot{.time = result.time};
+    std::ranges::set_difference(result.members, result.polled,
+                                std::back_inserter(snapshot.unpolled_nodes));
+    co_return snapshot;
+}
+
+Task<std::optional<Buffer>> serve_clock_call(node::Core& core, Buffer request) {
+    const auto call = replicas::decode_body<ClockCall>(request.view());
+    // Until it has metadata, a starting node does not know whether its disk is new.
+    if (!call || core.view == nullptr) co_return std::nullopt;
+    co_return replicas::encode_body(co_await read_node_clock(&core, *call));
+}
+
+}  // namespace dlog::snapshots

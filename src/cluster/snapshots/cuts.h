@@ -1,0 +1,47 @@
+/// Takes snapshots, and cuts any partitions of the cluster at them. Callable on any core.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "base/time.h"
+#include "port/task.h"
+#include "snapshots/snapshot.h"
+
+namespace dlog::node {
+struct Core;
+}
+
+namespace dlog::snapshots {
+
+struct CutsRequest {
+    /// The caller checks privileges.
+    std::vector<PartitionRef> partitions;
+    /// May come from a client. Without one, or if its time is in the future, a new snapshot is
+    /// taken, which includes every write that was acknowledged or read before the call.
+    std::optional<Snapshot> snapshot = {};
+    /// By default, a new snapshot has the time of the latest write, so that reads of an idle
+    /// cluster write nothing. Set this if the time is shown or stored as a point in time.
+    bool wants_current_time = false;
+    Instant deadline;
+    /// Called on the caller's core, at least once per second while a partition is unavailable.
+    std::function<bool()> is_cancelled = {};
+};
+
+struct Cuts {
+    Snapshot snapshot;
+    /// In the order of the request. Empty if the snapshot has the time 0.
+    std::vector<Cut> cuts = {};
+};
+
+/// Never waits for an open transaction. Retries during elections, until the deadline. Below feature
+/// level 14, or for a snapshot with the time 0, it returns the time 0 and no cuts: the caller then
+/// uses client/untimed_ranges.h.
+[[nodiscard]] port::Task<Result<Cuts>> find_cuts(node::Core* home, CutsRequest request);
+
+/// True if every reachable node reads at timestamps. A commit is then visible from its decision on,
+/// and need not wait for its markers. Only a core's first call at feature level 14 polls the nodes.
+[[nodiscard]] port::Task<bool> are_snapshots_enabled(node::Core* home);
+
+}  // namespace dlog::snapshots

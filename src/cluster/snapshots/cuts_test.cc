@@ -1,0 +1,291 @@
+/// Tests snapshots and cuts on complete nodes in the simulator. tests/sim adds random faults.
+#include "snapshots/cuts.h"
+
+#include <doctest/doctest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/testing_nodes.h"
+#include "broker/testing_transactions.h"
+#include "coordinators/marker_writer.h"
+#include "metadata/features.h"
+#include "node/core.h"
+#include "partition/hybrid_clock.h"
+#include "protocol/messages/list_ranges.h"
+#include "protocol/messages/update_features.h"
+#include "snapshots/snapshots.h"
+
+namespace dlog::snapshots {
+namespace {
+
+using namespace broker::testing;
+
+/// Has the topic "t", with one partition.
+struct CutCluster : Nodes {
+    explicit CutCluster(std::int32_t count = 3, std::int16_t level = metadata::kLatestFeatureLevel)
+        : Nodes(count == 1 ? 0 : count) {
+        if (count == 1) add(1, {});
+        // The nodes have not run yet, so the cluster is formed at this level.
+        if (level < metadata::kLatestFeatureLevel) restart_all_at(level);
+        wait_for_all();
+        run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+        world.run_for(seconds(2));
+        topic = core(1)->view->find(std::string_view("t"))->topic->id;
+        leader = leader_of(*this, 1, "t");
+        follower = leader % count + 1;
+    }
+
+    /// Restarts the nodes with a version that supports `level`.
+    void restart_all_at(std::int16_t level) {
+        for (auto& [node, config] : configs) {
+            config.feature_level = level;
+            world.kill(host(node));
+            world.restart(host(node));
+        }
+    }
+    node::Core* core(std::int32_t node) { return program(node).node->cores()[0]; }
+
+    template <class T>
+    static Task<void> store_result(node::Core* on, Task<T> task, std::optional<T>* result) {
+        co_await port::yield(on->ports.spawn);
+        *result = co_await std::move(task);
+    }
+    template <class T>
+    void start(std::int32_t node, Task<T> task, std::optional<T>* result) {
+        core(node)->ports.spawn.spawn(store_result(core(node), std::move(task), result));
+    }
+    template <class T>
+    T await(std::int32_t node, Task<T> task) {
+        std::optional<T> result;
+        start(node, std::move(task), &result);
+        REQUIRE(world.run_until([&] { return result.has_value(); }, seconds(20)));
+        return *std::move(result);
+    }
+    Task<Result<Cuts>> request(std::int32_t node, std::optional<Snapshot> snapshot = {}) {
+        return find_cuts(core(node), {.partitions = {{topic, PartitionId(0)}},
+                                      .snapshot = std::move(snapshot),
+                                      .deadline = core(node)->ports.clock.now() + seconds(5)});
+    }
+    Result<Cuts> cut(std::int32_t node, std::optional<Snapshot> snapshot = {}) {
+        return await(node, request(node, std::move(snapshot)));
+    }
+
+    void write(const std::string& value) {
+        run(leader, [&](Wire& wire) { return append_values(wire, "t", {value}); });
+    }
+    /// Leaves a transaction with one record open.
+    Identity begin(const std::string& id) {
+        Identity identity;
+        run(coordinator_of(id), [&](Wire& wire) -> Task<void> {
+            CHECK(co_await init(wire, id, identity) == ErrorCode::kNone);
+        });
+        const Buffer batch = batch_of({id}, {.producer_id = ProducerId(identity.id),
+                                             .producer_epoch = ProducerEpoch(identity.epoch),
+                                             .base_sequence = 0,
+                                             .is_transactional = true});
+        auto produce = produce_request("t", 0, batch);
+        produce.transactional_id = id;
+        run(leader, [&](Wire& wire) -> Task<void> {
+            const auto reply = co_await call(wire, 12, produce);
+            CHECK(reply.message.responses.at(0).partition_responses.at(0).error_code ==
+                  ErrorCode::kNone);
+        });
+        return identity;
+    }
+    void commit(const std::string& id, Identity identity) {
+        run(coordinator_of(id), [&](Wire& wire) -> Task<void> {
+            CHECK(co_await end(wire, id, identity, true) == ErrorCode::kNone);
+        });
+    }
+    std::int32_t coordinator_of(const std::string& id) {
+        std::int32_t node = -1;
+        run(leader, [&](Wire& wire) { return find_coordinator(wire, id, node); });
+        return node;
+    }
+    std::uint64_t syncs() {
+        std::uint64_t sum = 0;
+        for (sim::Host* const one : hosts) sum += one->disk().syncs;
+        return sum;
+    }
+
+    TopicId topic;
+    std::int32_t leader = 0;
+    std::int32_t follower = 0;
+};
+
+TEST_CASE("a cut passes an open transaction, and repeats after its commit") {
+    CutCluster cluster;
+    cluster.write("a");
+    const Identity open = cluster.begin("open");
+    const Cut alone = cluster.cut(cluster.follower).value().cuts.at(0);
+    CHECK(alone.range.end == Offset(1));
+    CHECK(alone.range.record_count == 1);
+    CHECK(alone.excluded.empty());
+    cluster.write("b");
+    const Cuts before = cluster.cut(cluster.follower).value();
+    CHECK(before.cuts.at(0).range.end == Offset(3));
+    CHECK(before.cuts.at(0).excluded ==
+          std::vector<storage::TransactionStart>{{Offset(1), ProducerId(open.id)}});
+    cluster.commit("open", open);
+    const Cut after = cluster.cut(cluster.follower).value().cuts.at(0);
+    CHECK(after.excluded.empty());
+    CHECK(after.range.record_count == 3);
+    CHECK(after.has_commit_times);
+    CHECK(cluster.cut(cluster.leader, before.snapshot).value().cuts.at(0).excluded ==
+          before.cuts.at(0).excluded);
+}
+
+TEST_CASE("a new leader finds the coordinator, and a dead node delays no snapshot") {
+    CutCluster cluster;
+    (void)cluster.begin("open");
+    cluster.write("a");
+    cluster.world.crash(cluster.host(cluster.leader));
+    cluster.world.run_for(seconds(3));
+    const Instant start = cluster.world.now();
+    const Cuts found = cluster.cut(cluster.follower).value();
+    CHECK(cluster.world.now() - start < milliseconds(200));
+    CHECK(found.snapshot.unpolled_nodes == std::vector{cluster.leader});
+    CHECK(found.cuts.at(0).range.end == Offset(2));
+    CHECK(found.cuts.at(0).excluded.size() == 1);
+}
+
+TEST_CASE("a snapshot without a quorum of a partition fails if the partition has later writes") {
+    CutCluster cluster;
+    cluster.write("a");
+    Snapshot snapshot = cluster.cut(1).value().snapshot;
+    snapshot.unpolled_nodes = {2, 3};
+    CHECK(cluster.cut(1, snapshot).has_value());
+    cluster.write("b");
+    CHECK(cluster.cut(1, snapshot).error().code == kNotCovered);
+}
+
+TEST_CASE("reads of an idle cluster sync nothing") {
+    for (const std::int32_t count : {1, 3}) {
+        CutCluster cluster(count);
+        cluster.write("a");
+        REQUIRE(cluster.cut(1).has_value());
+        cluster.world.run_for(seconds(20));
+        const std::uint64_t syncs = cluster.syncs();
+        for (int i = 0; i < 10; ++i) {
+            CHECK(cluster.cut(1).value().cuts.at(0).range.end == Offset(1));
+            cluster.world.run_for(seconds(1));
+        }
+        CHECK(cluster.syncs() == syncs);
+        CHECK(cluster.core(1)->part<Snapshots>().counters().pushes == 0);
+    }
+}
+
+TEST_CASE("requests that wait for a poll share the next one") {
+    CutCluster cluster;
+    std::vector<std::optional<Result<Cuts>>> results(50);
+    for (auto& result : results) cluster.start(1, cluster.request(1), &result);
+    cluster.world.run_for(seconds(1));
+    for (const auto& result : results) CHECK(result.value().has_value());
+    CHECK(cluster.core(1)->part<Snapshots>().poll().count() == 2);
+}
+
+TEST_CASE("a client's timestamp in the future raises no clock") {
+    CutCluster cluster;
+    cluster.write("a");
+    protocol::ListRangesRequest request;
+    request.wants_cuts = true;
+    request.snapshot_time = INT64_MAX;
+    request.timeout_ms = 1000;
+    request.topics.push_back({.name = "t", .partitions = {{.partition_index = 0}}});
+    const std::int64_t soon = milliseconds(cluster.client.ports().clock.wall_now().ms + 5000).ns;
+    cluster.run(cluster.follower, [&](Wire& wire) -> Task<void> {
+        const auto reply = co_await call(wire, 3, request);
+        CHECK(reply.message.snapshot_time > 0);
+        CHECK(reply.message.snapshot_time < soon);
+        CHECK(reply.message.topics.at(0).partitions.at(0).end == 1);
+    });
+    for (node::Core* const core : cluster.program(cluster.leader).node->cores()) {
+        CHECK(core->shard.hybrid_clock().bound().value < soon);
+    }
+}
+
+TEST_CASE("only the leader serves a fetch of a cut, and it passes open transactions") {
+    CutCluster cluster;
+    (void)cluster.begin("open");
+    cluster.write("a");
+    auto request = fetch_request("t", 0, 0);
+    request.isolation_level = 100;
+    cluster.run(cluster.leader, [&](Wire& wire) -> Task<void> {
+        const auto reply = co_await call(wire, 12, request);
+        const auto& data = reply.message.responses.at(0).partitions.at(0);
+        CHECK(values_in(data.records.view()) == std::vector<std::string>{"open", "a"});
+        CHECK(data.aborted_transactions.has_value());
+    });
+    cluster.run(cluster.follower, [&](Wire& wire) -> Task<void> {
+        const auto reply = co_await call(wire, 12, request);
+        CHECK(reply.message.responses.at(0).partitions.at(0).error_code ==
+              ErrorCode::kNotLeaderOrFollower);
+    });
+}
+
+TEST_CASE("a read in a gap names the nearest readable time, and a new snapshot succeeds") {
+    CutCluster cluster(1);
+    cluster.write("a");
+    const Snapshot snapshot = cluster.cut(1).value().snapshot;
+    cluster.write("b");
+    cluster.kill_and_restart(1);
+    const Error error = cluster.cut(1, snapshot).error();
+    CHECK(error.code == kInGap);
+    CHECK_MESSAGE(error.message.contains("the nearest readable time"), error.message);
+    CHECK(cluster.cut(1).value().cuts.at(0).range.end == Offset(2));
+}
+
+TEST_CASE("a transaction that began below feature level 14 is excluded until it commits") {
+    CutCluster cluster(3, metadata::kCommitTimesLevel - 1);
+    const Identity open = cluster.begin("old");
+    cluster.write("a");
+    cluster.restart_all_at(metadata::kLatestFeatureLevel);
+    cluster.wait_for_all();
+    cluster.world.run_for(seconds(3));
+    CHECK(cluster.cut(1).value().snapshot.time == HybridTime{});
+    CHECK_FALSE(cluster.await(1, are_snapshots_enabled(cluster.core(1))));
+    protocol::UpdateFeaturesRequest request;
+    request.timeout_ms = 5000;
+    request.feature_updates.push_back({.feature = std::string(metadata::kFeatureName),
+                                       .max_version_level = metadata::kCommitTimesLevel});
+    cluster.run(1, [&](Wire& wire) -> Task<void> {
+        CHECK((co_await call(wire, 1, request)).message.error_code == ErrorCode::kNone);
+    });
+    cluster.world.run_for(milliseconds(200));
+    const Cut before = cluster.cut(1).value().cuts.at(0);
+    CHECK(before.range.end == Offset(2));
+    CHECK(before.excluded.size() == 1);
+    CHECK_FALSE(before.has_commit_times);
+    cluster.commit("old", open);
+    CHECK(cluster.cut(2).value().cuts.at(0).range.record_count == 2);
+}
+
+TEST_CASE("a poll enables the clocks of the nodes that have not yet learned the feature level") {
+    CutCluster cluster(3, metadata::kCommitTimesLevel - 1);
+    cluster.core(1)->shard.hybrid_clock().enable();
+    CHECK(cluster.await(1, are_snapshots_enabled(cluster.core(1))));
+    CHECK(cluster.cut(2).value().snapshot.time > HybridTime{});
+}
+
+TEST_CASE("a commit without a timestamp is visible although its marker follows the snapshot") {
+    CutCluster cluster(1);
+    const Identity open = cluster.begin("old");
+    cluster.write("a");
+    const Snapshot snapshot = cluster.cut(1).value().snapshot;
+    // This is the marker of a coordinator that decided below feature level 14.
+    const coordinators::PlacedMarker marker{.topic = cluster.topic,
+                                            .partition = PartitionId(0),
+                                            .marker = {.producer_id = ProducerId(open.id),
+                                                       .producer_epoch = ProducerEpoch(open.epoch),
+                                                       .is_commit = true}};
+    CHECK(cluster.await(1, coordinators::write_markers(cluster.core(1), {marker}, kNever)) ==
+          std::vector{ErrorCode::kNone});
+    const Cut cut = cluster.cut(1, snapshot).value().cuts.at(0);
+    CHECK(cut.range.end == Offset(2));
+    CHECK(cut.excluded.empty());
+}
+
+}  // namespace
+}  // namespace dlog::snapshots

@@ -1,0 +1,318 @@
+#include "snapshots/leader_cuts.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/time_text.h"
+#include "node/core.h"
+#include "node/cross_core.h"
+#include "node/errors.h"
+#include "partition/commit_times.h"
+#include "port/time_slice.h"
+#include "snapshots/coverage.h"
+#include "snapshots/node_call.h"
+#include "snapshots/push.h"
+#include "snapshots/run_all.h"
+#include "snapshots/snapshots.h"
+
+namespace dlog::snapshots {
+
+using port::Task;
+using protocol::ErrorCode;
+
+namespace {
+
+/// A push is repeated while its coordinator is unavailable, and while a marker is awaited, because
+/// the decision may have been lost in a failover.
+constexpr Duration kPushInterval = milliseconds(50);
+
+std::string gap_text(const storage::CommitGap& gap) {
+    constexpr std::int64_t kMillisecond = milliseconds(1).ns;
+    const std::string text =
+        "lost the timestamps around that time in a crash; the nearest readable ";
+    const std::string after = utc_text({(gap.latest.value + kMillisecond - 1) / kMillisecond});
+    if (gap.earliest == HybridTime{}) return text + "time is " + after;
+    return text + "times are " + utc_text({(gap.earliest.value - 1) / kMillisecond}) + " and " +
+           after;
+}
+
+/// True if a transaction in the cut has a marker that a new leader might not have.
+bool has_uncommitted_marker(const partition::Partition& log, const storage::PartitionCut& cut) {
+    const auto& ended = log.commit_times().index().recent().transactions;
+    const auto first = std::ranges::lower_bound(ended, log.high_watermark(), {},
+                                                &storage::CommitTransaction::marker_offset);
+    return std::any_of(first, ended.end(), [&](const storage::CommitTransaction& one) {
+        const storage::TransactionStart start{one.first_offset, one.producer_id};
+        return one.first_offset < cut.end && !std::ranges::binary_search(cut.excluded, start);
+    });
+}
+
+Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, NodeId self) {
+    // Readers then need no overlay, and the record count is known.
+    if (!cut.excluded.empty() && log.commit_times().has_only_open_transactions_from(cut.stable)) {
+        cut.end = cut.stable;
+        cut.excluded.clear();
+    }
+    return {.range = {.first = std::min(log.log_start_offset(), cut.end),
+                      .end = cut.end,
+                      .record_count =
+                          cut.excluded.empty() ? log.count_committed(cut.end) : std::nullopt,
+                      .epoch = log.epoch_of(cut.end - 1),
+                      .compacted_end = log.commit_times().compacted_end()},
+            .excluded = std::move(cut.excluded),
+            .has_commit_times = cut.has_commit_times && !log.config().is_copy,
+            .leader = self};
+}
+
+struct CutSlot {
+    PartitionRef partition;
+    Result<Cut>* result = nullptr;
+    /// Set while the cut is being determined.
+    partition::PartitionPtr log = {};
+    LeaderEpoch epoch = kNoEpoch;
+    /// A coordinator that the cut depends on did not respond to the last push.
+    bool lacks_coordinator = false;
+};
+
+/// Runs the steps in the header for one request, on the partitions' core.
+class CoreCutter {
+  public:
+    CoreCutter(node::Core& owner, const Snapshot& snapshot, Instant deadline)
+        : owner_(owner), snapshot_(snapshot), deadline_(deadline) {}
+
+    Task<void> run(std::vector<CutSlot> slots);
+
+  private:
+    Task<void> advance(CutSlot* slot);
+    Task<void> try_cut(CutSlot* slot);
+    /// Returns true if no excluded transaction can be visible. Adds the others to `doubtful_`.
+    bool are_exclusions_final(CutSlot& slot, const storage::PartitionCut& cut);
+    void fail(CutSlot& slot, ErrorCode code, const std::string& problem);
+    void fail(CutSlot& slot, partition::Error error);
+
+    node::Core& owner_;
+    const Snapshot& snapshot_;
+    const Instant deadline_;
+    std::map<ProducerId, Fate> fates_;
+    std::set<ProducerId> doubtful_;
+};
+
+Task<void> CoreCutter::run(std::vector<CutSlot> slots) {
+    port::Clock& clock = owner_.ports.clock;
+    std::vector<Task<void>> advances;
+    for (CutSlot& slot : slots) advances.push_back(advance(&slot));
+    co_await run_all(&owner_.ports.spawn, std::move(advances));
+    port::TimeSlice slice;
+    for (std::optional<Instant> next_push;;) {
+        doubtful_.clear();
+        for (CutSlot& slot : slots) {
+            co_await slice.yield_if_due(owner_.ports);
+            if (slot.log != nullptr) co_await try_cut(&slot);
+        }
+        std::erase_if(slots, [](const CutSlot& slot) { return slot.log == nullptr; });
+        if (slots.empty()) co_return;
+        if (next_push && clock.now() >= deadline_) break;
+        if (next_push && clock.now() < *next_push) {
+            (void)co_await slots.front().log->progress().wait_until(clock, *next_push);
+            continue;
+        }
+        if (!doubtful_.empty()) {
+            ++owner_.part<Snapshots>().counters().pushes;
+            for (const auto& [id, fate] :
+                 co_await push(&owner_, &snapshot_, doubtful_, deadline_)) {
+                fates_[id] = fate;
+            }
+        }
+        next_push = std::min(clock.now() + kPushInterval, deadline_);
+    }
+    for (CutSlot& slot : slots) {
+        if (slot.lacks_coordinator) {
+            fail(slot, ErrorCode::kCoordinatorNotAvailable,
+                 "has a transaction whose coordinator is unavailable");
+        } else {
+            fail(slot, ErrorCode::kRequestTimedOut, "lacks the marker of a committed transaction");
+        }
+    }
+}
+
+Task<void> CoreCutter::advance(CutSlot* slot) {
+    slot->log = owner_.shard.find(slot->partition.topic, slot->partition.partition);
+    if (slot->log == nullptr) co_return fail(*slot, partition::Error::kNotLeader);
+    slot->epoch = slot->log->leader_epoch();
+    const auto advanced = co_await slot->log->commit_times().advance_to(snapshot_.time, deadline_);
+    if (!advanced) fail(*slot, advanced.error());
+}
+
+Task<void> CoreCutter::try_cut(CutSlot* slot) {
+    auto found = co_await slot->log->commit_times().find_cut(snapshot_.time);
+    if (!found) co_return fail(*slot, found.error());
+    const partition::Partition& log = *slot->log;
+    if (!log.leadership().is_here || log.leader_epoch() != slot->epoch || !log.may_serve_reads()) {
+        co_return fail(*slot, partition::Error::kNotLeader);
+    }
+    if (!*found) co_return fail(*slot, kInGap, gap_text(found->error()));
+    storage::PartitionCut& cut = **found;
+    DLOG_ASSERT(cut.end <= log.high_watermark(), cut.end, log.high_watermark());
+    const auto is_uncovered = [&](const storage::TransactionStart& excluded) {
+        const auto known = fates_.find(excluded.producer_id);
+        return known != fates_.end() && known->second == Fate::kNotCovered;
+    };
+    if (!is_covered(owner_, log, cut.end, snapshot_) ||
+        std::ranges::any_of(cut.excluded, is_uncovered)) {
+        co_return fail(*slot, kNotCovered,
+                       "depends on nodes that were unreachable when the snapshot was taken");
+    }
+    if (!are_exclusions_final(*slot, cut) || has_uncommitted_marker(log, cut)) co_return;
+    *slot->result = describe_cut(log, std::move(cut), owner_.config.node_id);
+    slot->log = nullptr;
+}
+
+bool CoreCutter::are_exclusions_final(CutSlot& slot, const storage::PartitionCut& cut) {
+    slot.lacks_coordinator = false;
+    // A copied transaction has no coordinator in this cluster, and ends at its marker.
+    if (slot.log->config().is_copy) return true;
+    bool are_final = true;
+    for (const storage::TransactionStart& excluded : cut.excluded) {
+        const auto known = fates_.find(excluded.producer_id);
+        const Fate fate = known == fates_.end() ? Fate::kUnknown : known->second;
+        if (fate == Fate::kSettled) continue;
+        // The marker has the outcome. If nodes are unpolled, the coordinator must still confirm
+        // that a later commit was not acknowledged before the poll.
+        const bool is_confirmed = snapshot_.unpolled_nodes.empty() || fate == Fate::kCommitted;
+        if (is_confirmed && !slot.log->commit_times().is_open(excluded)) continue;
+        doubtful_.insert(excluded.producer_id);
+        slot.lacks_coordinator = slot.lacks_coordinator || fate == Fate::kUnknown;
+        are_final = false;
+    }
+    return are_final;
+}
+
+void CoreCutter::fail(CutSlot& slot, ErrorCode code, const std::string& problem) {
+    *slot.result = std::unexpected(error_in(owner_, slot.partition, code, problem));
+    slot.log = nullptr;
+}
+
+void CoreCutter::fail(CutSlot& slot, partition::Error error) {
+    const ErrorCode code = node::error_code_of(error);
+    if (code == ErrorCode::kNotLeaderOrFollower) return fail(slot, code, "has no leader");
+    if (code == ErrorCode::kRequestTimedOut) return fail(slot, code, "cannot reach a write quorum");
+    if (code == ErrorCode::kCorruptMessage) return fail(slot, code, "has a corrupt commit index");
+    fail(slot, code, "cannot be read, because its leader's disk fails or is full");
+}
+
+Task<void> cut_on_core(node::Core* owner, const Snapshot* snapshot, std::vector<CutSlot> slots,
+                       Instant deadline) {
+    CoreCutter cutter(*owner, *snapshot, deadline);
+    co_await cutter.run(std::move(slots));
+}
+
+Task<std::vector<Result<Cut>>> cut_on_node(node::Core* home, const Snapshot* snapshot,
+                                           std::vector<PartitionRef> partitions, Instant deadline) {
+    std::vector<Result<Cut>> results(partitions.size());
+    std::map<CoreId, std::vector<CutSlot>> by_core;
+    for (std::size_t i = 0; i < partitions.size(); ++i) {
+        const CoreId owner = replicas::owner_of(partitions[i].topic, partitions[i].partition,
+                                                home->ports.spawn.core_count());
+        by_core[owner].push_back({.partition = partitions[i], .result = &results[i]});
+    }
+    std::vector<Task<void>> cores;
+    for (auto& share : by_core) {
+        cores.push_back(node::on(home, &home->other(share.first), [=, &share](node::Core& there) {
+            return cut_on_core(&there, snapshot, std::move(share.second), deadline);
+        }));
+    }
+    co_await run_all(&home->ports.spawn, std::move(cores));
+    co_return results;
+}
+
+CutsReply::PartitionCutReply encode_cut(const Result<Cut>& cut) {
+    if (!cut) return {.error_code = cut.error().code, .error_message = cut.error().message};
+    CutsReply::PartitionCutReply reply{.first = cut->range.first.value,
+                                       .end = cut->range.end.value,
+                                       .record_count = cut->range.record_count.value_or(-1),
+                                       .epoch = cut->range.epoch.value,
+                                       .compacted_end = cut->range.compacted_end.value,
+                                       .has_commit_times = cut->has_commit_times};
+    for (const storage::TransactionStart& one : cut->excluded) {
+        reply.excluded.push_back({one.first_offset.value, one.producer_id.value});
+    }
+    return reply;
+}
+
+Result<Cut> decode_cut(const CutsReply::PartitionCutReply& reply, NodeId leader) {
+    if (reply.error_code != ErrorCode::kNone) {
+        return std::unexpected(Error{reply.error_code, reply.error_message});
+    }
+    Cut cut{.range = {.first = Offset(reply.first),
+                      .end = Offset(reply.end),
+                      .record_count = std::nullopt,
+                      .epoch = LeaderEpoch(reply.epoch),
+                      .compacted_end = Offset(reply.compacted_end)},
+            .has_commit_times = reply.has_commit_times,
+            .leader = leader};
+    if (reply.record_count >= 0) cut.range.record_count = reply.record_count;
+    for (const auto& one : reply.excluded) {
+        cut.excluded.push_back({Offset(one.first_offset), ProducerId(one.producer_id)});
+    }
+    return cut;
+}
+
+}  // namespace
+
+Error error_in(const node::Core& core, PartitionRef partition, ErrorCode code,
+               const std::string& problem) {
+    const node::TopicView* const topic = core.view->find(partition.topic);
+    return {code, "partition " + std::to_string(partition.partition.value) + " of " +
+                      (topic == nullptr ? "a topic" : "\"" + topic->topic->name + "\"") + " " +
+                      problem};
+}
+
+Task<std::vector<Result<Cut>>> cut_at_leader(node::Core* home, NodeId leader,
+                                             const Snapshot* snapshot,
+                                             std::vector<PartitionRef> partitions,
+                                             Instant deadline) {
+    if (leader == home->config.node_id) {
+        co_return co_await cut_on_node(home, snapshot, std::move(partitions), deadline);
+    }
+    CutsCall call;
+    call.time = snapshot->time.value;
+    call.unpolled_nodes = snapshot->unpolled_nodes;
+    call.wait_ms = wait_ms_until(*home, deadline);
+    for (const PartitionRef& one : partitions) {
+        call.partitions.push_back({.topic_id = one.topic, .partition = one.partition.value});
+    }
+    const auto reply =
+        co_await call_node<CutsReply>(home, leader, replicas::kCutsCall, std::move(call), deadline);
+    std::vector<Result<Cut>> results;
+    for (std::size_t i = 0; i < partitions.size(); ++i) {
+        if (reply && reply->cuts.size() == partitions.size()) {
+            results.push_back(decode_cut(reply->cuts[i], leader));
+        } else {
+            results.emplace_back(std::unexpect,
+                                 error_in(*home, partitions[i], ErrorCode::kLeaderNotAvailable,
+                                          "has a leader that does not respond"));
+        }
+    }
+    co_return results;
+}
+
+Task<std::optional<Buffer>> serve_cuts_call(node::Core& core, Buffer request) {
+    auto call = replicas::decode_body<CutsCall>(request.view());
+    if (!call || !is_hybrid_time(call->time) || core.view == nullptr) co_return std::nullopt;
+    std::vector<PartitionRef> partitions;
+    for (const auto& one : call->partitions) {
+        if (one.partition < 0) co_return std::nullopt;
+        partitions.push_back({one.topic_id, PartitionId(one.partition)});
+    }
+    const Snapshot snapshot{HybridTime(call->time), std::move(call->unpolled_nodes)};
+    const auto cuts = co_await cut_on_node(&core, &snapshot, std::move(partitions),
+                                           deadline_after(core, call->wait_ms));
+    CutsReply reply;
+    for (const Result<Cut>& cut : cuts) reply.cuts.push_back(encode_cut(cut));
+    co_return replicas::encode_body(std::move(reply));
+}
+
+}  // namespace dlog::snapshots
