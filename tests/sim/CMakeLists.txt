@@ -25,7 +25,7 @@ sim_program(sim_seeds_tail sim_trusting_storage)
 add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
-foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early)
+foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll push hasty)
     sim_program(sim_seeds_${canary} mutant_${canary})
     add_dependencies(sim_seeds sim_seeds_${canary})
 endforeach()

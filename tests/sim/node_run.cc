@@ -21,6 +21,7 @@
 #include "rule_clients.h"
 #include "run.h"
 #include "sim/world.h"
+#include "snapshot_readers.h"
 #include "time_history.h"
 #include "transactions.h"
 
@@ -204,7 +205,8 @@ class NodeLevel final : public Level {
             applications_ = {.topic = "steps",
                              .partitions = static_cast<std::int32_t>(chooser.between(1, 3)),
                              .applications = static_cast<std::uint32_t>(chooser.between(1, 3)),
-                             .seed = chooser.next()};
+                             .seed = chooser.next(),
+                             .has_idler = chooser.chance(1, 3)};
         }
         if (options.seed % 4 == 1) times_.emplace(history, "steps");
         if (options.seed % 4 == 3) {
@@ -257,8 +259,7 @@ class NodeLevel final : public Level {
             nodes_[at]->boot([this, config, canary = options.canary](sim::Host& host) mutable {
                 const bool is_restarted = host.life() > 1 && clients_->may_upgrade;
                 const bool is_old = !clients_->is_upgraded && !is_restarted;
-                config.feature_level =
-                    is_old ? metadata::kFirstFeatureLevel : metadata::kLatestFeatureLevel;
+                config.feature_level = is_old ? old_level() : metadata::kLatestFeatureLevel;
                 return std::make_unique<BrokerProgram>(host, config, canary,
                                                        times_ ? &*times_ : nullptr);
             });
@@ -281,6 +282,7 @@ class NodeLevel final : public Level {
         }
         start_groups();
         if (times_) client_spawn().spawn(jump_clocks(this, random.next()));
+        if (times_) client_spawn().spawn(check_plain_cuts(*clients_, targets_, random.next()));
         if (random.chance(1, 4)) client_spawn().spawn(change_rules(*clients_, random.next()));
         if (applications_) {
             client_spawn().spawn(run_applications(*clients_, steps_, *applications_));
@@ -375,6 +377,10 @@ class NodeLevel final : public Level {
 
   private:
     [[nodiscard]] bool is_cluster() const { return node_count_ > 1; }
+    /// Transactions run through the upgrade that adds timestamps.
+    [[nodiscard]] std::int16_t old_level() const {
+        return applications_ ? metadata::kCommitTimesLevel - 1 : metadata::kFirstFeatureLevel;
+    }
     [[nodiscard]] port::Spawn& client_spawn() { return client_host_->ports().spawn; }
 
     /// Steps wall clocks in both directions, so that the cluster's time goes back too.
@@ -506,6 +512,7 @@ RunResult run_nodes(const RunOptions& options, std::int32_t count) {
     result.migrations = level.groups().migrations();
     result.transactions = level.steps().commits();
     result.cut_checks = level.cut_checks();
+    result.snapshots = level.steps().snapshots();
     result.increments = level.counters().increments();
     result.receipts = level.receipts().receipts();
     return result;

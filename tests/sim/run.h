@@ -42,6 +42,7 @@ struct RunResult {
     std::uint64_t migrations = 0;         ///< of groups, from one protocol to the other
     std::uint64_t transactions = 0;       ///< committed by applications
     std::uint64_t cut_checks = 0;         ///< of transactions against cuts
+    std::uint64_t snapshots = 0;          ///< read and checked by clients
     std::uint64_t increments = 0;         ///< of counters, by conditional writes
     std::uint64_t receipts = 0;           ///< of records in verified topics
 };

@@ -67,6 +67,7 @@ struct Totals {
     std::uint64_t migrations = 0;
     std::uint64_t transactions = 0;
     std::uint64_t cut_checks = 0;
+    std::uint64_t snapshots = 0;
     std::uint64_t increments = 0;
     std::uint64_t receipts = 0;
 };
@@ -108,6 +109,7 @@ void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
     totals.migrations += result.migrations;
     totals.transactions += result.transactions;
     totals.cut_checks += result.cut_checks;
+    totals.snapshots += result.snapshots;
     totals.increments += result.increments;
     totals.receipts += result.receipts;
     if (result.failures.empty()) {
@@ -149,6 +151,7 @@ bool collect(int pipe_end, int status, Totals& sum) {
         sum.migrations += totals.migrations;
         sum.transactions += totals.transactions;
         sum.cut_checks += totals.cut_checks;
+        sum.snapshots += totals.snapshots;
         sum.increments += totals.increments;
         sum.receipts += totals.receipts;
     }
@@ -190,8 +193,8 @@ int run_all(const Arguments& arguments) {
         "level %s: %llu seeds, %llu failed; %llu records acknowledged, %llu read, %llu crashes, "
         "%llu reads refused as damaged, %llu records compacted away, %llu commits of groups, %llu "
         "changes of a "
-        "group's protocol, %llu transactions, %llu checks of cuts, %llu increments, %llu "
-        "receipts\n",
+        "group's protocol, %llu transactions, %llu checks of cuts, %llu snapshots, "
+        "%llu increments, %llu receipts\n",
         arguments.level.c_str(), static_cast<unsigned long long>(arguments.seed_count),
         static_cast<unsigned long long>(sum.failed_seeds),
         static_cast<unsigned long long>(sum.acknowledged),
@@ -202,6 +205,7 @@ int run_all(const Arguments& arguments) {
         static_cast<unsigned long long>(sum.migrations),
         static_cast<unsigned long long>(sum.transactions),
         static_cast<unsigned long long>(sum.cut_checks),
+        static_cast<unsigned long long>(sum.snapshots),
         static_cast<unsigned long long>(sum.increments),
         static_cast<unsigned long long>(sum.receipts));
     if (arguments.expects_failure) {
@@ -217,7 +221,7 @@ constexpr std::string_view kUsage =
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
-    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early]\n";
+    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|push|hasty]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -248,6 +252,9 @@ constexpr NamedCanary kCanaries[] = {
     {"bump", Canary::kNone, true},
     {"unmet", Canary::kNone, true},
     {"early", Canary::kNone, true},
+    {"poll", Canary::kNone, true},
+    {"push", Canary::kNone, true},
+    {"hasty", Canary::kNone, true},
 };
 
 bool parse(int count, char** words, Arguments& arguments) {

@@ -144,11 +144,12 @@ void TimeHistory::note_batches(TimedLog& log, ByteView batches) {
 void TimeHistory::note_end(TimedLog& log, Part part) {
     const HybridTime time = part.marker.commit_time;
     if (part.marker.is_commit) {
-        if (commit_times_.try_emplace(part.attempt, time).first->second != time) {
+        // A commit that was decided before the upgrade has the time 0 or 1, by partition.
+        const HybridTime decided = time == HybridTime(1) ? HybridTime{} : time;
+        if (commit_times_.try_emplace(part.attempt, decided).first->second != decided) {
             history_.fail(log.name + ": a transaction's markers have different commit timestamps");
         }
-        // During an upgrade, a coordinator may not assign timestamps yet.
-        if (time == HybridTime{}) return;
+        if (decided == HybridTime{}) return;
         narrow(log, part.batches.back(), {.earliest = {}, .latest = time - 1},
                "a batch is not before its commit timestamp");
         narrow(log, part.marker_offset, {.earliest = time + 1},

@@ -21,6 +21,7 @@
 #include "record/builder.h"
 #include "record/reader.h"
 #include "requests.h"
+#include "snapshot_readers.h"
 
 namespace dlog::simtest {
 
@@ -30,6 +31,7 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::int8_t kReadCommitted = 1;
+constexpr std::int32_t kIdlerTimeoutMs = 900'000;
 
 std::string id_of(const ApplicationsPlan& plan, std::uint32_t application) {
     return plan.topic + "-" + std::to_string(application);
@@ -183,6 +185,8 @@ Task<bool> take_over(Instance& self) {
     protocol::InitProducerIdRequest request;
     request.transactional_id = self.id;
     request.transaction_timeout_ms = static_cast<std::int32_t>(self.random.between(500, 5000));
+    if (self.application == self.plan.applications)
+        request.transaction_timeout_ms = kIdlerTimeoutMs;
     const auto reply = co_await insist(self, self.coordinator, 4, std::move(request),
                                        [](const auto& message) { return message.error_code; });
     if (!reply || reply->message.error_code != ErrorCode::kNone) co_return false;
@@ -301,7 +305,6 @@ Task<bool> end_transaction(Instance& self, bool is_commit) {
         self.epoch = reply->message.producer_epoch;
         if (is_new) std::ranges::fill(self.sequences, 0);
     }
-    if (is_commit) self.steps.committed();
     co_return true;
 }
 
@@ -320,7 +323,9 @@ Task<bool> take_step(Instance& self) {
     const bool is_commit = self.random.chance(3, 4);
     if ((is_commit || self.random.chance(1, 2)) && !co_await write_offsets(self)) co_return false;
     if (!co_await end_transaction(self, is_commit)) co_return false;
-    if (is_commit) ++self.step;
+    if (!is_commit) co_return true;
+    self.steps.committed(record.attempt);
+    ++self.step;
     co_return true;
 }
 
@@ -337,6 +342,15 @@ Task<void> be_instance(Clients& clients, StepHistory& steps, ApplicationsPlan pl
         // left open.
         co_await port::sleep_for(clients.ports.clock, milliseconds(self.random.between(0, 3000)));
     }
+    --clients.busy_producers;
+}
+
+/// Its number follows those of the other applications.
+Task<void> be_idler(Clients& clients, StepHistory& steps, ApplicationsPlan plan) {
+    Instance self(clients, steps, plan, plan.applications, plan.seed);
+    co_await port::sleep_for(clients.ports.clock, milliseconds(self.random.between(0, 3000)));
+    const StepRecord record{.application = self.application, .attempt = steps.next_attempt()};
+    if (co_await take_over(self)) (void)co_await write_record(self, record);
     --clients.busy_producers;
 }
 
@@ -443,15 +457,6 @@ Task<std::int64_t> end_of_log(Clients& clients, Wire& wire, Target target) {
 Task<void> run_applications(Clients& clients, StepHistory& steps, ApplicationsPlan plan) {
     Random random(plan.seed);
     ++clients.busy_producers;
-    // Older programs have no transactions.
-    while (!clients.is_upgraded && clients.is_producing) {
-        co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
-    }
-    if (!clients.is_upgraded) {
-        --clients.busy_producers;
-        co_return;
-    }
-    steps.begin();
     co_await make_topic(clients, {.name = plan.topic,
                                   .partitions = plan.partitions,
                                   .configs = {{"internal.segment.bytes", "16384"}}});
@@ -467,16 +472,20 @@ Task<void> run_applications(Clients& clients, StepHistory& steps, ApplicationsPl
                 be_instance(clients, steps, plan, application, random.next()));
         }
     }
+    if (plan.has_idler) {
+        ++clients.busy_producers;
+        clients.ports.spawn.spawn(be_idler(clients, steps, plan));
+    }
+    for (int reader = 0; reader < 2; ++reader) {
+        clients.ports.spawn.spawn(read_step_snapshots(clients, steps, plan, random.next()));
+    }
     --clients.busy_producers;
 }
 
 Task<void> check_applications(Clients& clients, StepHistory& steps, ApplicationsPlan plan) {
-    if (!steps.has_begun()) {
-        --clients.readings_missing;
-        co_return;
-    }
+    co_await read_last_step_snapshot(clients, steps, plan);
     std::map<std::uint32_t, std::int64_t> committed;
-    for (std::uint32_t application = 0; application < plan.applications; ++application) {
+    for (std::uint32_t application = 0; application <= plan.applications; ++application) {
         Instance last(clients, steps, plan, application, plan.seed + application);
         std::int64_t count = -1;
         while (count < 0) {

@@ -34,14 +34,21 @@ class StepHistory {
   public:
     explicit StepHistory(History& history) : history_(history) {}
 
-    /// The applications run; in a cluster of old programs they never do.
-    void begin() { has_begun_ = true; }
-    [[nodiscard]] bool has_begun() const { return has_begun_; }
     std::uint64_t next_attempt() { return ++attempts_; }
     /// A reader of committed records got it.
-    void seen(const StepRecord& record) { seen_.insert(record); }
+    void seen(const StepRecord& record) {
+        seen_.insert(record);
+        known_commits_.insert(record.attempt);
+    }
     void unreadable(std::string_view text);
-    void committed() { ++committed_; }
+    void committed(std::uint64_t attempt) {
+        ++committed_;
+        known_commits_.insert(attempt);
+    }
+    /// The attempts whose commit was acknowledged, or whose records were read.
+    [[nodiscard]] const std::set<std::uint64_t>& known_commits() const { return known_commits_; }
+    void note_snapshot() { ++snapshots_; }
+    [[nodiscard]] std::uint64_t snapshots() const { return snapshots_; }
     [[nodiscard]] std::uint64_t commits() const { return committed_; }
     /// All committed records of a topic, and how many steps each application has committed.
     void check(const std::vector<StepRecord>& all,
@@ -49,10 +56,11 @@ class StepHistory {
 
   private:
     History& history_;
-    bool has_begun_ = false;
     std::uint64_t attempts_ = 0;
     std::uint64_t committed_ = 0;
+    std::uint64_t snapshots_ = 0;
     std::set<StepRecord> seen_;
+    std::set<std::uint64_t> known_commits_;
 };
 
 struct ApplicationsPlan {
@@ -60,6 +68,8 @@ struct ApplicationsPlan {
     std::int32_t partitions = 1;
     std::uint32_t applications = 1;
     std::uint64_t seed = 0;
+    /// One more application leaves a transaction open until the final checks.
+    bool has_idler = false;
 };
 
 /// Makes the topic and runs the applications until the clients stop producing.

@@ -258,7 +258,7 @@ def canary(name: str) -> Outcome:
     program = BUILD / "release/src/sim_seeds"
     # Half of the partitions are compacted, and keys that collide show there only.
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
-              "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early"]}
+              "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "push", "hasty"]}
     level = next((level for level, names in levels.items() if name in names), "node")
     words = ["--seeds", 0, 100, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
     code, output = execute([program, *words], 600)
