@@ -59,6 +59,7 @@ AppendCopyRequest::CopyPartition next_step(const CopyAppend& append, CallOptions
     AppendCopyRequest::CopyPartition step{
         .partition_index = append.partition, .from = append.from.value, .to = append.to.value};
     if (append.from == kNoOffset) return step;
+    step.compacted_end = append.compacted_end.value;
     const Offset gap_end =
         std::min(first_offset_of(append), append.from + record::kCopiedOffsetsMax);
     if (append.to.since(append.from) > record::kCopiedOffsetsMax && gap_end > append.from) {
@@ -90,7 +91,9 @@ void take_copy_response(Pending& one, const AppendCopyResponse::CopyPartitionRes
         }
         return fail(one, broker_error(answer.error_code, std::move(detail)));
     }
-    const CopyRange range{.start = Offset(answer.start), .end = Offset(answer.end)};
+    const CopyRange range{.start = Offset(answer.start),
+                          .end = Offset(answer.end),
+                          .is_appended = answer.is_appended};
     const bool is_in_gap =
         range.end > append.from && range.end < append.to && range.end <= first_offset_of(append);
     // An earlier attempt appended the batches, but may not have advanced the log start offset.

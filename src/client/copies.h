@@ -34,6 +34,8 @@ struct CopyAppend {
     Offset start = kNoOffset;
     /// The whole batches in [from, to), concatenated.
     Buffer batches = {};
+    /// The source's GC threshold, as of after `batches` were read, or 0 if it is unknown.
+    Offset compacted_end = {};
 };
 
 struct CopyRange {
@@ -41,6 +43,8 @@ struct CopyRange {
     /// All earlier offsets are committed. If it differs from the append's `to`, the log did not end
     /// at `from`, and the caller must continue from here.
     Offset end;
+    /// False if the log did not end at `from`, even if an earlier attempt has appended the batches.
+    bool is_appended = false;
 };
 
 /// Returns one result per append, in order; each partition may appear only once. Sends one request

@@ -235,6 +235,12 @@ void measure_shard(const partition::ShardMetrics& shard, MetricSums& sums) {
     sums.gauge("dlog_log_uncleanable_partitions",
                "Partitions whose last compaction round stopped at corrupt data.",
                shard.uncleanable_partitions);
+    sums.gauge("dlog_log_corrupt_commit_index_files",
+               "Commit index files found missing or corrupt since startup.",
+               shard.corrupt_commit_files);
+    sums.gauge("dlog_clock_skewed_cores",
+               "Cores whose commit timestamps differ from the system clock by over a minute.",
+               shard.has_wrong_clock ? 1 : 0);
 }
 
 }  // namespace dlog::node

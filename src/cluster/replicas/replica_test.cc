@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -215,17 +216,17 @@ TEST_CASE("under write.caching a record replaces older ones only when a quorum h
     CHECK(removed_after_compaction(harness) == 9);
 }
 
-/// Node 2 votes for this replica, and then follows it. Returns the term.
-LeaderEpoch elect(ReplicaHarness& harness) {
+/// The voters vote for this replica, and then follow it. Returns the term.
+LeaderEpoch elect(ReplicaHarness& harness, const std::set<NodeId>& voters = {NodeId(2)}) {
     const raft::Group& group = harness.replica().group();
     for (int step = 0; step < 1000 && group.role() != raft::Role::kLeader; ++step) {
         harness.world.run_for(milliseconds(10));
         for (const Sent& sent : std::exchange(harness.program().sent, {})) {
             const auto* request = std::get_if<raft::VoteRequest>(&sent.message);
-            if (request == nullptr || sent.to != NodeId(2)) continue;
-            harness.hear(NodeId(2), raft::VoteReply{.term = request->term,
-                                                    .is_pre_vote = request->is_pre_vote,
-                                                    .is_granted = true});
+            if (request == nullptr || !voters.contains(sent.to)) continue;
+            harness.hear(sent.to, raft::VoteReply{.term = request->term,
+                                                  .is_pre_vote = request->is_pre_vote,
+                                                  .is_granted = true});
         }
     }
     REQUIRE(group.role() == raft::Role::kLeader);
@@ -300,6 +301,42 @@ TEST_CASE("a follower grants a lease ceiling once it is stored, and its vote car
     harness.hear(NodeId(3), raft::VoteRequest{
                                 .term = LeaderEpoch(9), .log_end = first.end, .is_handover = true});
     CHECK(last_sent<raft::VoteReply>(harness).clock >= first.lease_ceiling);
+}
+
+const std::vector kOtherVoters{kSelf, NodeId(4), NodeId(5)};
+
+TEST_CASE("a follower stores its leader's clock before it acknowledges a change of voters") {
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    const raft::Append first = first_words(1, {});
+    harness.hear(NodeId(2), first);
+    raft::Append change = first_words(2, first.end);
+    change.epochs.back().configuration = consensus::joint_configuration(kVoters, kOtherVoters);
+    change.clock = HybridTime(4'000'000'000'000'000'000);
+    harness.program().replicas->received(NodeId(2), kGroup, change, {});
+    REQUIRE(harness.world.run_until(
+        [&] { return last_sent<raft::AppendReply>(harness).persisted == change.end; }, seconds(5)));
+    CHECK(harness.program().shard.hybrid_clock().stored().ceiling >= change.clock);
+}
+
+TEST_CASE("during a change of voters, a lease ceiling needs a quorum of both sets") {
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    raft::Append change = first_words(1, {});
+    change.epochs.back().configuration = consensus::joint_configuration(kVoters, kOtherVoters);
+    harness.hear(NodeId(2), change);
+    const raft::LogPosition own{elect(harness, {NodeId(2), NodeId(4)}), Offset(0)};
+    const HybridTime time(4'000'000'000'000'000'000);
+    const auto grant = [&](NodeId node) {
+        harness.hear(
+            node,
+            raft::AppendReply{
+                .term = own.term, .is_accepted = true, .received = own, .lease_ceiling = time});
+        return harness.replica().lease_ceiling();
+    };
+    CHECK(grant(NodeId(2)) < time);
+    CHECK(grant(NodeId(3)) < time);
+    CHECK(grant(NodeId(4)) == time);
 }
 
 }  // namespace

@@ -24,6 +24,11 @@ using storage::CommitPage;
 
 namespace {
 
+/// A read renews a ceiling only if its timestamp is this near. Snapshots of an idle cluster keep
+/// their timestamp, so they cause no message and no sync.
+constexpr Duration kReadLeaseReserve = milliseconds(250);
+constexpr Duration kReadCeilingReserve = seconds(1);
+
 /// Limits the entries in one Raft message. One batch of a compacted log can cover millions.
 constexpr std::size_t kMessageEntriesMax = 16 << 10;
 
@@ -40,11 +45,10 @@ void recover_commit_index(storage::Log& log, HybridClock& clock) {
     index.truncate_end(log.log_end_offset());
     clock.observe(index.latest());
     if (index.end() == log.log_end_offset()) return;
-    // The clock has restarted at the stored ceiling, which covered these batches. If its file was
-    // deleted, only physical time is left.
-    const bool has_ceiling = clock.stored().ceiling >= index.latest();
-    const HybridTime latest = has_ceiling ? clock.bound() : clock.read();
-    clock.observe(latest);
+    // Every core has restarted at the ceiling that covered these batches, so no new snapshot is in
+    // the gap, however late the partition opens. Without clock files, only physical time is left.
+    const bool has_ceiling = clock.unsaved_ceiling() >= index.latest();
+    const HybridTime latest = has_ceiling ? clock.unsaved_ceiling() : clock.read();
     // Without entries there is no lower bound, because the checkpoint may have been lost.
     const std::vector<storage::CommitEntry>& entries = index.recent().entries;
     const HybridTime floor =
@@ -77,6 +81,10 @@ void CommitTimes::release(bool keeps_files) {
 void CommitTimes::appended(HybridTime above, bool is_copy) {
     const HybridTime time = clock_.stamp(above);
     DLOG_ASSERT(time >= index_.latest(), time, index_.latest());
+    // An unclean recovery or a failover has ended the copy of a compacted log early, for good.
+    if (index_.compacted_end() > index_.end() && !log_.config().is_copy) {
+        index_.set_compacted_end(index_.end());
+    }
     index_.add(
         {.end = log_.log_end_offset(), .earliest = time, .latest = time, .is_copy = is_copy});
 }
@@ -104,9 +112,13 @@ Task<Result<void>> CommitTimes::advance_to(HybridTime time, Instant deadline) {
     const PartitionState::Work work = state_.begin_work();
     const LeaderEpoch epoch = state_.leadership.epoch;
     clock_.observe(time);
-    if (state_.consensus != nullptr) state_.consensus->extend_lease_ceiling(time);
-    if (const auto stored = co_await clock_.cover({.ceiling = time}); !stored) {
-        co_return unexpected(error_of(stored.error()));
+    Consensus* const consensus = state_.consensus;
+    if (consensus != nullptr && time + kReadLeaseReserve.ns > consensus->lease_ceiling()) {
+        consensus->extend_lease_ceiling(time);
+    }
+    if (time + kReadCeilingReserve.ns > clock_.stored().ceiling) {
+        const auto stored = co_await clock_.cover({.ceiling = time});
+        if (!stored) co_return unexpected(error_of(stored.error()));
     }
     port::Clock& timers = state_.services.ports.clock;
     while (true) {
@@ -131,6 +143,7 @@ Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
     const PartitionState::Work work = state_.begin_work();
     storage::CutFinder finder(time);
     std::optional<Offset> next;
+    HybridTime skipped;  // The earlier files have no later timestamp.
     std::uint64_t generation = log_.generation();
     while (!finder.is_done()) {
         // Start again if the log was truncated or its start was deleted during a read.
@@ -138,6 +151,7 @@ Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
             const auto first = std::ranges::find_if(
                 index_.files(), [time](const CommitFile& file) { return file.latest > time; });
             next = first == index_.files().end() ? index_.recent().start : first->start;
+            skipped = first == index_.files().begin() ? HybridTime{} : std::prev(first)->latest;
             generation = log_.generation();
             finder = storage::CutFinder(time);
         }
@@ -146,30 +160,101 @@ Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
             finder.add(index_.recent());
             break;
         }
+        const HybridTime latest = std::max(file->latest, time + 1);
         const auto page = co_await read_page(*file, *next);
         if (generation != log_.generation() || *next < index_.start()) continue;
-        if (!page) co_return unexpected(Error::kCorrupt);
+        if (!page) {
+            const storage::CommitGap gap{.earliest = skipped, .latest = latest};
+            co_return Result<storage::CutResult>(std::in_place, std::unexpect, gap);
+        }
         finder.add(*page);
         next = page->end();
     }
     std::vector<storage::TransactionStart> open;
-    for (const auto& [id, producer] : log_.producers().states()) {
-        if (!producer.has_open_transaction()) continue;
-        open.push_back({.first_offset = producer.transaction_start, .producer_id = id});
-    }
+    for (const auto& [first, producer] : log_.producers().open()) open.push_back({first, producer});
     co_return Result<storage::CutResult>(std::in_place, finder.finish(open));
+}
+
+bool CommitTimes::is_open(const storage::TransactionStart& transaction) const {
+    return log_.producers().open().contains(transaction.first_offset);
+}
+
+bool CommitTimes::has_only_open_transactions_from(Offset start) const {
+    const storage::ProducerTable& producers = log_.producers();
+    std::int64_t others = log_.log_end_offset().since(start);
+    for (const auto& [first, producer] : producers.open()) {
+        const std::int64_t records = producers.states().at(producer).transaction_records;
+        if (first < start || records == storage::kNotCounted) return false;
+        others -= records;
+    }
+    return others == 0;
+}
+
+// The functions below maintain the GC threshold.
+
+Offset CommitTimes::highest_compacted_end() const {
+    // `cleaned_to` covers the rounds that were completed below feature level 14.
+    return std::max({index_.compacted_end(), compacted_here_, log_.cleaned_to()});
+}
+
+Offset CommitTimes::compacted_end() const {
+    // Only an unfinished copy of a compacted log has its threshold beyond the stable offset.
+    return std::min(highest_compacted_end(), state_.last_stable_offset());
+}
+
+void CommitTimes::compacted(Offset end) {
+    compacted_here_ = std::max(compacted_here_, end);
+    if (clock_.is_enabled()) index_.set_compacted_end(highest_compacted_end());
+}
+
+void CommitTimes::inherit_compacted_end(Offset end) {
+    if (end <= index_.compacted_end() || !clock_.is_enabled()) return;
+    index_.set_compacted_end(end);
+    needs_checkpoint_ = true;
+}
+
+Task<Result<CommitPage>> CommitTimes::read_index(Offset from) {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    const PartitionState::Work work = state_.begin_work();
+    std::optional<CommitPage> page;
+    while (!page) {
+        from = std::max(from, index_.start());
+        if (const CommitFile* const found = file_with(index_, from)) {
+            const CommitFile file = *found;
+            page = co_await read_page(file, from);
+            if (state_.is_closed) co_return unexpected(Error::kClosed);
+            from = file.end;
+        } else {
+            page = index_.recent_page(from, state_.high_watermark, kMessageEntriesMax,
+                                      log_.producers().first_open());
+        }
+    }
+    // One entry can cover any number of markers.
+    if (page->transactions.size() > kMessageEntriesMax) {
+        page->truncate_end(page->transactions[kMessageEntriesMax].marker_offset);
+    }
+    co_return *std::move(page);
 }
 
 // The functions below replicate entries.
 
+std::string CommitTimes::encode_entries(const CommitPage& page) const {
+    std::string bytes;
+    storage::put_page(bytes, page);
+    // The batches were read before this call, so the threshold covers what they lack.
+    const Offset threshold = highest_compacted_end();
+    if (page.start < threshold && clock_.is_enabled()) {
+        storage::put_number(bytes, static_cast<std::uint64_t>(threshold.value));
+    }
+    return bytes;
+}
+
 std::optional<std::string> CommitTimes::entries_now(Offset from, Offset to) const {
-    if (index_.latest() == HybridTime{}) return std::string();
+    if (!clock_.is_enabled()) return std::string();
     if (from < index_.recent().start) return std::nullopt;
     const CommitPage page = index_.recent().slice(from, to, kMessageEntriesMax);
     if (page.end() < to) return std::nullopt;
-    std::string bytes;
-    storage::put_page(bytes, page);
-    return bytes;
+    return encode_entries(page);
 }
 
 Task<std::string> CommitTimes::read_entries(Offset from, Offset to, bool may_end_early) {
@@ -196,9 +281,7 @@ Task<std::string> CommitTimes::read_entries(Offset from, Offset to, bool may_end
         for (const storage::CommitEntry& entry : part.entries) all.add(entry);
     }
     if (all.end() < to && !may_end_early) add_gap(to, index_.latest());
-    std::string bytes;
-    storage::put_page(bytes, all);
-    co_return bytes;
+    co_return encode_entries(all);
 }
 
 void CommitTimes::replicated(ByteView entries) {
@@ -206,6 +289,11 @@ void CommitTimes::replicated(ByteView entries) {
     if (index_.end() >= end) return;
     const auto page = entries.empty() ? CommitPage{} : storage::take_page(entries);
     if (page && !page->entries.empty()) clock_.observe(page->entries.back().latest);
+    if (page && !entries.empty()) {
+        // The leader has reached feature level 14, even if these batches have no timestamps.
+        clock_.enable();
+        inherit_compacted_end(Offset(storage::take_number(entries).value_or(0)));
+    }
     // A leader sends no entries only if all of its batches have the timestamp 0.
     const bool is_unstamped = page && page->entries.empty();
     index_.add_replicated(page ? *page : CommitPage{}, end,
@@ -261,7 +349,8 @@ Task<DiskResult<void>> CommitTimes::write_block(storage::CommitSeal seal) {
     co_return co_await state_.services.flusher.sync(std::move(files), std::move(directories));
 }
 
-Task<void> CommitTimes::remove_obsolete(const storage::CommitIndex* saved) {
+Task<void> CommitTimes::checkpointed(const storage::CommitIndex* saved) {
+    if (saved->compacted_end() >= index_.compacted_end()) needs_checkpoint_ = false;
     if (file_count_ <= saved->files().size()) co_return;
     port::Disk& disk = state_.services.ports.disk;
     // List the directory, to also find the files that a crash has left.
@@ -280,21 +369,53 @@ Task<void> CommitTimes::remove_obsolete(const storage::CommitIndex* saved) {
 
 Task<std::optional<CommitPage>> CommitTimes::read_page(CommitFile file, Offset from) {
     port::Disk& disk = state_.services.ports.disk;
+    const std::uint64_t generation = log_.generation();
     Buffer bytes = Buffer::allocate(file.size_bytes);
     const auto opened = co_await disk.open(path_of(file), port::OpenMode::kRead);
-    DiskResult<std::size_t> size = unexpected(port::DiskError::kNotFound);
-    if (opened) size = co_await disk.read(*opened, 0, bytes.mutable_view());
-    auto page = storage::decode_commit_file(bytes.view().first(size.value_or(0)));
-    if (!page || page->start != file.start || page->end() < file.end) {
-        // Retention may have deleted the file meanwhile.
-        if (file.end <= index_.start()) co_return std::nullopt;
-        state_.services.ports.log.warn("a commit index file is unreadable or corrupt",
-                                       {{"file", path_of(file)}});
-        co_return std::nullopt;
+    DiskResult<std::size_t> size;
+    if (opened) {
+        size = co_await disk.read(*opened, 0, bytes.mutable_view());
+    } else {
+        size = unexpected(opened.error());
     }
-    page->truncate_end(file.end);
-    page->truncate_start(from);
-    co_return *std::move(page);
+    auto page = storage::decode_listed_file(file, bytes.view().first(size.value_or(0)));
+    if (page) {
+        page->truncate_start(from);
+        co_return *std::move(page);
+    }
+    // Retention or a truncation may have deleted the file meanwhile.
+    if (file.end <= index_.start() || generation != log_.generation()) co_return std::nullopt;
+    if (size || size.error() == port::DiskError::kIo ||
+        size.error() == port::DiskError::kNotFound) {
+        report_corrupt(file);
+    } else {
+        state_.services.ports.log.warn(
+            "cannot read a commit index file",
+            {{"file", path_of(file)}, {"error", port::disk_error_name(size.error())}});
+    }
+    co_return std::nullopt;
+}
+
+void CommitTimes::report_corrupt(const CommitFile& file) {
+    // A file is read whole, so a block that is appended to it would be unreadable too.
+    if (index_.files().back().start == file.start) index_.close_last_file();
+    if (!corrupt_files_.insert(file.start).second) return;
+    ++state_.services.metrics.corrupt_commit_files;
+    state_.services.ports.log.error(
+        "a commit index file is missing or corrupt: no record is lost, but this replica cannot "
+        "serve time travel into the file's period",
+        {{"file", path_of(file)}});
+}
+
+Task<void> CommitTimes::scrub(Offset from, Offset to) {
+    if (state_.is_closed) co_return;
+    const PartitionState::Work work = state_.begin_work();
+    while (!state_.is_closed && !state_.services.stopping.is_raised()) {
+        const CommitFile* const file = file_with(index_, from);
+        if (file == nullptr || file->end > to) break;
+        from = file->end;
+        (void)co_await read_page(*file, file->start);
+    }
 }
 
 }  // namespace dlog::partition

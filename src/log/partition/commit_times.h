@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/bytes.h"
@@ -36,8 +37,26 @@ class CommitTimes {
     /// once all batches up to `time` are committed and no leader can append another. Errors:
     /// kNotLeader, kTimedOut, kClosed, kStorageFull, kStorageFailed.
     [[nodiscard]] port::Task<Result<void>> advance_to(HybridTime time, Instant deadline);
-    /// Returns the cut at `time` (see storage::CutFinder), or kCorrupt if a file is unreadable.
+    /// Returns the cut at `time` (see storage::CutFinder). An unreadable file counts as a gap.
     [[nodiscard]] port::Task<Result<storage::CutResult>> find_cut(HybridTime time);
+    /// True if the log has no marker for the transaction, committed or not.
+    [[nodiscard]] bool is_open(const storage::TransactionStart& transaction) const;
+    /// True if every offset from `start` on is known to belong to an open transaction.
+    [[nodiscard]] bool has_only_open_transactions_from(Offset start) const;
+
+    /// The GC threshold. A cut has the latest record of each key if its stable offset is at least
+    /// this. It rises before compaction removes a record, so check it after a read. It never
+    /// exceeds the last stable offset.
+    [[nodiscard]] Offset compacted_end() const;
+    /// Raises the GC threshold. Call it before the checkpoint that commits a segment swap.
+    void compacted(Offset end);
+    /// Raises the GC threshold to that of another log, in the event loop turn in which its
+    /// compacted batches are appended here.
+    void inherit_compacted_end(Offset end);
+
+    /// Returns a page of limited size that ends at or before the high watermark, as `from` must.
+    /// The page starts after `from` if the earlier entries are deleted or unreadable.
+    [[nodiscard]] port::Task<Result<storage::CommitPage>> read_index(Offset from);
 
     // The partition's Raft replica calls the functions below.
 
@@ -61,15 +80,23 @@ class CommitTimes {
     /// True if the unwritten batches may be written. Otherwise, await `cover` and check again.
     [[nodiscard]] bool is_covered() const;
     [[nodiscard]] port::Task<port::DiskResult<void>> cover() const;
+    /// True if the unwritten batches must wait for a checkpoint with their GC threshold.
+    [[nodiscard]] bool needs_checkpoint() const { return needs_checkpoint_; }
     /// Moves old entries to files, and drops those of deleted segments. Call it before each
     /// checkpoint. After an error the entries stay in memory.
     [[nodiscard]] port::Task<void> seal();
-    /// Deletes the files that `saved`, the index in the durable checkpoint, no longer lists.
-    [[nodiscard]] port::Task<void> remove_obsolete(const storage::CommitIndex* saved);
+    /// Reports that a checkpoint with `saved` is durable. Deletes the files that it does not list.
+    [[nodiscard]] port::Task<void> checkpointed(const storage::CommitIndex* saved);
+    /// Reads the files that end in (from, to], and reports the corrupt ones.
+    [[nodiscard]] port::Task<void> scrub(Offset from, Offset to);
     /// Call when the partition has closed.
     void release(bool keeps_files);
 
   private:
+    /// Like `compacted_end`, but it can exceed the log end.
+    [[nodiscard]] Offset highest_compacted_end() const;
+    [[nodiscard]] std::string encode_entries(const storage::CommitPage& page) const;
+    void report_corrupt(const storage::CommitFile& file);
     [[nodiscard]] std::string path_of(const storage::CommitFile& file) const;
     [[nodiscard]] port::Task<port::DiskResult<void>> write_block(storage::CommitSeal seal);
     /// Returns the sealed entries and transactions from `from` to the end of their file.
@@ -82,6 +109,10 @@ class CommitTimes {
     HybridClock& clock_;
     /// The number of files in the directory as of the last checkpoint, plus those created since.
     std::size_t file_count_;
+    std::set<Offset> corrupt_files_;  ///< The start offsets of those that have been reported.
+    /// This process's compaction. Below feature level 14, the index must not store it.
+    Offset compacted_here_;
+    bool needs_checkpoint_ = false;
 };
 
 /// Extends a recovered index to the log end, with a gap for the batches whose entries were lost.

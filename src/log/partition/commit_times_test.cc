@@ -34,25 +34,30 @@ struct TimedNode {
     const storage::CommitIndex& index() { return log().commit_times().index(); }
     HybridTime wall() { return HybridTime(milliseconds(host.ports().clock.wall_now().ms).ns); }
 
-    port::Task<void> open() {
+    port::Task<void> restore_clock() {
         REQUIRE(co_await host.ports().disk.make_directories("data"));
         const auto stored = co_await read_clocks(&host.ports().disk, "data");
         clock().restore(stored.value());
         clock().enable();
-        REQUIRE(co_await shard_on(host).open(kKey, config, ++epoch));
+    }
+    port::Task<void> open_log() { REQUIRE(co_await shard_on(host).open(kKey, config, ++epoch)); }
+    port::Task<void> open() {
+        co_await restore_clock();
+        co_await open_log();
     }
     void crash() {
         world.crash(host);
         world.restart(host);
         run(open());
     }
-    static Buffer batch() {
-        record::BatchBuilder builder{record::BatchSpec{}};
-        builder.append(Timestamp{1000}, std::nullopt, as_bytes("value"));
+    static Buffer batch(const record::BatchSpec& spec = {}) {
+        record::BatchBuilder builder{spec};
+        builder.append(Timestamp{1000}, as_bytes("key"), as_bytes("value"));
         return *builder.build();
     }
-    HybridTime append(HybridTime above = {}) {
-        const Admitted admitted = log().append(batch(), Timestamp{1000}, nullptr, above).value();
+    HybridTime append(Buffer bytes = batch(), HybridTime above = {}) {
+        const Admitted admitted =
+            log().append(std::move(bytes), Timestamp{1000}, nullptr, above).value();
         REQUIRE(
             world.run_until([&] { return log().outcome_of(admitted).has_value(); }, seconds(60)));
         REQUIRE(log().outcome_of(admitted)->has_value());
@@ -66,6 +71,23 @@ struct TimedNode {
         run(find(time, &found));
         return found;
     }
+    /// Appends a batch to the transaction of producer 1.
+    HybridTime append_transactional(std::int32_t sequence) {
+        return append(batch({.producer_id = ProducerId(1),
+                             .producer_epoch = ProducerEpoch(0),
+                             .base_sequence = sequence,
+                             .is_transactional = true}));
+    }
+    void commit(HybridTime time) {
+        append(record::build_end_marker({.producer_id = ProducerId(1),
+                                         .producer_epoch = ProducerEpoch(0),
+                                         .is_commit = true,
+                                         .commit_time = time},
+                                        Timestamp{1000}),
+               time);
+    }
+    Offset compacted_end() { return log().commit_times().compacted_end(); }
+    ShardMetrics metrics() { return shard_on(host).metrics(); }
     std::ptrdiff_t index_files() {
         return std::ranges::count_if(host.disk().image.files_under("data"), [](const auto& path) {
             return path.ends_with(storage::kCommitFileSuffix);
@@ -133,7 +155,7 @@ TEST_CASE("a clean restart leaves no gap and does not move the clock ahead") {
     CHECK(node.append() < node.wall() + milliseconds(10).ns);
 }
 
-TEST_CASE("the clock is stored once per second under load, and never while idle") {
+TEST_CASE("the clock is stored once per second under load, and once more when idle") {
     TimedNode node;
     const auto stores = [&] {
         return storage::decode_clock_file(node.host.disk().contents("data/core-0.clock"))->sequence;
@@ -142,10 +164,166 @@ TEST_CASE("the clock is stored once per second under load, and never while idle"
         node.append();
         node.world.run_for(milliseconds(40));
     }
-    const std::uint64_t busy = stores();
-    CHECK(busy <= 6);
+    CHECK(stores() <= 6);
+    node.world.run_for(seconds(20));
+    const std::uint64_t closed = stores();
     node.world.run_for(seconds(60));
-    CHECK(stores() == busy);
+    CHECK(stores() == closed);
+}
+
+TEST_CASE("the crash of an idle node does not widen a later gap") {
+    TimedNode node;
+    node.append();
+    node.world.run_for(seconds(60));
+    node.crash();
+    node.world.run_for(seconds(3600));
+    const HybridTime lost = node.append();
+    node.crash();
+    const storage::CommitGap gap = node.cut(lost).error();
+    CHECK(gap.latest.since(gap.earliest) <= seconds(6).ns);
+}
+
+TEST_CASE("a snapshot from before a crashed partition opens is not in its gap") {
+    TimedNode node;
+    node.append();
+    node.world.crash(node.host);
+    node.world.restart(node.host);
+    node.run(node.restore_clock());
+    const HybridTime snapshot = node.clock().read();
+    node.world.run_for(seconds(60));
+    (void)node.clock().read();
+    node.run(node.open_log());
+    CHECK(node.cut(snapshot).value().end == Offset(1));
+}
+
+TEST_CASE("a standalone node ignores a wall clock in 2099, also after a restart") {
+    TimedNode node({.segment_bytes = 100});
+    const HybridTime real = node.wall();
+    record::BatchBuilder builder{record::BatchSpec{}};
+    builder.append(node.host.ports().clock.wall_now(), std::nullopt, as_bytes("recent"));
+    node.append(*builder.build());
+    node.host.set_wall_skew(kEightyYears);
+    for (int life = 1; life <= 2; ++life) {
+        node.world.run_for(seconds(1000));
+        CHECK(node.append().since(real) / seconds(1000).ns == life);
+        CHECK(node.metrics().has_wrong_clock);
+        CHECK(node.log().log_start_offset() == Offset(0));
+        node.crash();
+    }
+    node.host.set_wall_skew(seconds(86'400));
+    node.world.run_for(seconds(10));
+    CHECK(node.append() > real + seconds(86'400).ns);
+    CHECK(!node.metrics().has_wrong_clock);
+}
+
+TEST_CASE("a batch that arrives after its transaction's commit changes no earlier cut") {
+    TimedNode node;
+    node.append_transactional(0);
+    const HybridTime committed = node.clock().read() + 1;
+    node.clock().observe(committed);
+    const HybridTime late = node.append_transactional(1);
+    node.commit(committed);
+    for (int read = 0; read < 2; ++read) {
+        CHECK(node.cut(committed - 1)->stable == Offset(0));
+        CHECK(node.cut(committed)->stable == Offset(1));
+        CHECK(node.cut(late)->stable == Offset(2));
+        node.append_transactional(2 + read);
+    }
+}
+
+/// Each batch has its own segment, and history is kept for an hour.
+const storage::LogConfig kHourOfHistory{.segment_bytes = 100,
+                                        .deletes_old = false,
+                                        .compacts = true,
+                                        .min_compaction_lag_ms = 3'600'000,
+                                        .min_cleanable_dirty_ratio = 0};
+
+TEST_CASE("compaction keeps history by commit time, even for records with old timestamps") {
+    TimedNode node(kHourOfHistory);
+    node.append();
+    node.append();
+    node.append_transactional(0);
+    node.append();
+    node.world.run_for(seconds(3000));
+    node.commit(node.clock().read());
+    node.append();
+    node.world.run_for(seconds(100));
+    CHECK(node.compacted_end() == Offset(0));
+    // The transaction was open an hour ago.
+    node.world.run_for(seconds(1000));
+    CHECK(node.compacted_end() == Offset(2));
+    CHECK(node.metrics().cleaner_removed_records == 1);
+    node.world.run_for(seconds(3000));
+    CHECK(node.compacted_end() == Offset(5));
+}
+
+TEST_CASE("a gap delays compaction only until the history has passed it") {
+    TimedNode node(kHourOfHistory);
+    for (int i = 0; i < 3; ++i) node.append();
+    node.crash();
+    node.world.run_for(seconds(3500));
+    CHECK(node.compacted_end() == Offset(0));
+    node.world.run_for(seconds(200));
+    CHECK(node.compacted_end() == Offset(2));
+}
+
+TEST_CASE("the GC threshold covers an unfinished compaction round, also after a crash") {
+    TimedNode node(kHourOfHistory);
+    for (int i = 0; i < 6; ++i) node.append();
+    REQUIRE(node.world.run_until([&] { return node.metrics().cleaner_removed_records > 0; },
+                                 seconds(4000)));
+    CHECK(node.compacted_end() == Offset(5));
+    REQUIRE(node.world.run_until([&] { return node.metrics().cleaner_removed_records > 1; },
+                                 seconds(60)));
+    REQUIRE(node.metrics().cleaner_rounds == 0);
+    node.crash();
+    CHECK(node.compacted_end() == Offset(5));
+}
+
+TEST_CASE("a follower stores its leader's GC threshold before the compacted batches") {
+    TimedNode leader(kHourOfHistory);
+    for (int i = 0; i < 4; ++i) leader.append();
+    leader.world.run_for(seconds(4000));
+    const std::string entries =
+        leader.log().commit_times().entries_now(Offset(0), Offset(2)).value();
+    TimedNode follower;
+    REQUIRE(follower.log().append_replicated(
+        record::make_empty_batch(Offset(0), Offset(2), LeaderEpoch(1))));
+    follower.log().commit_times().replicated(as_bytes(entries));
+    REQUIRE(follower.world.run_until([&] { return follower.log().synced_offset() == Offset(2); },
+                                     seconds(1)));
+    follower.crash();
+    CHECK(follower.index().compacted_end() == Offset(3));
+    // It now leads without the rest, as after an unclean recovery.
+    follower.append();
+    CHECK(follower.compacted_end() == Offset(2));
+}
+
+TEST_CASE("a corrupt commit index file is reported and counts as a gap") {
+    TimedNode node;
+    std::vector<HybridTime> times;
+    const auto fill_block = [&] {
+        for (int i = 0; i < 600; ++i) times.push_back(node.append());
+        node.world.run_for(seconds(11));
+    };
+    fill_block();
+    const auto corrupt_and_scrub = [](TimedNode* self) -> port::Task<void> {
+        port::Disk& disk = self->host.ports().disk;
+        const auto file = co_await disk.open(
+            partition_dir("data", kKey) + "/" + storage::commit_file_name(Offset(0)),
+            port::OpenMode::kCreate);
+        std::vector<Buffer> junk{Buffer::copy_of(as_bytes("junk"))};
+        REQUIRE(co_await disk.write(file.value(), 100, std::move(junk)));
+        co_await self->log().commit_times().scrub(Offset(0), Offset(INT64_MAX));
+    };
+    node.run(corrupt_and_scrub(&node));
+    CHECK(node.metrics().corrupt_commit_files == 1);
+    const storage::CommitGap gap = node.cut(times[10]).error();
+    CHECK(node.cut(gap.latest).has_value());
+    fill_block();
+    CHECK(node.index_files() == 2);
+    CHECK(node.cut(times[700]).value().end == Offset(701));
+    CHECK(node.metrics().corrupt_commit_files == 1);
 }
 
 TEST_CASE("a wall clock that is far ahead of the peers' does not move the clock") {

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "partition/commit_times.h"
 #include "partition/partition.h"
 
 namespace dlog::partition {
@@ -15,7 +16,8 @@ struct CommittedRange {
     Offset end;
     /// Not set if the records have to be read to count them.
     std::optional<std::int64_t> record_count;
-    LeaderEpoch epoch;  ///< The leader epoch of the last record.
+    LeaderEpoch epoch;          ///< The leader epoch of the last record.
+    Offset compacted_end = {};  ///< See `CommitTimes::compacted_end`.
 };
 
 [[nodiscard]] inline CommittedRange committed_range(const Partition& partition) {
@@ -23,7 +25,8 @@ struct CommittedRange {
     return {.first = std::min(partition.log_start_offset(), end),
             .end = end,
             .record_count = partition.count_committed(end),
-            .epoch = partition.epoch_of(Offset(end.value - 1))};
+            .epoch = partition.epoch_of(Offset(end.value - 1)),
+            .compacted_end = partition.commit_times().compacted_end()};
 }
 
 }  // namespace dlog::partition

@@ -1,5 +1,6 @@
 #include "partition/hybrid_clock.h"
 
+#include <cstdlib>
 #include <utility>
 
 #include "base/assert.h"
@@ -32,6 +33,7 @@ constexpr Duration kLogicalLeaseAhead = milliseconds(1);
 constexpr Duration kFloorBehind = seconds(2);
 constexpr Duration kClockOffsetLifetime = milliseconds(100);
 constexpr Duration kPeerClockWait = seconds(10);
+constexpr Duration kWallClockErrorMax = seconds(60);
 /// Wall clocks are clamped to the year 2223, which leaves room below kHybridTimeMax.
 constexpr std::int64_t kWallMsMax = 8'000'000'000'000;
 
@@ -74,6 +76,8 @@ void HybridClock::restore(const StoredClocks& stored) {
         if (name == name_) state_.sequence = state.sequence;
     }
     observe(state_.window.ceiling);
+    unsaved_ceiling_ = state_.window.ceiling;
+    jumps_ = storage::ClockJumpFilter(ports_.clock.now(), state_.window.ceiling);
 }
 
 void HybridClock::set_peers(PeerOffsets peers, bool expects_peers) {
@@ -88,11 +92,45 @@ HybridTime HybridClock::physical() {
         if (offsets.empty() && now < awaits_peers_until_) return {};
         const auto wall_ms = std::clamp<std::int64_t>(ports_.clock.wall_now().ms, 0, kWallMsMax);
         offsets.push_back({milliseconds(wall_ms).ns - ports_.clock.exact_now().ns});
-        offset_ = storage::median_clock_offset(std::move(offsets));
+        offset_ = jumps_.filter(now, storage::median_clock_offset(std::move(offsets)), last_);
         offset_expiry_ = now + kClockOffsetLifetime;
     }
     return HybridTime(
         std::clamp<std::int64_t>(now.ns + offset_.ns, 0, milliseconds(kWallMsMax).ns));
+}
+
+Timestamp HybridClock::wall_now() {
+    const Timestamp local = ports_.clock.wall_now();
+    const Timestamp trusted{Duration{physical().value}.ms()};
+    const bool is_ahead =
+        trusted.ms > 0 && local.ms - trusted.ms > storage::ClockJumpFilter::kJumpMax.ms();
+    return is_ahead ? trusted : local;
+}
+
+void HybridClock::check_wall_clock() {
+    const HybridTime now = physical();
+    if (now == HybridTime{}) return;
+    const std::int64_t ahead_ms =
+        ports_.clock.wall_now().ms - Duration{std::max(now, last_).value}.ms();
+    const bool is_wrong = std::abs(ahead_ms) > kWallClockErrorMax.ms();
+    if (is_wrong == std::exchange(is_wall_clock_wrong_, is_wrong)) return;
+    if (!is_wrong) return ports_.log.info("the system clock agrees with commit timestamps again");
+    ports_.log.error(
+        ahead_ms > 0 ? "the system clock is ahead of commit timestamps, which do not follow it: "
+                       "correct it, or see \"Clocks\" in docs/operations.md if it is right"
+                     : "the system clock is behind commit timestamps, which never go back: time "
+                       "travel and compaction are off by the difference; check the system clock",
+        {{"core", ports_.spawn.core().value}, {"difference_s", std::abs(ahead_ms) / 1000}});
+}
+
+void HybridClock::housekeep() {
+    check_wall_clock();
+    if (!is_enabled()) return;
+    // After a crash, the stale window of an idle core would widen the gaps of all cores.
+    const bool is_stale = stored().floor != kHybridTimeMax && stored().ceiling < physical() &&
+                          earliest_unsaved() == kHybridTimeMax;
+    // Reads need the file too, so create it before the disk can fill up.
+    if (is_stale || state_.sequence == 0) start_renewal(true);
 }
 
 HybridTime HybridClock::stamp(HybridTime above) {
@@ -138,19 +176,24 @@ Task<DiskResult<void>> HybridClock::cover(ClockWindow needed) {
     co_return {};
 }
 
-void HybridClock::start_renewal() {
-    if (std::exchange(is_renewing_, true)) return;
-    ports_.spawn.spawn(renew());
-}
-
-Task<void> HybridClock::renew() {
-    // Yield, so that the window includes the other appends of this event loop turn.
-    co_await port::yield(ports_.spawn);
+ClockWindow HybridClock::next_window() {
     const HybridTime now = physical();
     const HybridTime behind = std::max(std::min(now, last_) - kFloorBehind.ns, HybridTime{});
-    renewal_ = co_await store({.floor = std::min(behind, earliest_unsaved()),
-                               .ceiling = std::max({stored().ceiling, now + kCeilingAhead.ns,
-                                                    bound() + kLogicalAhead.ns})});
+    return {.floor = std::min(behind, earliest_unsaved()),
+            .ceiling =
+                std::max({stored().ceiling, now + kCeilingAhead.ns, bound() + kLogicalAhead.ns})};
+}
+
+void HybridClock::start_renewal(bool is_idle) {
+    if (std::exchange(is_renewing_, true)) return;
+    ports_.spawn.spawn(renew(is_idle));
+}
+
+Task<void> HybridClock::renew(bool is_idle) {
+    // Yield, so that the window includes the other appends of this event loop turn.
+    co_await port::yield(ports_.spawn);
+    const ClockWindow closed{.floor = earliest_unsaved(), .ceiling = stored().ceiling};
+    renewal_ = co_await store(is_idle ? closed : next_window());
     is_renewing_ = false;
     renewed_.notify_all();
 }
@@ -171,7 +214,7 @@ Task<DiskResult<void>> HybridClock::store(ClockWindow window) {
     file_.reset();
     if (renewal_) {
         ports_.log.error(
-            "cannot write the clock file; appends fail until it can be written",
+            "cannot write the clock file; appends and snapshot reads fail until it can be written",
             {{"file", dir_ + "/" + name_}, {"error", port::disk_error_name(written.error())}});
     }
     co_return written;
@@ -207,7 +250,9 @@ HybridTime HybridClock::earliest_unsaved() const {
 
 void HybridClock::untrack(const storage::CommitIndex& index, bool keeps_files) {
     if (indexes_.erase(&index) == 0 || !keeps_files) return;
+    if (index.earliest_unsaved() == kHybridTimeMax) return;
     pinned_floor_ = std::min(pinned_floor_, index.earliest_unsaved());
+    unsaved_ceiling_ = std::max(unsaved_ceiling_, index.latest());
 }
 
 HybridTime HybridClock::floor_after(HybridTime after) const {

@@ -32,7 +32,7 @@ using StoredClocks = std::map<std::string, storage::ClockState>;
 /// Owned by one core; the clocks of a node's cores share nothing.
 ///
 /// The clock's file holds a window of timestamps, which is renewed ahead of time while the core is
-/// busy, and not at all while it is idle. Invariants:
+/// busy, and closed once when it becomes idle. Invariants:
 /// - The clock never goes back, and restarts at the stored ceiling.
 /// - A batch reaches a segment file only while the stored window contains its timestamp, and the
 ///   window contains it until a checkpoint does.
@@ -53,11 +53,22 @@ class HybridClock {
     void enable() { is_enabled_ = true; }
     [[nodiscard]] bool is_enabled() const { return is_enabled_ || last_ > HybridTime{}; }
 
+    /// Returns the cluster's wall clock time, without implausible jumps. It is 0 while a starting
+    /// node has not heard any peer's wall clock.
+    [[nodiscard]] HybridTime physical();
+    /// Returns the local wall clock, or physical time if that is implausibly far behind it.
+    /// Retention and compaction use it, so that a wrong clock deletes nothing.
+    [[nodiscard]] Timestamp wall_now();
+    /// True if the local wall clock was far from this clock at the last `housekeep`.
+    [[nodiscard]] bool is_wall_clock_wrong() const { return is_wall_clock_wrong_; }
+
     /// Returns a timestamp for a write: above `above` and above everything observed or read. Writes
     /// in one event loop turn share it. Returns 0 unless the clock is enabled.
     [[nodiscard]] HybridTime stamp(HybridTime above = {});
     /// Returns the current time. Later writes get greater timestamps.
     [[nodiscard]] HybridTime read();
+    /// Returns the greatest timestamp that the clock has assigned, read or observed.
+    [[nodiscard]] HybridTime last() const { return last_; }
     /// Raises the clock. `time` must come from a node's clock, never from a client.
     void observe(HybridTime time) {
         if (time < last_) return;
@@ -86,17 +97,22 @@ class HybridClock {
     /// See `storage::ClockState::floor_after`.
     [[nodiscard]] HybridTime floor_after(HybridTime after) const;
 
+    /// No batch that a closed partition has written after its checkpoint is later.
+    [[nodiscard]] HybridTime unsaved_ceiling() const { return unsaved_ceiling_; }
+
+    /// Call every few seconds. Reports a wrong wall clock, and closes the window of an idle core.
+    void housekeep();
     /// Stores the exact time, so that the next process does not start ahead. Call it after all
     /// partitions are closed.
     [[nodiscard]] port::Task<void> stop();
 
   private:
-    /// Returns 0 while a starting node has not heard any peer's wall clock.
-    [[nodiscard]] HybridTime physical();
+    void check_wall_clock();
     [[nodiscard]] HybridTime earliest_unsaved() const;
     [[nodiscard]] bool contains(const storage::ClockWindow& needed) const;
-    void start_renewal();
-    [[nodiscard]] port::Task<void> renew();
+    [[nodiscard]] storage::ClockWindow next_window();
+    void start_renewal(bool is_idle = false);
+    [[nodiscard]] port::Task<void> renew(bool is_idle);
     [[nodiscard]] port::Task<port::DiskResult<void>> store(storage::ClockWindow window);
     [[nodiscard]] port::Task<port::DiskResult<void>> write_slot(storage::ClockState state);
 
@@ -115,10 +131,13 @@ class HybridClock {
     Instant awaits_peers_until_;
     Duration offset_;
     Instant offset_expiry_{INT64_MIN};
+    storage::ClockJumpFilter jumps_;
+    bool is_wall_clock_wrong_ = false;
 
     storage::ClockState state_;
     std::set<const storage::CommitIndex*> indexes_;
     HybridTime pinned_floor_ = kHybridTimeMax;
+    HybridTime unsaved_ceiling_;
     port::FilePtr file_;
     bool has_stored_ = false;
     bool is_renewing_ = false;

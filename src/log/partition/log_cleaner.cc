@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "partition/commit_times.h"
 #include "partition/log_writer.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
@@ -51,8 +52,8 @@ storage::SwapFileName swap_name(const Segment& segment) {
 
 }  // namespace
 
-LogCleaner::LogCleaner(PartitionState& state, LogWriter& writer)
-    : state_(state), services_(state.services), log_(*state.log), writer_(writer) {}
+LogCleaner::LogCleaner(PartitionState& state, LogWriter& writer, CommitTimes& times)
+    : state_(state), services_(state.services), log_(*state.log), writer_(writer), times_(times) {}
 
 /// Returns the segments that may be compacted. It excludes uncommitted records, which a follower
 /// may still lose, and open transactions. Under write.caching it also excludes unsynced records: if
@@ -66,9 +67,24 @@ std::span<const Segment> LogCleaner::committed_segments() const {
     return storage::segments_before(log_.sealed_segments(), end);
 }
 
-storage::Cleanable LogCleaner::find_cleanable(Timestamp now) const {
-    return storage::find_cleanable(committed_segments(), log_.cleaned_to(), now,
-                                   state_.config().min_compaction_lag_ms);
+/// Returns the stable offset of the cut at min.compaction.lag.ms before now. Compaction below it
+/// changes no later cut, whatever the record timestamps are and however long a transaction was
+/// open.
+Task<Offset> LogCleaner::history_start() {
+    const std::int64_t lag_ms = state_.config().min_compaction_lag_ms;
+    if (lag_ms <= 0) co_return Offset(INT64_MAX);
+    const Duration now{times_.clock().physical().value};
+    const HybridTime time(lag_ms < now.ms() ? (now - milliseconds(lag_ms)).ns : 0);
+    auto cut = co_await times_.find_cut(time);
+    // Until that time has passed a gap, the cut before the gap is the limit.
+    if (cut && !*cut) cut = co_await times_.find_cut(cut->error().earliest - 1);
+    co_return cut.has_value() && cut->has_value() ? (*cut)->stable : Offset{};
+}
+
+/// Kafka's limit by record timestamps applies too: it protects records without commit timestamps.
+storage::Cleanable LogCleaner::find_cleanable(Timestamp now, Offset end) const {
+    return storage::find_cleanable(storage::segments_before(committed_segments(), end),
+                                   log_.cleaned_to(), now, state_.config().min_compaction_lag_ms);
 }
 
 Task<double> LogCleaner::urgency() {
@@ -77,13 +93,20 @@ Task<double> LogCleaner::urgency() {
     if (log_.swapping()) co_return kSwapping;
     if (!state_.config().compacts) co_return 0;
     const PartitionState::Work work = state_.begin_work();
-    const Timestamp now = services_.ports.clock.wall_now();
+    const Timestamp now = times_.clock().wall_now();
     if (auto rolled = log_.roll_for_compaction(now)) {
         std::vector<storage::WriteStep> steps;
         steps.emplace_back(*std::move(rolled));
         (void)co_await state_.dir.perform(std::move(steps));
     }
-    const storage::Cleanable cleanable = find_cleanable(now);
+    // Finding the cut may read a file, so do it only for a partition that is otherwise due.
+    if (co_await urgency_before(now, Offset(INT64_MAX)) == 0) co_return 0;
+    const Offset end = co_await history_start();
+    co_return co_await urgency_before(now, end);
+}
+
+Task<double> LogCleaner::urgency_before(Timestamp now, Offset end) {
+    const storage::Cleanable cleanable = find_cleanable(now, end);
     if (cleanable.is_empty()) co_return 0;
     const double ratio = cleanable.dirty_ratio();
     if (ratio > state_.config().min_cleanable_dirty_ratio) co_return ratio;
@@ -134,8 +157,9 @@ Task<bool> LogCleaner::clean_once() {
     if (log_.is_swap_noted() && !co_await writer_.write_checkpoint(false)) co_return false;
     if (!state_.config().compacts) co_return false;
 
-    const Timestamp now = services_.ports.clock.wall_now();
-    const storage::Cleanable cleanable = find_cleanable(now);
+    const Offset end = co_await history_start();
+    const Timestamp now = times_.clock().wall_now();
+    const storage::Cleanable cleanable = find_cleanable(now, end);
     if (cleanable.is_empty()) co_return false;
     const auto sealed = committed_segments().first(cleanable.segment_count);
     const std::vector<Segment> segments(sealed.begin(), sealed.end());
@@ -282,6 +306,7 @@ Task<bool> LogCleaner::scan_keys(storage::DirtyScan* scan) {
 
 Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::CleaningRules rules,
                                    storage::OffsetMap* map) {
+    const Offset map_end = rules.map_end;
     storage::GroupCleaner cleaner(group, std::move(rules), *map);
     const storage::SwapFileName name{group.front().base_offset, group.back().end_offset};
     const auto file = co_await state_.dir.create_cleaned(name.base_offset);
@@ -291,7 +316,7 @@ Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::Cleaning
     }
     const bool is_rewritten = co_await rewrite(&cleaner, *file);
     if (is_rewritten && cleaner.has_changed()) {
-        co_return co_await swap_in(std::move(group), &cleaner, *file);
+        co_return co_await swap_in(std::move(group), &cleaner, *file, map_end);
     }
     if (is_rewritten) log_.forget_aborted(cleaner.emptied_markers());
     co_await state_.dir.remove_rewritten(name);
@@ -334,7 +359,7 @@ Task<bool> LogCleaner::rewrite(storage::GroupCleaner* cleaner, FilePtr file) {
 }
 
 Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner* cleaner,
-                               FilePtr file) {
+                               FilePtr file, Offset map_end) {
     const Segment segment = cleaner->segment();
     const auto offered = co_await state_.dir.offer_swap(swap_name(segment), file);
     const std::size_t held_before = log_.tail_bytes_held();
@@ -343,6 +368,7 @@ Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner
         co_await state_.dir.remove_rewritten(swap_name(segment));
         co_return false;
     }
+    times_.compacted(map_end);
     log_.forget_aborted(cleaner->emptied_markers());
     services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
     state_.dir.read_from(segment.base_offset, std::move(file));

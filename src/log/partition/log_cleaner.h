@@ -16,6 +16,7 @@
 
 namespace dlog::partition {
 
+class CommitTimes;
 class LogWriter;
 struct PartitionState;
 struct ShardServices;
@@ -24,7 +25,7 @@ struct ShardServices;
 /// runs long computations in the thread pool, and swaps in the rewritten segments.
 class LogCleaner {
   public:
-    LogCleaner(PartitionState& state, LogWriter& writer);
+    LogCleaner(PartitionState& state, LogWriter& writer, CommitTimes& times);
 
     /// The next three functions implement `Partition::compaction_urgency`, `compact` and
     /// `is_uncleanable`.
@@ -42,7 +43,9 @@ class LogCleaner {
     // continue.
     [[nodiscard]] port::Task<bool> clean_once();
     [[nodiscard]] std::span<const storage::Segment> committed_segments() const;
-    [[nodiscard]] storage::Cleanable find_cleanable(Timestamp now) const;
+    [[nodiscard]] port::Task<Offset> history_start();
+    [[nodiscard]] storage::Cleanable find_cleanable(Timestamp now, Offset end) const;
+    [[nodiscard]] port::Task<double> urgency_before(Timestamp now, Offset end);
     [[nodiscard]] port::Task<bool> clean_segments(std::vector<storage::Segment> segments,
                                                   Timestamp now, storage::DirtyScan* scan,
                                                   storage::OffsetMap* map);
@@ -55,7 +58,8 @@ class LogCleaner {
                                                storage::OffsetMap* map);
     [[nodiscard]] port::Task<bool> rewrite(storage::GroupCleaner* cleaner, port::FilePtr file);
     [[nodiscard]] port::Task<bool> swap_in(std::vector<storage::Segment> group,
-                                           storage::GroupCleaner* cleaner, port::FilePtr file);
+                                           storage::GroupCleaner* cleaner, port::FilePtr file,
+                                           Offset map_end);
     [[nodiscard]] port::Task<bool> finish_swap();
     [[nodiscard]] port::Task<std::optional<Buffer>> read(storage::NeedBytes need);
     [[nodiscard]] port::Task<void> pace(Instant piece_began, std::uint64_t size_bytes);
@@ -66,6 +70,7 @@ class LogCleaner {
     ShardServices& services_;
     storage::Log& log_;
     LogWriter& writer_;
+    CommitTimes& times_;
     bool is_cleaning_ = false;
     bool is_suspended_ = false;
     bool is_uncleanable_ = false;

@@ -57,19 +57,28 @@ Task<void> LogWriter::write_loop() {
     if (pauses_wanted_ > 0) state_.progress.notify_all();
 }
 
-/// The caller must have exclusive write access (`is_writing_`).
-Task<DiskResult<void>> LogWriter::write_pending() {
-    // Recovery bounds the timestamps that no checkpoint has by the clock's stored window.
-    DiskResult<void> written;
-    while (written && !times_.is_covered()) written = co_await times_.cover();
+bool LogWriter::needs_checkpoint() const {
     // Write a checkpoint before the log gets a second segment. Without one, recovery of a
     // multi-segment log cannot distinguish an unacknowledged torn write from corruption, and would
     // have to leave an offset gap. A single segment is simply treated as a new log.
     const bool is_young = log_.segments().size() == 1;
-    if (written && (log_.needs_checkpoint() || (!is_young && !state_.dir.has_checkpoint()))) {
-        written = co_await write_checkpoint(false);
-        // More batches may have been appended meanwhile.
-        while (written && !times_.is_covered()) written = co_await times_.cover();
+    return log_.needs_checkpoint() || times_.needs_checkpoint() ||
+           (!is_young && !state_.dir.has_checkpoint());
+}
+
+/// The caller must have exclusive write access (`is_writing_`).
+Task<DiskResult<void>> LogWriter::write_pending() {
+    DiskResult<void> written;
+    // More batches may be appended during each wait, so check both conditions again after it.
+    while (written) {
+        if (needs_checkpoint()) {
+            written = co_await write_checkpoint(false);
+        } else if (!times_.is_covered()) {
+            // Recovery bounds the timestamps that no checkpoint has by the clock's stored window.
+            written = co_await times_.cover();
+        } else {
+            break;
+        }
     }
     storage::WritePlan plan = log_.take_writes();
     if (plan.empty()) co_return {};
@@ -243,7 +252,7 @@ Task<DiskResult<void>> LogWriter::write_checkpoint(bool is_clean) {
     if (written) {
         log_.checkpointed(image);
         persisted_start_ = std::max(persisted_start_, image.log_start_offset);
-        co_await times_.remove_obsolete(&image.commit_index);
+        co_await times_.checkpointed(&image.commit_index);
     } else {
         services_.ports.log.warn(
             "cannot write a log checkpoint; recovery at restart will take longer",

@@ -44,6 +44,8 @@ class LogWriter {
 
   private:
     [[nodiscard]] port::Task<void> write_loop();
+    /// True if a checkpoint must precede the next write.
+    [[nodiscard]] bool needs_checkpoint() const;
     [[nodiscard]] port::Task<void> sync_loop();
     [[nodiscard]] port::Task<void> sync_later();
     [[nodiscard]] port::Task<void> checkpoint_once();

@@ -134,7 +134,7 @@ struct Partition::Parts {
           reader(state, segments),
           keys(state, reader),
           repairer(state, reader),
-          cleaner(state, writer),
+          cleaner(state, writer, times),
           retention(state, writer),
           cutter(state, writer, segments, cleaner) {}
 

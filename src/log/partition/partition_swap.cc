@@ -5,7 +5,8 @@
 // 1. Write the new segment to <base>.log.cleaned (create_cleaned).
 // 2. Sync it and rename it to <base>.<end>.swap (offer_swap).
 // 3. Replace the group in memory (Log::replace_segments) and redirect reads to the new file.
-// 4. Write a checkpoint that lists the new segment and records the swap. This is the commit point.
+// 4. Write a checkpoint that lists the new segment and records the swap and the GC threshold. This
+//    is the commit point.
 // 5. Delete the group's indexes and all its segments but the first (finish_swap).
 // 6. Rename the swap file over the group's first segment.
 // 7. Write the new indexes and a checkpoint without the swap.

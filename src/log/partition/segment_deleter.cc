@@ -22,7 +22,7 @@ Task<void> LogRetention::apply() {
     if (state_.is_closed) co_return;
     const PartitionState::Work work = state_.begin_work();
     co_await writer_.wait_for_write_gap();
-    const Timestamp now = services_.ports.clock.wall_now();
+    const Timestamp now = services_.hybrid_clock.wall_now();
     (void)log_.expire_producers(now);
     // Only the leader applies retention, so that one clock decides for all replicas.
     const bool decides = state_.consensus == nullptr || state_.leadership.is_here;

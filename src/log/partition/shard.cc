@@ -7,6 +7,7 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "partition/commit_times.h"
 #include "partition/open_log.h"
 #include "partition/segment_marker.h"
 #include "partition/services.h"
@@ -213,6 +214,7 @@ Task<void> Shard::checkpoint_loop(Shard& self) {
     const Duration interval = services.config.checkpoint_interval;
     while (co_await services.stopping.pause_for(services.ports.clock, interval)) {
         for (const PartitionPtr& partition : self.partitions()) partition->housekeep();
+        services.hybrid_clock.housekeep();
     }
 }
 
@@ -308,7 +310,10 @@ Task<void> Shard::scrub(Key id, double seconds_per_byte) {
     while (!services_->stopping.is_raised()) {
         // The partition may have been removed since the last chunk.
         const PartitionPtr partition = find(id.topic, id.partition);
-        const auto piece = partition == nullptr ? std::nullopt : co_await partition->scrub(next);
+        if (partition == nullptr) break;
+        const auto piece = co_await partition->scrub(next);
+        const Offset end = piece ? piece->next_offset : Offset(INT64_MAX);
+        co_await partition->commit_times().scrub(next, end);
         if (!piece) break;
         next = piece->next_offset;
         services_->metrics.scrubbed_bytes += piece->size_bytes;
@@ -341,6 +346,7 @@ ShardMetrics Shard::metrics() const {
     metrics.syncs = services_->flusher.syncs();
     metrics.tail_bytes_held = services_->tail_bytes_held;
     metrics.partitions = partitions_.size();
+    metrics.has_wrong_clock = services_->hybrid_clock.is_wall_clock_wrong();
     for (const auto& [id, partition] : partitions_) {
         metrics.segments += partition->status().segment_count;
         if (partition->is_uncleanable()) ++metrics.uncleanable_partitions;

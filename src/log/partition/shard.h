@@ -70,6 +70,9 @@ struct ShardMetrics {
     std::uint64_t cleaner_rounds = 0;  ///< Completed compaction rounds of all partitions.
     std::uint64_t cleaner_failures = 0;
     std::uint64_t uncleanable_partitions = 0;
+    std::uint64_t corrupt_commit_files = 0;
+    /// The wall clock is far ahead of the timestamps, or far behind them.
+    bool has_wrong_clock = false;
 };
 
 /// Owned by one core.

@@ -259,7 +259,7 @@ Result<std::size_t> take_commit_index(ByteView rest, LogImage& image) {
     rest = rest.subspan(sizeof(size));
     if (size > rest.size()) return unexpected(Error::kBadLength);
     DLOG_TRY_ASSIGN(image.commit_index, CommitIndex::decode(rest.first(size)));
-    if (image.commit_index.latest() == HybridTime{}) return unexpected(Error::kBadContent);
+    if (!image.commit_index.is_used()) return unexpected(Error::kBadContent);
     return sizeof(size) + size;
 }
 
@@ -330,8 +330,7 @@ Buffer encode_checkpoint(const LogImage& image) {
     std::ranges::sort(ids);  // makes the encoding deterministic
     const TransactionSection transactions = plan_transactions(image, ids, has_counts);
     size += transactions.size_bytes;
-    // Versions without timestamps can read the checkpoint until the cluster assigns them.
-    const bool is_stamped = image.commit_index.latest() > HybridTime{};
+    const bool is_stamped = image.commit_index.is_used();
     const std::string commit_index = is_stamped ? image.commit_index.encode() : std::string();
     if (is_stamped) size += sizeof(std::uint32_t) + commit_index.size();
 

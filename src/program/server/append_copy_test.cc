@@ -10,6 +10,8 @@
 #include "broker/testing_nodes.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
+#include "node/core.h"
+#include "partition/commit_times.h"
 #include "record/end_marker.h"
 
 namespace dlog::broker::testing {
@@ -140,6 +142,33 @@ TEST_CASE("a copy goes on at another leader, and loses nothing that was answered
     at_leader(nodes, other, [](Wire& wire) -> Task<bool> {
         co_return (co_await read_from(wire, 0)).size() == 6;
     });
+}
+
+TEST_CASE("every replica of a copy takes the source's GC threshold once a record is missing") {
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1, kCopy); });
+    const auto copy_and_expect = [&](CopyAppend wanted, Offset of_source, Offset expected) {
+        wanted.compacted_end = of_source;
+        const ClientScript script = [&](Wire& /*wire*/, client::Cluster& cluster) -> Task<void> {
+            CHECK(co_await append(cluster, wanted) == "0-" + std::to_string(wanted.to.value));
+        };
+        nodes.run(1, [&](Wire& wire) { return with_client(wire, host_name(1), &script); });
+        nodes.world.run_for(milliseconds(100));
+        std::vector<Offset> found;
+        for (const std::int32_t id : {1, 2, 3}) {
+            for (node::Core* const core : nodes.program(id).node->cores()) {
+                for (const partition::PartitionPtr& log : core->shard.partitions()) {
+                    if (log->key().topic != "t") continue;
+                    found.push_back(log->commit_times().index().compacted_end());
+                }
+            }
+        }
+        CHECK(found == std::vector<Offset>(3, expected));
+    };
+    copy_and_expect(copy_of(batch_of({"v"}), 0, 0), Offset(50), Offset(0));
+    copy_and_expect(copy_of(batch_of({"v"}), 1, 5), Offset(0), Offset(5));
+    copy_and_expect(copy_of(batch_of({"v"}), 6, 9), Offset(50), Offset(50));
 }
 
 }  // namespace

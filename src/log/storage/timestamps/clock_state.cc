@@ -15,6 +15,8 @@ constexpr std::size_t kClockCountAt = 4;
 constexpr std::size_t kClockSequenceAt = 12;
 constexpr std::size_t kClockWindowsAt = 20;
 constexpr std::size_t kClockWindowSize = 16;
+/// A clock that shows a time before 2020 has never been set.
+constexpr HybridTime kEarliestSetClock{1'577'836'800'000'000'000};
 
 std::optional<ClockState> decode_clock_slot(ByteView slot) {
     if (slot.size() < kClockSlotBytes) return std::nullopt;
@@ -96,6 +98,20 @@ Duration median_clock_offset(std::vector<Duration> offsets) {
     const auto median = offsets.begin() + static_cast<std::ptrdiff_t>((offsets.size() - 1) / 2);
     std::ranges::nth_element(offsets, median);
     return *median;
+}
+
+Duration ClockJumpFilter::filter(Instant now, Duration offset, HybridTime clock) {
+    const HybridTime wall(now.ns + offset.ns);
+    const HybridTime expected =
+        std::max(HybridTime(now.ns + highest_.ns), has_followed_ ? clock : HybridTime{});
+    const Duration jump{wall.since(expected)};
+    if (expected >= kEarliestSetClock && jump > (has_followed_ ? kJumpMax : kDowntimeMax)) {
+        return accepted_;
+    }
+    has_followed_ = has_followed_ || (wall >= kEarliestSetClock && jump.ns >= -kJumpMax.ns);
+    highest_ = std::max(highest_, offset);
+    accepted_ = offset;
+    return offset;
 }
 
 }  // namespace dlog::storage

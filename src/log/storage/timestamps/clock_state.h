@@ -56,4 +56,27 @@ inline constexpr std::size_t kClockSlotBytes = 4096;
 /// of two clocks the one that is ahead has none.
 [[nodiscard]] Duration median_clock_offset(std::vector<Duration> offsets);
 
+/// Ignores a wall clock that has jumped implausibly far ahead, because timestamps could never come
+/// back. Time then continues at the pace of the monotonic clock.
+class ClockJumpFilter {
+  public:
+    /// The monotonic clock stops while a machine is suspended, so shorter jumps are legitimate.
+    static constexpr Duration kJumpMax = seconds(30LL * 86'400);
+    /// The limit relative to the stored ceiling, until the wall clock has been followed once.
+    static constexpr Duration kDowntimeMax = seconds(5LL * 365 * 86'400);
+
+    ClockJumpFilter() = default;
+    /// `stored` is the ceiling that the previous process left, or 0.
+    ClockJumpFilter(Instant now, HybridTime stored)
+        : accepted_{stored.value - now.ns}, highest_(accepted_) {}
+
+    /// Takes and returns an offset from the monotonic clock. `clock` is the hybrid clock's time.
+    [[nodiscard]] Duration filter(Instant now, Duration offset, HybridTime clock);
+
+  private:
+    Duration accepted_;
+    Duration highest_;
+    bool has_followed_ = false;
+};
+
 }  // namespace dlog::storage

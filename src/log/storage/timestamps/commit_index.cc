@@ -28,16 +28,25 @@ Result<CommitFile> take_commit_file(ByteView& in, Offset start) {
     DLOG_TRY_ASSIGN(const auto offsets, take_number(in, INT64_MAX - start.value));
     DLOG_TRY_ASSIGN(const auto latest, take_number(in, kHybridTimeMax.value - 1));
     DLOG_TRY_ASSIGN(const auto size, take_number(in, kCommitFileBytesMax));
-    DLOG_TRY_ASSIGN(const auto is_truncated, take_number(in, 1));
+    DLOG_TRY_ASSIGN(const auto is_closed, take_number(in, 1));
     if (offsets == 0) return unexpected(Error::kBadContent);
     return CommitFile{.start = start,
                       .end = start + offsets,
                       .latest = HybridTime(latest),
                       .size_bytes = static_cast<std::uint64_t>(size),
-                      .is_truncated = is_truncated != 0};
+                      .is_closed = is_closed != 0};
 }
 
 }  // namespace
+
+Result<CommitPage> decode_listed_file(const CommitFile& file, ByteView bytes) {
+    if (bytes.size() < file.size_bytes) return unexpected(Error::kBadLength);
+    // A crash may have left a torn block after the listed ones.
+    DLOG_TRY_ASSIGN(CommitPage page, decode_commit_file(bytes.first(file.size_bytes)));
+    if (page.start != file.start || page.end() < file.end) return unexpected(Error::kBadContent);
+    page.truncate_end(file.end);
+    return page;
+}
 
 CommitIndex::CommitIndex(Offset start, Offset end) : recent_{.start = start}, saved_end_(end) {
     if (start < end) recent_.add({.end = end, .earliest = {}, .latest = {}});
@@ -93,7 +102,7 @@ void CommitIndex::truncate_end(Offset end) {
     while (!files_.empty() && files_.back().start >= end) files_.pop_back();
     if (!files_.empty() && files_.back().end > end) {
         files_.back().end = end;
-        files_.back().is_truncated = true;
+        files_.back().is_closed = true;
     }
     if (end <= saved_end_) saved(end);
     refill_end_ = std::min(refill_end_, end);
@@ -140,24 +149,30 @@ void CommitIndex::saved(Offset end) {
     earliest_unsaved_ = first == recent_.entries.end() ? kHybridTimeMax : first->earliest;
 }
 
+CommitPage CommitIndex::recent_page(Offset from, Offset to, std::size_t entries_max,
+                                    std::optional<Offset> first_open) const {
+    CommitPage page = recent_.slice(from, to, entries_max);
+    page.first_open = std::min(first_open.value_or(page.end()), page.end());
+    for (const CommitTransaction& transaction : recent_.transactions) {
+        if (transaction.marker_offset >= page.end()) {
+            page.first_open = std::min(page.first_open, transaction.first_offset);
+        } else if (transaction.marker_offset >= from) {
+            page.transactions.push_back(transaction);
+        }
+    }
+    return page;
+}
+
 std::optional<CommitSeal> CommitIndex::plan_seal(Offset limit,
                                                  std::optional<Offset> first_open) const {
     const std::vector<CommitEntry>& entries = recent_.entries;
     if (entries.size() < kSealEntries) return std::nullopt;
     limit = std::min(
         {limit, refill_start().value_or(limit), entries[entries.size() - kKeptEntries - 1].end});
-    CommitPage page = recent_.slice(recent_.start, limit, kCommitBlockEntriesMax);
+    const CommitPage page = recent_page(recent_.start, limit, kCommitBlockEntriesMax, first_open);
     if (page.entries.size() < kSealEntries - kKeptEntries) return std::nullopt;
-    page.first_open = std::min(first_open.value_or(page.end()), page.end());
-    for (const CommitTransaction& transaction : recent_.transactions) {
-        if (transaction.marker_offset < page.end()) {
-            page.transactions.push_back(transaction);
-        } else {
-            page.first_open = std::min(page.first_open, transaction.first_offset);
-        }
-    }
-    const bool grows = !files_.empty() && !files_.back().is_truncated &&
-                       files_.back().size_bytes < kCommitFileBytes;
+    const bool grows =
+        !files_.empty() && !files_.back().is_closed && files_.back().size_bytes < kCommitFileBytes;
     CommitSeal seal{.file = grows ? files_.back() : CommitFile{.start = page.start},
                     .block = encode_commit_block(page)};
     seal.position = seal.file.size_bytes;
@@ -188,11 +203,12 @@ std::string CommitIndex::encode() const {
         put(out, file.end.since(file.start));
         put(out, file.latest.value);
         put_number(out, file.size_bytes);
-        put(out, file.is_truncated ? 1 : 0);
+        put(out, file.is_closed ? 1 : 0);
     }
     put_page(out, recent_);
     put(out, refill_start_.value);
     put(out, refill_end_.value);
+    put(out, compacted_end_.value);
     return out;
 }
 
@@ -209,6 +225,7 @@ Result<CommitIndex> CommitIndex::decode(ByteView bytes) {
     DLOG_TRY_ASSIGN(index.recent_, take_page(bytes));
     DLOG_TRY_ASSIGN(index.refill_start_.value, take_number(bytes));
     DLOG_TRY_ASSIGN(index.refill_end_.value, take_number(bytes, index.end().value));
+    DLOG_TRY_ASSIGN(index.compacted_end_.value, take_number(bytes));
     if (!bytes.empty()) return unexpected(Error::kBadLength);
     if (index.recent_.start != next || index.refill_start_ > index.refill_end_ ||
         index.refill_start().value_or(next) < next) {

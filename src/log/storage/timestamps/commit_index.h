@@ -23,10 +23,13 @@ struct CommitFile {
     Offset end;
     HybridTime latest;  ///< No entry of the file is later.
     std::uint64_t size_bytes = 0;
-    /// The log was truncated to `end`, so the file has obsolete entries and must not grow.
-    bool is_truncated = false;
+    /// The file must not grow, because the log was truncated into it or it is corrupt.
+    bool is_closed = false;
     bool operator==(const CommitFile&) const = default;
 };
+
+/// Decodes the part of `bytes` that `file` describes. Fails if it is corrupt or too short.
+[[nodiscard]] Result<CommitPage> decode_listed_file(const CommitFile& file, ByteView bytes);
 
 /// A block to write at `position` of `file`, which is described as it will be afterwards.
 struct CommitSeal {
@@ -57,6 +60,16 @@ class CommitIndex {
     [[nodiscard]] const CommitPage& recent() const { return recent_; }
     [[nodiscard]] const std::vector<CommitFile>& files() const { return files_; }
 
+    /// The GC threshold: compaction, of this log or of the one that it was copied from, may have
+    /// removed records that records before this offset supersede. It can exceed `end()`.
+    [[nodiscard]] Offset compacted_end() const { return compacted_end_; }
+    void set_compacted_end(Offset end) { compacted_end_ = end; }
+    /// False while a checkpoint needs no section for the index, so that versions without timestamps
+    /// can still read it.
+    [[nodiscard]] bool is_used() const {
+        return latest() > HybridTime{} || compacted_end_ > Offset{};
+    }
+
     /// Extends the index to `entry.end`.
     void add(const CommitEntry& entry);
     /// Call before `add` covers the marker.
@@ -81,12 +94,19 @@ class CommitIndex {
     /// Reports that a durable checkpoint has the index up to `end`.
     void saved(Offset end);
 
+    /// Returns at most `entries_max` recent entries of [from, to), with their transactions.
+    /// `first_open` is the start of the oldest open transaction.
+    [[nodiscard]] CommitPage recent_page(Offset from, Offset to, std::size_t entries_max,
+                                         std::optional<Offset> first_open) const;
+
     /// Plans to move old entries before `limit` to a file. `first_open` is the start of the oldest
     /// open transaction. Returns nullopt if there are too few.
     [[nodiscard]] std::optional<CommitSeal> plan_seal(Offset limit,
                                                       std::optional<Offset> first_open) const;
     /// Reports that the planned block is durable. The index must not have been truncated meanwhile.
     void sealed(const CommitFile& file);
+    /// Directs later blocks to a new file.
+    void close_last_file() { files_.back().is_closed = true; }
 
     /// The section of the checkpoint.
     [[nodiscard]] std::string encode() const;
@@ -98,6 +118,7 @@ class CommitIndex {
     /// The gaps that await a refill are in this range, which is empty if there are none.
     Offset refill_start_;
     Offset refill_end_;
+    Offset compacted_end_;
     Offset saved_end_;
     HybridTime earliest_unsaved_ = kHybridTimeMax;
 };

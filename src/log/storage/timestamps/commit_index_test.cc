@@ -241,6 +241,26 @@ TEST_CASE("a torn write of a clock file leaves the previous state") {
     CHECK(!decode_clock_file(as_bytes(file)));
 }
 
+TEST_CASE("the clock follows a suspension, a downtime and its first setting, but no larger jump") {
+    const auto year = [](double number) {
+        return seconds(static_cast<std::int64_t>((number - 1970) * 365 * 86'400));
+    };
+    ClockJumpFilter filter(Instant{}, HybridTime(year(2026).ns));
+    const auto follow = [&](double number) { return filter.filter(Instant{}, year(number), {}); };
+    CHECK(follow(2099) == year(2026));
+    CHECK(follow(1970) == year(1970));
+    CHECK(follow(2028) == year(2028));
+    CHECK(follow(2028.05) == year(2028.05));
+    CHECK(follow(2029) == year(2028.05));
+    CHECK(follow(2021) == year(2021));
+    CHECK(follow(2028.1) == year(2028.1));
+
+    filter = {};
+    CHECK(follow(1970) == year(1970));
+    CHECK(follow(2026) == year(2026));
+    CHECK(follow(2027) == year(2026));
+}
+
 TEST_CASE("the floor of an earlier crash still applies after many later ones") {
     ClockState state;
     for (std::int64_t crash = 1; crash <= 40; ++crash) {

@@ -70,6 +70,7 @@ class PartitionCheck {
             previous = std::move(facts);
         }
         check_missing_segments();
+        check_commit_files();
         check_marked_segment(previous ? previous->end_offset : Offset{0});
     }
 
@@ -98,6 +99,20 @@ class PartitionCheck {
                         true);
         }
         image_ = *std::move(image);
+    }
+
+    void check_commit_files() {
+        if (!image_) return;
+        for (const storage::CommitFile& file : image_->commit_index.files()) {
+            const std::string path = path_of(storage::commit_file_name(file.start));
+            const auto bytes = read_whole(path, kSmallFileBytesMax);
+            if (bytes && storage::decode_listed_file(file, *bytes)) continue;
+            note(path, 0,
+                 "is missing or corrupt; no record is lost, but time travel to offsets " +
+                     std::to_string(file.start.value) + "-" + std::to_string(file.end.value - 1) +
+                     " fails on this replica",
+                 true);
+        }
     }
 
     /// Finds the segments that the log will have once the next startup has completed any

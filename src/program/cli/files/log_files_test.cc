@@ -279,6 +279,27 @@ TEST_CASE("missing segments, foreign offsets and damaged small files are named")
     }
 }
 
+TEST_CASE("a commit index file is checked up to the size that the checkpoint lists") {
+    const DataDirectory dir;
+    const HybridTime time(5);
+    const Buffer block = storage::encode_commit_block(
+        {.start = Offset(0), .entries = {{.end = Offset(60), .earliest = time, .latest = time}}});
+    storage::LogImage image;
+    image.segments = {dir.first.facts, dir.second.facts};
+    image.commit_index = storage::CommitIndex(Offset(0), Offset(60));
+    image.commit_index.sealed(
+        {.start = Offset(0), .end = Offset(60), .latest = time, .size_bytes = block.size()});
+    dir.write(std::string(storage::kCheckpointFileName), storage::encode_checkpoint(image).view());
+    CHECK(dir.check().has_corruption());
+    const std::string name = storage::commit_file_name(Offset(0));
+    std::string bytes = std::string(as_text(block.view())) + "a torn block";
+    dir.write(name, as_bytes(bytes));
+    CHECK(dir.check().findings.empty());
+    bytes[block.size() - 1] ^= 1;
+    dir.write(name, as_bytes(bytes));
+    CHECK(all_text(dir.check()).contains(name));
+}
+
 TEST_CASE("an index that belongs to other bytes is found") {
     const DataDirectory dir;
     // Remove the second batch, which shifts the positions of all later ones.

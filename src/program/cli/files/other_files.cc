@@ -84,7 +84,7 @@ constexpr std::array kKnownFiles = {
     // `dlog audit` verifies these files against the records.
     KnownFile{"leaves.tree", "", no_fault},
     KnownFile{"nodes-", ".tree", no_fault},
-    // A crash may leave a torn block after the valid ones, so the node checks these when it reads.
+    // These files are checked with their partition, whose checkpoint has their valid sizes.
     KnownFile{"", storage::kCommitFileSuffix, no_fault},
 };
 

@@ -15,6 +15,7 @@
 #include "kafka/topic_traffic.h"
 #include "metadata/mirror_source.h"
 #include "node/errors.h"
+#include "partition/commit_times.h"
 #include "port/clock.h"
 #include "protocol/messages/append_copy.h"
 #include "record/copy.h"
@@ -161,6 +162,18 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
     owner.part<TopicTraffic>().add(topic, {.records_in = records, .bytes_in = bytes});
 }
 
+/// Returns the GC threshold that these batches require: none if they lack no record. If the client
+/// does not know the source's, the end of the last incomplete batch is a lower bound.
+Offset copied_compacted_end(const record::BatchRun& run, Offset of_source) {
+    Offset end;
+    for (const record::RunBatch& batch : run) {
+        const Offset next = batch.header.next_offset();
+        const bool is_whole = batch.header.record_count == next.since(batch.header.base_offset);
+        if (!is_whole) end = std::max(next, of_source);
+    }
+    return end;
+}
+
 /// Runs on the partition's core. Does not wait for the commit.
 port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Request* request) {
     const bool only_asks = part->asked->from < 0;
@@ -193,6 +206,8 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
     }
     const auto admitted = log->append_copy(*run);
     if (!admitted) co_return reject_copy(*part, admitted.error());
+    log->commit_times().inherit_compacted_end(
+        copied_compacted_end(*run, Offset(part->asked->compacted_end)));
     count(*owner, part->topic_id, *run);
     part->answer->is_appended = is_due;
     part->log = log;
