@@ -55,8 +55,8 @@ class OrderedLookup {
         bool has_all = true;
         // Do not stop at the first missing index: each partition counts its misses to decide when
         // to build one.
-        for (const auto& [view, end] : seen_.views) {
-            auto more = SortedPart::open(context_, *view, end, plan_);
+        for (const StoreAt& store : seen_.views) {
+            auto more = SortedPart::open(context_, store, plan_);
             has_all = has_all && more;
             if (has_all) std::ranges::move(*more, std::back_inserter(parts));
         }

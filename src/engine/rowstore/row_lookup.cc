@@ -42,9 +42,9 @@ RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table,
       partition_count_(table.topic()->partition_count),
       key_text_column_(table.sources().size() + static_cast<idx_t>(RowPart::kKey)),
       columns_(std::move(columns)) {
-    for (const auto& [view, end] : views) {
-        DLOG_ASSERT(view->indexes != nullptr);
-        partitions_.push_back({*view, end, StorePart::all(context, *view, end)});
+    for (const StoreAt& store : views) {
+        DLOG_ASSERT(store.view->indexes != nullptr);
+        partitions_.push_back({*store.view, StorePart::all(context, store)});
     }
     if (const auto key = table.key_columns(); !key.empty()) key_column_ = key.front();
 }
@@ -67,22 +67,21 @@ bool RowLookup::find_by_keys(std::vector<std::string_view> keys, const FindMerge
             by_home[static_cast<std::size_t>(home_of(key, partition_count_))].push_back(key);
     }
     std::vector<Candidates> all;
-    for (auto& [view, end, parts] : partitions_) {
-        std::vector<std::string_view> merged;
-        std::vector<std::int64_t> in_tail;
-        for (const std::string_view key :
-             is_routed ? by_home[static_cast<std::size_t>(view.partition)] : keys) {
-            const auto version =
-                view.has_tail_before(end) ? view.tail->newest(key, end) : std::nullopt;
-            if (!version) merged.push_back(key);
-            if (version && !version->is_gone()) in_tail.push_back(version->place);
-        }
-        for (StorePart& part : parts) {
-            Candidates& found = all.emplace_back(view, part);
-            if (part.is_tail())
-                found.places.swap(in_tail);
-            else if (!merged.empty() && !find(found, merged))
-                return false;
+    for (auto& [view, parts] : partitions_) {
+        std::vector<std::string_view> rest =
+            is_routed ? std::move(by_home[static_cast<std::size_t>(view.partition)]) : keys;
+        // A key that a later part has is not searched in the earlier ones.
+        for (auto part = parts.rbegin(); part != parts.rend() && !rest.empty(); ++part) {
+            Candidates& found = all.emplace_back(view, *part);
+            if (!part->is_tail()) {
+                if (!find(found, rest)) return false;
+                continue;
+            }
+            std::erase_if(rest, [&](std::string_view key) {
+                const auto version = part->tail().find(key);
+                if (version && !version->is_gone()) found.places.push_back(version->place);
+                return version.has_value();
+            });
         }
     }
     read(std::move(all), key_text_column_, keys, use);
@@ -131,8 +130,8 @@ bool RowLookup::find_values(idx_t column, std::vector<std::string_view> values, 
     const std::vector<std::uint64_t> hashes = hashes_of(values);
     auto all = find_in_parts(most, [&](Candidates& found, std::size_t room) {
         if (!found.part.is_tail()) return find_merged(found, column, hashes, room, Making::kAtOnce);
-        return found.view.tail_rows->find(context_, found.view.tail_count, column, hashes, room,
-                                          found.places);
+        const TailAt& tail = found.part.tail();
+        return tail.rows().find(context_, tail.count(), column, hashes, room, found.places);
     });
     if (!all) return false;
     read(*std::move(all), column, values, use);
@@ -143,11 +142,11 @@ bool RowLookup::find_computed(const ComputedValue& value, std::span<const std::s
                               std::size_t most, const Use& use) {
     const std::vector<std::uint64_t> hashes = hashes_of(values);
     auto all = find_in_parts(most, [&](Candidates& found, std::size_t room) {
-        const StoreState& view = found.view;
-        if (found.part.is_tail())
-            return view.tail_rows->find(context_, view.tail_count, value, hashes, room,
-                                        found.places);
-        const auto index = view.indexes->of_computed(context_, found.part.table(), value);
+        if (found.part.is_tail()) {
+            const TailAt& tail = found.part.tail();
+            return tail.rows().find(context_, tail.count(), value, hashes, room, found.places);
+        }
+        const auto index = found.view.indexes->of_computed(context_, found.part.table(), value);
         return find_places(index.get(), hashes, room, found.places);
     });
     if (!all) return false;

@@ -52,7 +52,6 @@ class RowLookup {
   private:
     struct Partition {
         const StoreState& view;
-        std::int64_t end;
         std::vector<StorePart> parts;
     };
     /// The candidate rows in one part of a row store.

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "duck/errors.h"
+#include "rowstore/overlays.h"
 #include "rowstore/store_indexes.h"
 #include "rowstore/store_merge.h"
 #include "rowstore/store_ranks.h"
@@ -65,29 +66,12 @@ std::string column_definitions(const RowShape& shape) {
            ", part INTEGER";
 }
 
-std::int64_t first_at(contract::Log& log, const contract::TopicPtr& topic, std::int32_t partition,
-                      std::int64_t timestamp_ms) {
-    return value_or_raise(log.first_at(topic, timestamp_ms))
-        .at(static_cast<std::size_t>(partition));
-}
-
 /// Returns an offset slightly before the earliest one that time travel may still request.
-std::int64_t history_start(contract::Log& log, const contract::TopicPtr& topic,
-                           std::int32_t partition) {
-    return first_at(log, topic, partition, now_ms() - topic->history_ms - kSpareMs);
-}
-
-bool ranks_by_header(const RowStore::Reader& reader) {
-    return reader.topic->strategy.kind == CompactionStrategy::Kind::kHeader;
-}
-
-void stop_if_unwanted(const RowStore::Reader& reader) {
-    if (reader.is_unwanted) throw duckdb::InterruptException();
-}
-
-void wait_for(std::unique_lock<std::timed_mutex>& lock, const RowStore::Reader& reader) {
-    while (!lock.try_lock() && !lock.try_lock_for(std::chrono::milliseconds(20)))
-        stop_if_unwanted(reader);
+std::int64_t history_start(const RowStore::Reader& reader, const StoreState& view) {
+    const auto starts = history_starts(reader.shared_log, reader.topic,
+                                       now_ms() - reader.topic->history_ms - kSpareMs);
+    // If the log cannot tell, a later merge drops the expired history.
+    return starts ? starts->at(static_cast<std::size_t>(view.partition)) : 0;
 }
 
 bool still_has(const RowStore::Reader& reader, const StoreState& view) {
@@ -103,11 +87,14 @@ RowStore::RowStore(duckdb::DatabaseInstance& database, const KeyedTable& table,
       options_(std::move(options)),
       topic_id_(table.topic()->id),
       database_name_(kStorePrefix + topic_id_ + "-" + options_.version + options_.number),
+      overlays_(std::make_shared<Overlays>(options_.partition, options_.tails)),
       has_file_(!options_.file.empty()),
       state_{.database = database_name_,
              .partition = options_.partition,
              .column_count = table.sources().size(),
-             .shape = std::make_shared<RowShape>(table, options_.partition)} {
+             .shape = std::make_shared<RowShape>(table, options_.partition),
+             .overlays = overlays_},
+      watch_(options_.partition) {
     const CompactionStrategy& strategy = table.topic()->strategy;
     if (strategy.is_ranked()) ranks_ = std::make_shared<StoreRanks>(strategy);
 }
@@ -119,14 +106,17 @@ RowStore::~RowStore() {
 
 bool RowStore::read(const Reader& reader, const contract::OffsetRange& range,
                     const Snapshot& look) {
-    return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
+    overlays_->expire(looked_end_);
+    return advance(reader, range.stable(), range.stable_end(),
+                   followed_end_ < 0 ? 1 : kStatementPatience, look);
 }
 
 bool RowStore::has_large_lag(const contract::OffsetRange& range) const {
-    return range.end - std::max(range.first, looked_end_.load()) > options_.tail_max;
+    return range.stable_end() - std::max(range.first, looked_end_.load()) > options_.tail_max;
 }
 
-bool RowStore::follow(const Reader& reader, const contract::OffsetRange& range) {
+bool RowStore::follow(const Reader& reader, const contract::OffsetRange& cut) {
+    const contract::OffsetRange range = cut.stable();
     const bool has_grown = followed_end_.exchange(range.end) != range.end;
     contract::ReadMark mark;
     const auto note = [&](const StoreState& view) {
@@ -136,24 +126,27 @@ bool RowStore::follow(const Reader& reader, const contract::OffsetRange& range) 
            extend_unlocked(reader, range, mark)) {
     }
     advance(reader, range, 0, 1, note);
+    overlays_->expire(mark.end);
     return has_grown;
 }
 
 bool RowStore::advance(const Reader& reader, const contract::OffsetRange& range, std::int64_t until,
                        std::int64_t patience, const Snapshot& look) {
+    DLOG_ASSERT(range.excluded.empty() && until <= range.end, until, range.end);
     Lock merging(merge_mutex_, std::defer_lock);
     // The initial replay holds this lock across all its merges. Otherwise another thread could
     // discard the row store between two of them, or mistake it for a stale one.
-    if (!is_ready_) wait_for(merging, reader);
+    if (!is_ready_) reader.wait_for(merging);
     const auto began_at = std::chrono::steady_clock::now();
     bool has_merged = false;
     for (bool is_first = true;; is_first = false) {
         Lock lock(mutex_, std::defer_lock);
-        wait_for(lock, reader);
+        reader.wait_for(lock);
         if (is_broken_) return false;
         try {
             if ((is_first || may_have_lost(range)) && !prepare(reader, range)) return false;
             extend_tail(reader, range, until);
+            check_gaps(reader, range.compacted_end);
         } catch (...) {
             check();
             throw;
@@ -170,13 +163,15 @@ bool RowStore::advance(const Reader& reader, const contract::OffsetRange& range,
         lock.unlock();
         // After waiting for another thread's merge, check again whether a merge is needed.
         has_merged = merging.owns_lock();
-        has_merged ? merge(reader) : wait_for(merging, reader);
+        has_merged ? merge(reader) : reader.wait_for(merging);
     }
 }
 
 bool RowStore::prepare(const Reader& reader, const contract::OffsetRange& range) {
     const bool has_lost = is_open_ && may_have_lost(range) && !still_has(reader, state_);
     if (!is_open_) open(reader, range);
+    // An open transaction can keep `end` from advancing long after a leader change.
+    if (!has_lost && state_.end <= range.end) state_.epoch = std::max(state_.epoch, range.epoch);
     take_written();
     if (!has_lost && !may_miss_deletions(reader, range)) return true;
     distrust();
@@ -196,21 +191,17 @@ bool RowStore::may_miss_deletions(const Reader& reader, const contract::OffsetRa
     if (read_at_ && duration_cast<milliseconds>(std::chrono::steady_clock::now() - *read_at_) <
                         milliseconds(*topic.deletions_ms))
         return false;
-    const std::int64_t now = now_ms();
-    const std::int64_t kept_ms =
-        std::min(topic.history_ms, now) + std::min(*topic.deletions_ms, now);
-    if (kept_ms >= now) return false;
-    const std::int64_t young =
-        first_at(reader.log, reader.topic, options_.partition, now - kept_ms);
-    return std::min(young, range.end) > state_.end;
+    return may_lack_tombstones(reader, options_.partition, state_.end);
 }
 
 void RowStore::open(const Reader& reader, const contract::OffsetRange& range) {
     duckdb::Connection connection(database_);
     if (!attach(connection, reader)) restart_empty(connection, reader);
     take_copy(connection, reader, range);
+    // The file cannot say that the exact history starts after its end.
+    if (state_.merged > 0 && state_.first == state_.merged) unchecked_gap_ = state_.merged;
     StoreState next = state_;
-    auto tail = begin_tail(next, {});
+    auto tail = begin_tail(next, 0);
     set_state(std::move(next), std::move(tail));
     is_open_ = true;
 }
@@ -291,47 +282,51 @@ void RowStore::extend_tail(const Reader& reader, const contract::OffsetRange& ra
     if (until <= state_.end || is_tail_full()) return;
     state_.epoch = range.epoch;
     const std::int64_t first = std::clamp(range.first, state_.end, until);
-    const auto cursor = reader.log.read({.topic = reader.topic,
-                                         .partition = options_.partition,
-                                         .range = {.first = first, .end = until},
-                                         .needs_headers = ranks_by_header(reader)});
+    const auto cursor = reader.read(options_.partition, {.first = first, .end = until});
     while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
-        stop_if_unwanted(reader);
-        add_to_tail(records->all());
-        if (is_tail_full()) return;
+        reader.stop_if_unwanted();
+        if (!add_to_tail(records->all()) || is_tail_full()) return;
     }
-    DLOG_ASSERT(state_.end <= until, state_.end, until);
-    state_.end = until;
+    skip_to(until);
     take_written();
 }
 
 bool RowStore::extend_unlocked(const Reader& reader, const contract::OffsetRange& range,
                                contract::ReadMark mark) {
     const std::int64_t first = std::clamp(range.first, mark.end, range.end);
-    const auto cursor = reader.log.read({.topic = reader.topic,
-                                         .partition = options_.partition,
-                                         .range = {.first = first, .end = range.end},
-                                         .needs_headers = ranks_by_header(reader)});
+    const auto cursor = reader.read(options_.partition, {.first = first, .end = range.end});
     for (;;) {
         const contract::RecordsPtr records = value_or_raise(cursor->next());
-        stop_if_unwanted(reader);
+        reader.stop_if_unwanted();
         Lock lock(mutex_, std::defer_lock);
-        wait_for(lock, reader);
+        reader.wait_for(lock);
         // A statement has advanced the row store meanwhile, possibly with another leader's records.
         if (is_broken_ || state_.end != mark.end || state_.epoch != mark.epoch || is_tail_full())
             return false;
         state_.epoch = range.epoch;
         if (!records) {
-            state_.end = range.end;
+            skip_to(range.end);
             return false;
         }
-        add_to_tail(records->all());
-        if (is_tail_full()) return true;
+        if (!add_to_tail(records->all()) || is_tail_full()) return true;
         mark = {.end = state_.end, .epoch = state_.epoch};
     }
 }
 
-void RowStore::add_to_tail(std::span<const contract::Record> records) {
+void RowStore::skip_to(std::int64_t end) {
+    DLOG_ASSERT(state_.end <= end, state_.end, end);
+    if (!unchecked_gap_ && state_.end < end) unchecked_gap_ = state_.end;
+    state_.end = end;
+}
+
+void RowStore::check_gaps(const Reader& reader, std::int64_t known_end) {
+    if (!unchecked_gap_) return;
+    const std::int64_t end = std::max(known_end, watch_.compacted_end(reader, *unchecked_gap_));
+    if (end > *unchecked_gap_) state_.first = std::max(state_.first, end);
+    unchecked_gap_.reset();
+}
+
+bool RowStore::add_to_tail(std::span<const contract::Record> records) {
     while (!records.empty() && !is_tail_full()) {
         std::size_t count = 0;
         for (std::size_t bytes = 0; count < records.size() && bytes < kAddedBytes; ++count)
@@ -341,7 +336,7 @@ void RowStore::add_to_tail(std::span<const contract::Record> records) {
             tail_->add(records.first(count));
         } else {
             try {
-                tail_->add(ranks_->take(records.first(count)));
+                ranks_->take(records.first(count), *tail_);
             } catch (...) {
                 // `ranks_` may now reflect records that `tail` lacks.
                 is_broken_ = true;
@@ -349,10 +344,14 @@ void RowStore::add_to_tail(std::span<const contract::Record> records) {
             }
         }
         state_.tail_count = tail_->size();
-        state_.end = std::max(state_.end, records[count - 1].offset + 1);
+        for (const contract::Record& record : records.first(count)) {
+            skip_to(record.offset);
+            ++state_.end;
+        }
         count_tail_bytes(tail_->bytes());
         records = records.subspan(count);
     }
+    return records.empty();
 }
 
 void RowStore::add_written(WrittenRun run) {
@@ -427,8 +426,9 @@ bool RowStore::is_merge_due(std::int64_t patience) const {
 
 void RowStore::merge(const Reader& reader) {
     Lock lock(mutex_, std::defer_lock);
-    wait_for(lock, reader);
+    reader.wait_for(lock);
     DLOG_ASSERT(is_open_, database_name_);
+    check_gaps(reader, 0);
     const StoreState view = state_;
     lock.unlock();
     try {
@@ -442,8 +442,8 @@ void RowStore::merge(const Reader& reader) {
 }
 
 void RowStore::merge_up_to(const Reader& reader, const StoreState& view) {
-    const std::int64_t first = std::max(
-        view.first, std::min(history_start(reader.log, reader.topic, view.partition), view.end));
+    const std::int64_t first =
+        std::min(std::max(view.first, history_start(reader, view)), view.end);
     duckdb::Connection connection(database_);
     run(connection, "BEGIN");
     // This must come first: it tells DuckDB that the transaction writes to this file.
@@ -455,30 +455,27 @@ void RowStore::merge_up_to(const Reader& reader, const StoreState& view) {
     std::int64_t base_count = 0;
     connection.context->RunFunctionInTransaction([&] {
         base_count =
-            write_merge(*connection.context, view, first, [&] { stop_if_unwanted(reader); });
+            write_merge(*connection.context, view, first, [&] { reader.stop_if_unwanted(); });
     });
-    if (ranks_) ranks_->write(connection, view, base_count);
+    if (ranks_) StoreRanks::write(connection, view);
 
     const Lock lock(mutex_);
     DLOG_ASSERT(tail_ == view.tail && state_.merged == view.merged, state_.merged, view.merged);
-    std::vector<contract::Record> since;
-    for (const Tail::Version& version : tail_->between(view.tail_count, state_.tail_count))
-        since.push_back(version.record);
     StoreState next = state_;
     next.merged = view.end;
-    next.first = first;
+    next.first = std::max(next.first, first);
     next.base_count = base_count;
-    auto tail = begin_tail(next, since);
+    auto tail = begin_tail(next, view.tail_count);
     run(connection, "COMMIT");
-    if (ranks_) ranks_->note_merged(view.end);
     set_state(std::move(next), std::move(tail));
 }
 
-std::shared_ptr<Tail> RowStore::begin_tail(StoreState& next,
-                                           std::span<const contract::Record> records) const {
+std::shared_ptr<Tail> RowStore::begin_tail(StoreState& next, std::int64_t first) const {
     auto tail = std::make_shared<Tail>();
-    tail->add(records);
-    DLOG_ASSERT(tail->size() == std::ssize(records), tail->size(), records.size());
+    for (std::int64_t place = first; place < state_.tail_count; ++place) {
+        const Tail::Version version = tail_->at(place);
+        tail->append(version.record, version.rank);
+    }
     next.tail = tail;
     next.tail_count = tail->size();
     next.tail_rows = std::make_shared<TailRows>(database_, next.shape, tail);

@@ -3,8 +3,10 @@
 ///
 /// 1. Open. Attach the file, or another node's copy if that saves a long replay. A file that is
 ///    corrupt, or reflects records that the log has lost, is deleted and rebuilt.
-/// 2. Replay. Append new records to `tail`, undecoded. They come from the log, or directly from a
-///    local commit that continues `tail` in the same leader epoch.
+/// 2. Replay. Append new records to `tail`, undecoded, up to the stable end of the reader's cut.
+///    They come from the log, or directly from a local commit that continues `tail` without a gap
+///    in the same leader epoch. If compaction has removed some of them, the exact history starts at
+///    the log's `compacted_end`.
 /// 3. Merge, when `tail` has too many records or bytes. One DuckDB transaction moves the rows that
 ///    `tail` supersedes from `base` to `hist`, appends each key's latest record to `base` and its
 ///    earlier ones to `hist`, drops expired history, and stores the offset `merged`. Tombstones
@@ -14,9 +16,12 @@
 /// 5. Read as of an offset N, since the row store may be ahead of the transaction. If N is at least
 ///    `merged`, a key's row is its latest record before N in `tail`, or else its row in `base`.
 ///    Otherwise it is the version in `base` or `hist` that was written, and not yet superseded,
-///    before N. A read before `first`, the start of the retained history, fails.
+///    before N. A read before `first`, the start of the exact history, fails.
+/// 6. If the cut excludes transactions, N is its stable end, and the later records that it shows
+///    come from an overlay (overlay.h).
 ///
 /// Invariants:
+/// - No transaction with a record before `end` is open, so every later cut has the same prefix.
 /// - `base` has the rows as of `merged`, and `tail` has the records from `merged` to `end`.
 /// - A `Tail` is append-only, so the first `tail_count` records of a snapshot never change.
 /// - Only a merge changes `base` and `hist` or replaces `tail`. `merge_mutex_` excludes a second
@@ -42,6 +47,8 @@
 #include "contract/log.h"
 #include "duck/duckdb.h"
 #include "rowstore/store_files.h"
+#include "rowstore/store_history.h"
+#include "rowstore/store_reader.h"
 #include "rowstore/store_state.h"
 #include "tables/keyed_table.h"
 #include "tables/write_set.h"
@@ -49,15 +56,7 @@
 namespace dlog::duck {
 
 class StoreRanks;
-
-/// The memory used by the tails (unmerged records) of all row stores. One tail may take half of
-/// `bytes_max`.
-struct TailMemory {
-    explicit TailMemory(std::size_t most) : bytes_max(most) {}
-
-    const std::size_t bytes_max;
-    std::atomic<std::size_t> bytes = 0;
-};
+struct TailMemory;
 
 /// The records that one commit has written to a partition of a table.
 struct WrittenRun {
@@ -86,14 +85,7 @@ struct StoreOptions {
 /// never waits for the disk. Statements keep running during a merge. Thread-safe.
 class RowStore {
   public:
-    /// The caller: a statement, or the background thread that keeps row stores up to date.
-    struct Reader {
-        duckdb::ClientContext& context;
-        contract::Log& log;
-        contract::TopicPtr topic;
-        /// The cancellation flag. Long operations throw soon after it is set.
-        const std::atomic<bool>& is_unwanted;
-    };
+    using Reader = StoreReader;
     using Snapshot = std::function<void(const StoreState&)>;
 
     RowStore(duckdb::DatabaseInstance& database, const KeyedTable& table, StoreOptions options);
@@ -101,21 +93,21 @@ class RowStore {
     RowStore& operator=(const RowStore&) = delete;
     ~RowStore();
 
-    /// Replays the log up to the range's end, then calls `look` with the lock held, so that a
+    /// Replays the log up to the stable end, then calls `look` with the lock held, so that a
     /// DuckDB transaction begun there matches the state. Returns false if the row store no longer
     /// matches the topic and must be replaced. May throw.
     bool read(const Reader& reader, const contract::OffsetRange& range, const Snapshot& look);
     /// Like `read`, for background replay. It holds no lock while it waits for records, so a
     /// statement that needs them reads them itself. Returns whether the log has grown since the
     /// last call.
-    bool follow(const Reader& reader, const contract::OffsetRange& range);
+    bool follow(const Reader& reader, const contract::OffsetRange& cut);
     /// Adds the records of a commit, so that they need not be read back from the log. Never waits
     /// for a replay.
     void add_written(WrittenRun run);
 
     /// Whether the initial replay is complete and the row store is not broken.
     bool is_ready() const { return is_ready_ && !is_broken_; }
-    /// Whether the lag behind the range's end justifies a separate replay thread.
+    /// Whether the lag behind the stable end justifies a separate replay thread.
     bool has_large_lag(const contract::OffsetRange& range) const;
     /// The file reflects the records before this offset; 0 if there is no file.
     std::int64_t saved() const { return saved_; }
@@ -132,8 +124,8 @@ class RowStore {
   private:
     using Lock = std::unique_lock<std::timed_mutex>;
 
-    /// Like `read`, but only up to the offset `until`. Merges `tail` into the file once it has
-    /// `patience` times the normal merge threshold of records.
+    /// Like `read`, but only up to the offset `until` of a range without exclusions. Merges `tail`
+    /// into the file once it has `patience` times the normal merge threshold of records.
     bool advance(const Reader& reader, const contract::OffsetRange& range, std::int64_t until,
                  std::int64_t patience, const Snapshot& look);
     /// Opens the row store if necessary. Returns false if it no longer matches the topic.
@@ -163,8 +155,13 @@ class RowStore {
     /// position when it was validated against the range. Returns true if it filled `tail`.
     bool extend_unlocked(const Reader& reader, const contract::OffsetRange& range,
                          contract::ReadMark mark);
-    /// Adds records until `tail` is full.
-    void add_to_tail(std::span<const contract::Record> records);
+    /// Advances `end` over offsets that the log returned no records for.
+    void skip_to(std::int64_t end);
+    /// Moves the start of the exact history, if compaction may have caused a gap in the records
+    /// that were replayed since the last call. `known_end` is a `compacted_end` from before that.
+    void check_gaps(const Reader& reader, std::int64_t known_end);
+    /// Adds records until `tail` is full. Returns whether it added all.
+    bool add_to_tail(std::span<const contract::Record> records);
     /// Appends the records queued by local commits, if they start exactly at the end offset of
     /// `tail`.
     void take_written();
@@ -178,9 +175,8 @@ class RowStore {
     void merge(const Reader& reader);
     void merge_up_to(const Reader& reader, const StoreState& view);
     /// Gives `next`, the state after `base` was rewritten, an empty index cache and a new tail with
-    /// these records.
-    std::shared_ptr<Tail> begin_tail(StoreState& next,
-                                     std::span<const contract::Record> records) const;
+    /// the records of the old one from the position `first` on.
+    std::shared_ptr<Tail> begin_tail(StoreState& next, std::int64_t first) const;
     void set_state(StoreState next, std::shared_ptr<Tail> tail);
     /// Marks the row store as broken if its file can no longer be read. Called after an error.
     void check();
@@ -189,6 +185,7 @@ class RowStore {
     const StoreOptions options_;
     const std::string topic_id_;
     const std::string database_name_;
+    const std::shared_ptr<Overlays> overlays_;
     /// Held for the whole of a merge, and acquired before `mutex_`.
     std::timed_mutex merge_mutex_;
 
@@ -201,6 +198,9 @@ class RowStore {
     /// Filters out records that lose to their key's current row under the topic's compaction
     /// strategy. Null if the last record of a key wins.
     std::shared_ptr<StoreRanks> ranks_;
+    /// The first offset without a record that `check_gaps` has not seen.
+    std::optional<std::int64_t> unchecked_gap_;
+    CompactionWatch watch_;
     std::size_t counted_bytes_ = 0;  ///< this tail's share of `TailMemory::bytes`
     /// After a failed merge, the next attempt waits until `tail` has this many bytes.
     std::size_t merge_bytes_min_ = 0;
@@ -215,7 +215,7 @@ class RowStore {
     std::atomic<std::int64_t> saved_ = 0;
     /// `state_.end` at the last read, readable without the lock.
     std::atomic<std::int64_t> looked_end_ = 0;
-    /// The log end offset at the last `follow`; negative before the first.
+    /// The stable end at the last `follow`; negative before the first.
     std::atomic<std::int64_t> followed_end_ = -1;
     std::atomic<bool> is_ready_ = false;
     std::atomic<bool> is_broken_ = false;

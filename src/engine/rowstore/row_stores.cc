@@ -181,6 +181,7 @@ bool RowStores::fold(const RowStore::Reader& reader) {
     const std::vector<contract::OffsetRange> ranges = value_or_raise(std::move(answer)).at(0);
     const RowStore::Reader follower{.context = reader.context,
                                     .log = reader.log,
+                                    .shared_log = reader.shared_log,
                                     .topic = topic,
                                     .is_unwanted = reader.is_unwanted};
     bool has_grown = false;

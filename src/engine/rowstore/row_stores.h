@@ -14,6 +14,7 @@
 #include "contract/engine.h"
 #include "duck/duckdb.h"
 #include "rowstore/row_store.h"
+#include "rowstore/tail.h"
 #include "tables/keyed_table.h"
 
 namespace dlog::duck {
@@ -41,8 +42,8 @@ class RowStores {
     [[nodiscard]] std::vector<contract::TopicPtr> open_tables();
     /// Implements `Engine::refresh_table`, but throws on errors.
     bool fold(const RowStore::Reader& reader);
-    /// The memory used by the records in all tails.
-    [[nodiscard]] std::size_t tail_bytes() const { return tails_->bytes; }
+    /// The memory used by the records in all tails and overlays.
+    [[nodiscard]] std::size_t tail_bytes() const { return tails_->total_bytes(); }
 
   private:
     using Views = std::vector<std::shared_ptr<RowStore>>;

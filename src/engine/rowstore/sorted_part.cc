@@ -26,31 +26,34 @@ SortedPart::SortedPart(duckdb::ClientContext& context, const StoreState& view,
     : context_(context), view_(view), columns_(index.columns), rows_(std::move(rows)) {}
 
 std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& context,
-                                                        const StoreState& view, std::int64_t end,
+                                                        const StoreAt& store,
                                                         const IndexPlan& plan) {
     // A PRIMARY KEY range may belong to a one-off analytical query, which does not justify an
     // index.
     const bool is_urgent = plan.index.is_declared || plan.limit.has_value();
     std::vector<SortedPart> parts;
     const auto add = [&](const StorePart& rows) -> SortedPart& {
-        return parts.emplace_back(SortedPart(context, view, plan.index, rows));
+        return parts.emplace_back(SortedPart(context, *store.view, plan.index, rows));
     };
-    const std::vector<StorePart> all = StorePart::all(context, view, end);
-    for (const StorePart& rows : all)
-        if (!rows.is_tail() && !add(rows).find_order(0, is_urgent)) return std::nullopt;
-    if (!view.has_tail_before(end)) return parts;
-    const StorePart& tail = all.back();
-    // The index over all complete blocks of `tail` records is cached. Each statement sorts the few
-    // later records itself.
-    std::int64_t kept = view.tail_count - view.tail_count % TailRows::kPieceRecords;
-    if (kept > 0) {
-        if (!add(tail).find_order(kept, is_urgent)) return std::nullopt;
-        kept = std::ssize(parts.back().places());
+    for (const StorePart& rows : StorePart::all(context, store)) {
+        if (!rows.is_tail()) {
+            if (!add(rows).find_order(0, is_urgent)) return std::nullopt;
+            continue;
+        }
+        // The index over all complete blocks of `tail` records is cached. Each statement sorts the
+        // few later records itself.
+        const std::int64_t count = rows.tail().count();
+        std::int64_t kept = count - count % TailRows::kPieceRecords;
+        if (kept > 0) {
+            if (!add(rows).find_order(kept, is_urgent)) return std::nullopt;
+            kept = std::ssize(parts.back().places());
+        }
+        if (kept >= count) continue;
+        SortedPart& rest = add(rows);
+        rest.order_ = rest.make_order(kept, count);
+        if (!rest.order_) return std::nullopt;
     }
-    if (kept >= view.tail_count) return parts;
-    SortedPart& rest = add(tail);
-    rest.order_ = rest.make_order(kept, view.tail_count);
-    return rest.order_ ? std::optional(std::move(parts)) : std::nullopt;
+    return parts;
 }
 
 /// `end` applies only to `tail`: the index covers at least the records before this position.
@@ -60,7 +63,8 @@ bool SortedPart::find_order(std::int64_t end, bool is_urgent) {
         name += (column.is_descending ? " -" : " +") + std::to_string(column.column);
     const std::size_t count =
         rows_.is_tail() ? static_cast<std::size_t>(end) : rows_.table().row_id_limit();
-    order_ = view_.indexes->find_or_make<Order>(
+    StoreIndexes& indexes = rows_.is_tail() ? rows_.tail().indexes() : *view_.indexes;
+    order_ = indexes.find_or_make<Order>(
         context_,
         {.name = std::move(name), .misses = is_urgent ? 0 : count / kRowsOfScan, .version = end},
         [&] { return make_order(0, static_cast<std::int64_t>(count)); });
@@ -104,7 +108,7 @@ std::shared_ptr<const SortedPart::Order> SortedPart::make_order(std::int64_t fir
 
 void SortedPart::scan_tail(std::int64_t first, std::int64_t end, const StoreTable::Use& use) {
     for (; first < end; first += TailRows::kPieceRecords) {
-        const auto piece = view_.tail_rows->piece(context_, first, end);
+        const auto piece = rows_.tail().rows().piece(context_, first, end);
         const auto count = static_cast<idx_t>(std::min(end - first, TailRows::kPieceRecords));
         DLOG_ASSERT(count <= piece->size(), count, piece->size());
         // Copy the shared piece, because DuckDB's functions may modify their input.

@@ -1,4 +1,4 @@
-/// An ordered index over one part of a row store (`base`, `hist` or `tail`).
+/// An ordered index over one part of a row store (store_part.h).
 #pragma once
 
 #include <cstddef>
@@ -18,16 +18,15 @@
 
 namespace dlog::duck {
 
-/// All rows of `base` or `hist`, or a range of `tail`, including rows that the statement cannot
-/// see. Use it on one thread, within the transaction that owns the snapshot. Its functions may
-/// throw.
+/// All rows of `base` or `hist`, or a range of `tail` or the overlay, including rows that the
+/// statement cannot see. Use it on one thread, within the transaction that owns the snapshot. Its
+/// functions may throw.
 class SortedPart {
   public:
-    /// Returns the parts that may have rows as of the offset `end`, and builds missing indexes.
-    /// Returns nothing if an index is unavailable. `view` and `plan` must outlive the parts.
+    /// Returns the parts that may have rows, and builds missing indexes. Returns nothing if an
+    /// index is unavailable. The store's `view` and `plan` must outlive the parts.
     static std::optional<std::vector<SortedPart>> open(duckdb::ClientContext& context,
-                                                       const StoreState& view, std::int64_t end,
-                                                       const IndexPlan& plan);
+                                                       const StoreAt& store, const IndexPlan& plan);
 
     [[nodiscard]] StorePart& rows() { return rows_; }
     /// The row positions in key order.

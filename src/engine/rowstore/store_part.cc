@@ -19,25 +19,27 @@ std::size_t add_column(std::vector<idx_t>& columns, idx_t column) {
     return place;
 }
 
-std::vector<StorePart> StorePart::all(duckdb::ClientContext& context, const StoreState& view,
-                                      std::int64_t end) {
-    DLOG_ASSERT(end >= view.first, end, view.first);
+std::vector<StorePart> StorePart::all(duckdb::ClientContext& context, const StoreAt& store) {
+    const StoreState& view = *store.view;
+    DLOG_ASSERT(store.end >= view.first, store.end, view.first);
     std::vector<StorePart> parts;
-    if (view.base_count > 0) parts.push_back({context, view, end, Kind::kBase});
-    if (end < view.merged) parts.push_back({context, view, end, Kind::kHistory});
-    if (view.has_tail_before(end)) parts.push_back({context, view, end, Kind::kTail});
+    if (view.base_count > 0) parts.push_back({context, store, Kind::kBase});
+    if (store.end < view.merged) parts.push_back({context, store, Kind::kHistory});
+    for (TailAt& tail : TailAt::all(store))
+        parts.push_back({context, store, Kind::kTail, std::move(tail)});
     return parts;
 }
 
 StoreTable& StorePart::table() {
     DLOG_ASSERT(!is_tail());
-    if (!table_) table_.emplace(context_, view_.database, kind_ == Kind::kBase ? "base" : "hist");
+    if (!table_)
+        table_.emplace(context_, store_.view->database, kind_ == Kind::kBase ? "base" : "hist");
     return *table_;
 }
 
 void StorePart::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
                       const StoreTable::Use& use) {
-    if (is_tail()) return view_.tail_rows->fetch(context_, places, columns, use);
+    if (is_tail()) return tail().rows().fetch(context_, places, columns, use);
     table().fetch(places, columns, use);
 }
 
@@ -45,18 +47,21 @@ void StorePart::read(std::vector<std::int64_t> places, std::vector<idx_t> column
                      const UseSeen& use) {
     sort_unique(places);
     if (is_tail()) {
-        std::erase_if(places, [&](std::int64_t place) {
-            const Tail::Version version = view_.tail->at(place);
-            return version.is_gone() || !version.is_newest_before(end_);
-        });
+        std::vector<Tail::Version> versions;
+        for (const std::int64_t place : places) versions.push_back(tail().records().at(place));
+        tail().keep_current(versions);
+        places.clear();
+        for (const Tail::Version& version : versions)
+            if (!version.is_gone()) places.push_back(version.place);
     }
     if (places.empty()) return;
-    const bool is_past = end_ < view_.merged;
-    const bool may_be_replaced = !is_tail() && view_.has_tail_before(end_);
+    const std::int64_t end = store_.end;
+    const bool is_past = !is_tail() && end < store_.view->merged;
+    const std::vector<TailAt> above = is_tail() ? std::vector<TailAt>() : TailAt::all(store_);
     const auto add_if = [&](bool is_needed, RowPart part) {
-        return is_needed ? add_column(columns, view_.place_of(part)) : 0;
+        return is_needed ? add_column(columns, store_.view->place_of(part)) : 0;
     };
-    const std::size_t key = add_if(may_be_replaced, RowPart::kKey);
+    const std::size_t key = add_if(!above.empty(), RowPart::kKey);
     const std::size_t offset = add_if(is_past, RowPart::kOffset);
     // The `ended` column of `hist` has the same position as the `gone` column of `tail`.
     const std::size_t ended = add_if(kind_ == Kind::kHistory, RowPart::kGone);
@@ -64,9 +69,11 @@ void StorePart::read(std::vector<std::int64_t> places, std::vector<idx_t> column
         const auto number = [&](std::size_t at) {
             return duckdb::FlatVector::GetData<std::int64_t>(rows.data[at])[row];
         };
-        if (is_past)
-            return number(offset) < end_ && (kind_ == Kind::kBase || number(ended) >= end_);
-        return !may_be_replaced || !view_.tail->newest(bytes_at(rows.data[key], row), end_);
+        if (is_past && (number(offset) >= end || (kind_ == Kind::kHistory && number(ended) < end)))
+            return false;
+        return std::ranges::none_of(above, [&](const TailAt& tail) {
+            return tail.find(bytes_at(rows.data[key], row)).has_value();
+        });
     };
     std::vector<idx_t> seen;
     fetch(places, columns, [&](duckdb::DataChunk& rows) {

@@ -1,6 +1,6 @@
-/// A row store has three parts: `base` (rows as of the last merge), `hist` (superseded rows) and
-/// `tail` (newer records). Indexes return positions in a part, and the part decides which of those
-/// rows are visible to a statement.
+/// A statement reads up to four parts of a row store: `base` (rows as of the last merge), `hist`
+/// (superseded rows), `tail` (newer records) and an overlay. Indexes return positions in a part,
+/// and the part decides which of those rows are visible to the statement.
 #pragma once
 
 #include <cstddef>
@@ -13,13 +13,14 @@
 #include "duck/duckdb.h"
 #include "rowstore/store_state.h"
 #include "rowstore/store_table.h"
+#include "rowstore/tail_at.h"
 
 namespace dlog::duck {
 
 /// Returns the position of `column` in `columns`, and appends it if it is missing.
 std::size_t add_column(std::vector<duckdb::idx_t>& columns, duckdb::idx_t column);
 
-/// One part of a row store, read as of one offset. Use it on one thread, within the transaction
+/// One part of a row store, read at one cut. Use it on one thread, within the transaction
 /// that owns the snapshot. Its functions may throw.
 class StorePart {
   public:
@@ -27,13 +28,15 @@ class StorePart {
     using UseSeen =
         std::function<void(duckdb::DataChunk& rows, std::span<const duckdb::idx_t> seen)>;
 
-    /// Returns the parts that may have rows as of the offset `end`, with `tail` last. `view` must
-    /// outlive them, and must still have the history for `end`.
-    static std::vector<StorePart> all(duckdb::ClientContext& context, const StoreState& view,
-                                      std::int64_t end);
+    /// Returns the parts that may have rows, with `tail` and the overlay last. The store's `view`
+    /// must outlive them.
+    static std::vector<StorePart> all(duckdb::ClientContext& context, const StoreAt& store);
 
+    /// Whether the part is `tail` or the overlay.
     [[nodiscard]] bool is_tail() const { return kind_ == Kind::kTail; }
-    /// Opens `base` or `hist` at the first call. `tail` has no table.
+    /// Requires `is_tail`.
+    [[nodiscard]] const TailAt& tail() const { return tail_.value(); }
+    /// Opens `base` or `hist` at the first call. The other parts have no table.
     [[nodiscard]] StoreTable& table();
     /// Like `StoreTable::fetch`. It does not check whether the rows are visible to the statement.
     void fetch(std::span<std::int64_t> places, const std::vector<duckdb::idx_t>& columns,
@@ -45,13 +48,14 @@ class StorePart {
   private:
     enum class Kind : std::uint8_t { kBase, kHistory, kTail };
 
-    StorePart(duckdb::ClientContext& context, const StoreState& view, std::int64_t end, Kind kind)
-        : context_(context), view_(view), end_(end), kind_(kind) {}
+    StorePart(duckdb::ClientContext& context, StoreAt store, Kind kind,
+              std::optional<TailAt> tail = {})
+        : context_(context), store_(std::move(store)), kind_(kind), tail_(std::move(tail)) {}
 
     duckdb::ClientContext& context_;
-    const StoreState& view_;
-    std::int64_t end_;
+    StoreAt store_;
     Kind kind_;
+    std::optional<TailAt> tail_;
     std::optional<StoreTable> table_;
 };
 

@@ -13,7 +13,10 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "rowstore/overlays.h"
 #include "rowstore/row_store.h"
+#include "rowstore/store_history.h"
+#include "rowstore/store_ranks.h"
 #include "rowstore/store_transaction.h"
 #include "tables/read_validation.h"
 #include "tables/scan_plan.h"
@@ -24,12 +27,24 @@ namespace {
 
 using duckdb::ClientContext;
 
+constexpr const char* kHistoryHint =
+    "The topic setting min.compaction.lag.ms controls how long history is kept.";
+
 /// The session holds the row store until the statement ends, because an error may reveal
 /// corruption.
 std::shared_ptr<RowStore> view_of(ClientContext& context, const KeyedTable& table,
                                   std::int32_t partition) {
     auto view = StoreTransaction::of(context, table.catalog).rows_of(context, table, partition);
     return SessionState::of(context)->read_stores.emplace_back(std::move(view));
+}
+
+StoreReader statement_reader(ClientContext& context, const KeyedTable& table) {
+    auto& transaction = StoreTransaction::of(context, table.catalog);
+    return {.context = context,
+            .log = transaction.log(),
+            .shared_log = *transaction.session().log,
+            .topic = table.topic(),
+            .is_unwanted = context.interrupted};
 }
 
 /// Calls `work` for each number below `count`, on `thread_count` threads. Rethrows the first error
@@ -75,6 +90,7 @@ void catch_up_partitions(ClientContext& context, const KeyedTable& table,
         const duckdb::Connection own(*context.db);
         const RowStore::Reader reader{.context = *own.context,
                                       .log = transaction.log(),
+                                      .shared_log = *transaction.session().log,
                                       .topic = table.topic(),
                                       .is_unwanted = context.interrupted};
         behind[i].first->read(reader, behind[i].second, [](const StoreState&) {});
@@ -89,10 +105,7 @@ const StoreState& see(ClientContext& context, const KeyedTable& table, std::int3
         return *state;
     }
     const contract::OffsetRange range = transaction.range_of(table.topic(), partition);
-    const RowStore::Reader reader{.context = context,
-                                  .log = transaction.log(),
-                                  .topic = table.topic(),
-                                  .is_unwanted = context.interrupted};
+    const StoreReader reader = statement_reader(context, table);
     const auto remember = [&](const StoreState& state) {
         transaction.remember(context, table.topic(), state);
     };
@@ -122,29 +135,63 @@ void check_version(const KeyedTable& table, const PointInTime& at) {
         "Use AT (TIMESTAMP => ...), or list an offset for each partition: AT (VERSION => [...]).");
 }
 
-/// Moves each snapshot's end offset back to the time travel point `at`.
+/// Moves the snapshot's `cuts` of `partitions` back to the time travel point `at`.
 void turn_back(ClientContext& context, const KeyedTable& table, const PointInTime& at,
-               std::span<StoreAt> views) {
+               std::span<const std::int32_t> partitions, std::span<contract::OffsetRange> cuts) {
     auto& transaction = StoreTransaction::of(context, table.catalog);
     const contract::TopicPtr& topic = table.topic();
-    std::vector<std::int64_t> ends;
-    if (!at.is_offset) ends = transaction.first_at(topic, milliseconds_before(at.value) + 1);
-    // Compaction may have removed superseded records that are older than this.
+    const std::vector<contract::OffsetRange> past = transaction.ranges_at(topic, at);
+    // A row store may have older history, but the result should not depend on the node.
     const std::int64_t earliest = now_ms() - topic->history_ms;
     // A later timestamp cannot map to an earlier offset, so it needs no second request to the log.
-    std::vector<std::int64_t> kept_from;
+    std::optional<std::vector<std::int64_t>> kept_from;
     if (at.is_offset || milliseconds_before(at.value) < earliest)
-        kept_from = value_or_raise(transaction.log().first_at(topic, earliest));
-    for (auto& [view, end] : views) {
-        const auto i = static_cast<std::size_t>(view->partition);
-        const std::int64_t wanted =
-            at.is_offset ? at.offset_in(*topic, view->partition) : ends.at(i);
-        if (!kept_from.empty() && wanted < std::min(end, kept_from.at(i)))
-            reject_too_early(
-                table.name, earliest,
-                "The topic setting min.compaction.lag.ms controls how long history is kept.");
-        end = std::min(end, wanted);
+        kept_from = history_starts(*transaction.session().log, topic, earliest);
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
+        const auto partition = static_cast<std::size_t>(partitions[i]);
+        const contract::OffsetRange& cut = past.at(partition);
+        if (kept_from && cut.end < std::min(cuts[i].end, kept_from->at(partition)))
+            reject_too_early(table.name, earliest, kHistoryHint);
+        cuts[i] = cut;
     }
+}
+
+/// Returns the rows at the cut, or nothing if the cut is before the exact history.
+std::optional<StoreAt> store_at(ClientContext& context, const KeyedTable& table,
+                                const StoreState& view, const contract::OffsetRange& cut) {
+    StoreAt store{.view = &view, .end = cut.stable_end()};
+    if (store.end < view.first) return std::nullopt;
+    if (store.end == cut.end) return store;
+    auto& transaction = StoreTransaction::of(context, table.catalog);
+    store.overlay = transaction.seen_overlay(view, cut);
+    if (!store.overlay) {
+        const auto find_ranks = [&](std::span<const std::string_view> keys, std::int64_t end) {
+            return find_row_ranks(context, table, {.view = &view, .end = end}, keys);
+        };
+        auto overlay = view.overlays->at(statement_reader(context, table), view, cut, find_ranks);
+        if (!overlay) return std::nullopt;
+        transaction.remember_overlay(view, overlay);
+        store.overlay = std::move(overlay);
+    }
+    if (store.overlay->count == 0) store.overlay = nullptr;
+    return store;
+}
+
+/// Compaction has overtaken the snapshot itself. Restarts the statement at a new one if possible.
+[[noreturn]] void reject_old_snapshot(ClientContext& context, const KeyedTable& table,
+                                      std::int32_t partition, const contract::OffsetRange& cut) {
+    SessionState& session = StoreTransaction::of(context, table.catalog).session();
+    const contract::TopicPtr& topic = table.topic();
+    if (session.statement.is_running && session.statement.can_restart) {
+        // The log of a live query returns the same cut again.
+        const auto next = value_or_raise(session.log->ranges({&topic, 1})).at(0);
+        if (next.at(static_cast<std::size_t>(partition)).stable_end() > cut.stable_end())
+            session.locks.reject_stale(*topic);
+    }
+    const bool is_in_block = session.block != nullptr && session.block->is_open();
+    raise(is_in_block ? sqlstate::kSnapshotTooOld : sqlstate::kSerializationFailure,
+          "snapshot too old: compaction has removed rows of \"" + table.name + "\" that it needs",
+          std::string("Run the transaction again. ") + kHistoryHint);
 }
 
 }  // namespace
@@ -162,15 +209,20 @@ std::vector<StoreAt> snapshot_stores(ClientContext& context, KeyedTable& table,
     }
     if (partitions.size() > 1) catch_up_partitions(context, table, partitions);
     auto& transaction = StoreTransaction::of(context, table.catalog);
-    std::vector<StoreAt> views;
+    std::vector<contract::OffsetRange> cuts;
     for (const std::int32_t partition : partitions)
-        views.push_back(
-            {&see(context, table, partition), transaction.range_of(table.topic(), partition).end});
-    if (at) turn_back(context, table, *at, views);
-    if (std::ranges::any_of(views, [](const StoreAt& one) { return one.end < one.view->first; }))
-        raise(sqlstate::kSerializationFailure, "could not serialize access: the rows of \"" +
-                                                   table.name +
-                                                   "\" have changed, and the snapshot is too old");
+        cuts.push_back(transaction.range_of(table.topic(), partition));
+    if (at) turn_back(context, table, *at, partitions, cuts);
+    std::vector<StoreAt> views;
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
+        auto store = store_at(context, table, see(context, table, partitions[i]), cuts[i]);
+        if (!store && !at) reject_old_snapshot(context, table, partitions[i], cuts[i]);
+        if (!store)
+            raise(sqlstate::kSnapshotTooOld,
+                  "compaction has removed the history of \"" + table.name + "\" at that point",
+                  kHistoryHint);
+        views.push_back(*std::move(store));
+    }
     return views;
 }
 

@@ -13,8 +13,8 @@
 namespace dlog::duck {
 
 /// Advances the row stores of `partitions` (all, if empty) to the transaction's snapshot. Those
-/// with a large lag replay in parallel. Returns them in partition list order, each with the offset
-/// to read as of: the snapshot's, or that of `at`. May throw.
+/// with a large lag replay in parallel. Returns them in partition list order, each at its cut:
+/// the snapshot's, or that of `at`. May throw.
 [[nodiscard]] std::vector<StoreAt> snapshot_stores(duckdb::ClientContext& context,
                                                    KeyedTable& table,
                                                    const std::optional<PointInTime>& at,

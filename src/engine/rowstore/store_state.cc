@@ -12,10 +12,11 @@ namespace {
 
 /// One scan reads all the tails, because each UNION branch costs DuckDB extra memory.
 std::string tails_of(std::span<const StoreAt> views) {
-    const auto pair = [](const StoreAt& one) {
-        return std::to_string(one.view->partition) + ", " + std::to_string(one.end);
+    const auto arguments = [](const StoreAt& one) {
+        return std::to_string(one.view->partition) + ", " + std::to_string(one.end) + ", " +
+               std::to_string(one.overlay ? one.overlay->number : kNoOverlay);
     };
-    return std::string(kTailFunction) + '(' + joined(views, ", ", pair) + ')';
+    return std::string(kTailFunction) + '(' + joined(views, ", ", arguments) + ')';
 }
 
 /// Balances the tree, because each UNION level counts against DuckDB's parser depth limit.
@@ -35,7 +36,8 @@ std::string StoreState::path_of(const char* table) const {
 
 std::int64_t size_of(std::span<const StoreAt> views) {
     std::int64_t count = 0;
-    for (const auto& [view, end] : views) count += view->base_count + view->tail_count;
+    for (const auto& [view, end, overlay] : views)
+        count += view->base_count + view->tail_count + (overlay ? overlay->count : 0);
     return count;
 }
 
@@ -51,23 +53,26 @@ std::string rows_before(std::span<const StoreAt> views, bool is_one_key) {
     const std::string select = "SELECT " + column_list(first.column_count);
     std::vector<std::string> all;
     std::vector<StoreAt> with_tail;
-    std::vector<std::string> outdated;  // `base` scans whose rows a tail may supersede
-    for (const auto& [view, end] : views) {
+    std::vector<std::string> outdated;  // scans whose rows a tail or an overlay may supersede
+    for (const StoreAt& store : views) {
+        const auto& [view, end, overlay] = store;
+        const bool has_tail = view->has_tail_before(end) || overlay;
+        if (has_tail) with_tail.push_back(store);
+        std::vector<std::string>& scans = has_tail ? outdated : all;
         const std::string base = select + " FROM " + view->path_of("base");
         if (end < view->merged) {
             const std::string older = " WHERE pos < " + std::to_string(end);
-            all.push_back(base + older);
-            all.push_back(select + " FROM " + view->path_of("hist") + older +
-                          " AND ended >= " + std::to_string(end));
-            continue;
+            scans.push_back(base + older);
+            scans.push_back(select + " FROM " + view->path_of("hist") + older +
+                            " AND ended >= " + std::to_string(end));
+        } else if (view->base_count > 0) {
+            scans.push_back(base);
         }
-        if (view->has_tail_before(end)) with_tail.push_back({view, end});
-        if (view->base_count > 0) (view->has_tail_before(end) ? outdated : all).push_back(base);
     }
     if (with_tail.empty())
         return all.empty() ? select + " FROM " + first.path_of("base") : balanced_union(all);
     const std::string tails = tails_of(with_tail);
-    if (is_one_key && views.size() == 1 && !outdated.empty())
+    if (is_one_key && views.size() == 1 && !outdated.empty() && views.front().end >= first.merged)
         return select + " FROM (" + select + ", gone FROM " + tails + " UNION ALL " + select +
                ", false FROM " + first.path_of("base") +
                " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";

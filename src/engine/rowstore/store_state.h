@@ -7,12 +7,15 @@
 #include <span>
 #include <string>
 
+#include "contract/offset_range.h"
 #include "contract/read_mark.h"
 
 namespace dlog::duck {
 
 enum class RowPart : std::uint8_t;
 struct RowShape;
+class Overlay;
+class Overlays;
 class Tail;
 class TailRows;
 class StoreIndexes;
@@ -32,7 +35,8 @@ struct StoreState {
     std::int64_t merged = 0;
     std::int64_t base_count = 0;
     std::int64_t tail_count = 0;
-    /// The start of the retained history: `hist` lacks versions superseded before this offset.
+    /// The start of the exact history. `hist` lacks versions superseded before this offset, or
+    /// compaction had removed them from the log. It can be beyond `end` during a replay.
     std::int64_t first = 0;
 
     // Each merge replaces the indexes, because it moves rows.
@@ -40,6 +44,7 @@ struct StoreState {
     /// The tail may have grown beyond `tail_count` since this snapshot.
     std::shared_ptr<const Tail> tail = nullptr;
     std::shared_ptr<TailRows> tail_rows = nullptr;
+    std::shared_ptr<Overlays> overlays = nullptr;
 
     /// Whether `tail` can affect a read as of this offset.
     [[nodiscard]] bool has_tail_before(std::int64_t offset) const {
@@ -53,11 +58,25 @@ struct StoreState {
     [[nodiscard]] std::string path_of(const char* table) const;
 };
 
-/// The rows that a statement sees in one partition: the result of the records before `end`.
+/// An overlay that covers a cut. Like a tail, it may have grown beyond `count` records.
+struct OverlayAt {
+    std::shared_ptr<const Overlay> overlay;
+    std::shared_ptr<TailRows> rows;
+    std::shared_ptr<StoreIndexes> indexes;
+    std::int64_t count = 0;
+    contract::OffsetRange cut;
+    /// Identifies it within its transaction, for plans.
+    std::int64_t number = 0;
+};
+
+/// The rows that a statement sees in one partition: the result of the records before `end`, which
+/// is the stable end of its cut, and of the later ones that the cut shows.
 struct StoreAt {
     /// Valid until the snapshot is renewed. It still has the history for `end`.
     const StoreState* view = nullptr;
     std::int64_t end = 0;
+    /// Null if the cut shows no later records.
+    std::shared_ptr<const OverlayAt> overlay = nullptr;
 };
 
 /// Returns an upper bound on the number of current rows in these row stores.

@@ -46,9 +46,28 @@ void StoreTransaction::remember(duckdb::ClientContext& client, const TopicPtr& t
     seen_.emplace(Partition(topic->id, state.partition), std::pair(topic, state));
 }
 
+std::shared_ptr<const OverlayAt> StoreTransaction::seen_overlay(
+    const StoreState& view, const contract::OffsetRange& cut) const {
+    for (const auto& [of, overlay] : overlays_)
+        if (of == &view && overlay->cut.end == cut.end && overlay->cut.excluded == cut.excluded)
+            return overlay;
+    return nullptr;
+}
+
+void StoreTransaction::remember_overlay(const StoreState& view,
+                                        std::shared_ptr<OverlayAt> overlay) {
+    overlay->number = std::ssize(overlays_);
+    overlays_.emplace_back(&view, std::move(overlay));
+}
+
+std::shared_ptr<const OverlayAt> StoreTransaction::overlay(std::int64_t number) const {
+    return overlays_.at(static_cast<std::size_t>(number)).second;
+}
+
 /// DuckDB's transaction on a row store pins `base`, which the next merge replaces. It has only
 /// read, so it can end here, and the next read begins a new one.
 void StoreTransaction::forget_stores() {
+    overlays_.clear();
     seen_.clear();
     duckdb::MetaTransaction& all = context.lock()->ActiveTransaction();
     for (duckdb::AttachedDatabase* const database : std::exchange(databases_, {})) {

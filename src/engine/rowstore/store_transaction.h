@@ -33,6 +33,12 @@ class StoreTransaction final : public LogTransaction {
     /// Begins that DuckDB transaction, and records `state` as the partition's snapshot.
     void remember(duckdb::ClientContext& client, const contract::TopicPtr& topic,
                   const StoreState& state);
+    /// Returns the overlay that was remembered for this cut of a snapshot from `seen`, or null.
+    std::shared_ptr<const OverlayAt> seen_overlay(const StoreState& view,
+                                                  const contract::OffsetRange& cut) const;
+    /// Numbers the overlay, and keeps it as long as the snapshot.
+    void remember_overlay(const StoreState& view, std::shared_ptr<OverlayAt> overlay);
+    std::shared_ptr<const OverlayAt> overlay(std::int64_t number) const;
 
   private:
     /// A topic id and a partition number.
@@ -45,6 +51,8 @@ class StoreTransaction final : public LogTransaction {
     // A table that the transaction has altered has one entry for each version of its columns.
     std::multimap<Partition, std::pair<contract::TopicPtr, std::shared_ptr<RowStore>>> own_stores_;
     std::multimap<Partition, std::pair<contract::TopicPtr, StoreState>> seen_;
+    /// By `OverlayAt::number`.
+    std::vector<std::pair<const StoreState*, std::shared_ptr<const OverlayAt>>> overlays_;
     /// The databases of `seen_`, which DuckDB keeps alive until the transaction ends.
     std::vector<duckdb::AttachedDatabase*> databases_;
 };

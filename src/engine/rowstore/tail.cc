@@ -27,8 +27,14 @@ void Tail::add(std::span<const contract::Record> records) {
     const std::unique_lock lock(mutex_);
     for (const contract::Record& record : records) {
         const bool is_new = entries_.empty() || record.offset > entries_.back().offset;
-        if (is_new && record.key.data() != nullptr) add_one(record);
+        if (is_new && record.key.data() != nullptr) add_one(record, kLowestRank);
     }
+}
+
+void Tail::append(const contract::Record& record, Rank rank) {
+    DLOG_ASSERT(record.key.data() != nullptr, record.offset);
+    const std::unique_lock lock(mutex_);
+    add_one(record, rank);
 }
 
 char* Tail::allocate(std::size_t size) {
@@ -41,7 +47,7 @@ char* Tail::allocate(std::size_t size) {
     return blocks_.back().get();
 }
 
-void Tail::add_one(const contract::Record& record) {
+void Tail::add_one(const contract::Record& record, Rank rank) {
     const std::string text = escaped_key(record.key).value_or("");
     const std::size_t size = record.value.size() + record.key.size() + text.size();
     DLOG_ASSERT(size <= UINT32_MAX, size);
@@ -52,6 +58,7 @@ void Tail::add_one(const contract::Record& record) {
     const Entry& entry =
         entries_.emplace_back(Entry{.offset = record.offset,
                                     .timestamp_ms = record.timestamp_ms,
+                                    .rank = rank,
                                     .bytes = bytes,
                                     .value_size = static_cast<std::uint32_t>(record.value.size()),
                                     .key_size = static_cast<std::uint32_t>(record.key.size()),
@@ -82,7 +89,11 @@ Tail::Version Tail::version_at(std::int64_t place) const {
     contract::Record record{
         .offset = entry.offset, .timestamp_ms = entry.timestamp_ms, .key = entry.key()};
     if (entry.has_value) record.value = {entry.bytes, entry.value_size};
-    return {.place = place, .record = record, .ended = entry.ended};
+    return {.place = place,
+            .record = record,
+            .ended = entry.ended,
+            .key_text = entry.text(),
+            .rank = entry.rank};
 }
 
 Tail::Version Tail::at(std::int64_t place) const {

@@ -13,10 +13,24 @@
 #include <string_view>
 #include <vector>
 
+#include "base/rank.h"
 #include "contract/log.h"
 #include "rowstore/hash_chains.h"
 
 namespace dlog::duck {
+
+/// The memory used by the tails and overlays of all row stores. One tail may take half of
+/// `bytes_max`, and one overlay all of it.
+struct TailMemory {
+    explicit TailMemory(std::size_t most) : bytes_max(most) {}
+
+    [[nodiscard]] std::size_t total_bytes() const { return bytes + overlay_bytes; }
+
+    const std::size_t bytes_max;
+    std::atomic<std::size_t> bytes = 0;
+    /// Separate from `bytes`, because a merge cannot free it.
+    std::atomic<std::size_t> overlay_bytes = 0;
+};
 
 /// A tail is append-only, and a merge starts a new one, so reading it as of an offset needs no
 /// snapshot. A record's position is the number of records before it. Keys are compared in the text
@@ -32,6 +46,8 @@ class Tail {
         contract::Record record;
         /// The offset of the key's next record.
         std::int64_t ended = kNever;
+        std::string_view key_text = {};
+        Rank rank = kLowestRank;
 
         [[nodiscard]] bool is_gone() const { return record.value.data() == nullptr; }
         [[nodiscard]] bool is_newest_before(std::int64_t end) const {
@@ -42,6 +58,9 @@ class Tail {
     /// Copies the records, which must be in offset order. Skips records without a key, and records
     /// at or before the tail's last offset. If it throws, some records may have been added.
     void add(std::span<const contract::Record> records);
+    /// Copies one record, which must have a key. If records are not in offset order, "next",
+    /// "newest" and "first" refer to their positions.
+    void append(const contract::Record& record, Rank rank);
 
     [[nodiscard]] std::int64_t size() const { return size_; }
     /// The approximate memory usage.
@@ -61,6 +80,7 @@ class Tail {
         std::int64_t offset = 0;
         std::int64_t timestamp_ms = 0;
         std::int64_t ended = kNever;
+        Rank rank = kLowestRank;
         /// The value, the key, and the key's escaped text form if that differs from the key.
         const char* bytes = nullptr;
         std::uint32_t value_size = 0;
@@ -72,7 +92,7 @@ class Tail {
         [[nodiscard]] std::string_view text() const;
     };
 
-    void add_one(const contract::Record& record);
+    void add_one(const contract::Record& record, Rank rank);
     [[nodiscard]] char* allocate(std::size_t size);
     [[nodiscard]] Version version_at(std::int64_t place) const;
     /// Returns the first record with this key in the chain that starts at `place`.

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "rowstore/store_transaction.h"
+#include "rowstore/tail_at.h"
 #include "rowstore/tail_rows.h"
 #include "tables/keyed_rows.h"
 #include "tables/plan_copies.h"
@@ -22,32 +23,37 @@ using duckdb::idx_t;
 /// The field id in a serialized plan, after the fields that identify the table.
 constexpr duckdb::field_id_t kArgumentsField = 110;
 
-/// A flat list of (partition, end offset) pairs.
+/// A flat list of (partition, end offset, overlay number) triples.
 using TailEnds = duckdb::vector<std::int64_t>;
 
 struct TailData : duckdb::TableFunctionData {
     TailData(ClientContext& context, KeyedTable& of, TailEnds given)
         : table(of), arguments(std::move(given)) {
         const auto& transaction = StoreTransaction::of(context, of.ParentCatalog());
-        for (std::size_t i = 0; i + 1 < arguments.size(); i += 2) {
+        for (std::size_t i = 0; i + 2 < arguments.size(); i += 3) {
             const StoreState* const seen =
                 transaction.seen(*of.topic(), static_cast<std::int32_t>(arguments[i]));
             DLOG_ASSERT(seen != nullptr);
-            tails.emplace_back(*seen, arguments[i + 1]);
+            StoreAt store{views.emplace_back(std::make_shared<StoreState>(*seen)).get(),
+                          arguments[i + 1]};
+            if (arguments[i + 2] != kNoOverlay)
+                store.overlay = transaction.overlay(arguments[i + 2]);
+            for (TailAt& tail : TailAt::all(store)) tails.push_back(std::move(tail));
         }
     }
 
     KeyedTable& table;
     TailEnds arguments;
-    /// Each snapshot, with the offset to read as of.
-    std::vector<std::pair<StoreState, std::int64_t>> tails;
+    /// Copies of the snapshots that `tails` point to, because a cursor outlives its statement.
+    std::vector<std::shared_ptr<const StoreState>> views;
+    std::vector<TailAt> tails;
 
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<TailData>(*this);
     }
     bool Equals(const duckdb::FunctionData& other) const override {
         const auto& data = other.Cast<TailData>();
-        return arguments == data.arguments && tails.at(0).first.tail == data.tails.at(0).first.tail;
+        return arguments == data.arguments && views.at(0)->tail == data.views.at(0)->tail;
     }
 };
 
@@ -84,8 +90,8 @@ void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb
     duckdb::SelectionVector newest(STANDARD_VECTOR_SIZE);
     // DuckDB treats an empty chunk as the end of the scan.
     while (out.size() == 0 && state.tail < data.tails.size()) {
-        const auto& [view, end] = data.tails[state.tail];
-        const std::int64_t count = view.tail_count;
+        const TailAt& tail = data.tails[state.tail];
+        const std::int64_t count = tail.count();
         if (state.next == count) {
             ++state.tail;
             state.next = 0;
@@ -93,12 +99,13 @@ void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb
         }
         const std::int64_t first = state.next;
         state.next = std::min(count, first + TailRows::kPieceRecords);
+        std::vector<Tail::Version> versions = tail.records().between(first, state.next);
+        tail.keep_current(versions);
         idx_t size = 0;
-        for (const Tail::Version& version : view.tail->between(first, state.next))
-            if (version.is_newest_before(end))
-                newest.set_index(size++, static_cast<idx_t>(version.place - first));
+        for (const Tail::Version& version : versions)
+            newest.set_index(size++, static_cast<idx_t>(version.place - first));
         if (size == 0) continue;
-        const auto rows = view.tail_rows->piece(context, first, count);
+        const auto rows = tail.rows().piece(context, first, count);
         for (idx_t i = 0; i < out.ColumnCount(); ++i)
             duckdb::VectorOperations::Copy(rows->data.at(state.columns[i]), out.data[i], newest,
                                            size, 0, 0);
@@ -114,8 +121,8 @@ void add_tail_function(duckdb::DatabaseInstance& database) {
     function.projection_pushdown = true;
     function.cardinality = [](ClientContext&, const duckdb::FunctionData* data) {
         idx_t count = 0;
-        for (const auto& [view, end] : data->Cast<TailData>().tails)
-            count += static_cast<idx_t>(view.tail_count);
+        for (const TailAt& tail : data->Cast<TailData>().tails)
+            count += static_cast<idx_t>(tail.count());
         return duckdb::make_uniq<duckdb::NodeStatistics>(count, count);
     };
     function.serialize = [](duckdb::Serializer& to,
