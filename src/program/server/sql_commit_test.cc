@@ -18,6 +18,7 @@
 #include "coordinators/transactions.h"
 #include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
+#include "metadata/features.h"
 #include "node/engine_directories.h"
 #include "partition/commit_times.h"
 #include "protocol/messages/list_transactions.h"
@@ -44,8 +45,14 @@ struct RowCommit {
 struct CommitterCluster {
     using Partitions = std::vector<std::pair<std::string, std::int32_t>>;
 
-    explicit CommitterCluster(std::uint64_t seed = 1, metadata::ConfigMap settings = {})
+    explicit CommitterCluster(std::uint64_t seed = 1, metadata::ConfigMap settings = {},
+                              std::optional<std::int16_t> feature_level = {})
         : nodes(3, seed, std::move(settings)) {
+        for (std::int32_t node = 1; feature_level && node <= 3; ++node) {
+            nodes.configs.at(node).feature_level = *feature_level;
+            nodes.world.crash(nodes.host(node));
+            nodes.world.restart(nodes.host(node));
+        }
         nodes.wait_for_all();
         create("t", 3);
         broker::Broker& node = *nodes.program(1).node;
@@ -254,20 +261,51 @@ port::Task<void> stream_rows(TopicWriter* writer, RowCommit* commit) {
     commit->outcome = done ? "done" : done.error().message;
 }
 
-TEST_CASE("a commit does not wait for an open transaction in its partitions") {
+TEST_CASE("a commit waits for an earlier SQL transaction only below feature level 14") {
+    for (const bool has_cuts : {true, false}) {
+        CAPTURE(has_cuts);
+        CommitterCluster cluster(1, {}, metadata::kCommitTimesLevel - (has_cuts ? 0 : 1));
+        TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
+        const auto write = [&](std::string key, bool is_commit) {
+            RowCommit& commit = cluster.prepare(std::move(key), {{"t", 0}, {"t", 1}, {"t", 2}});
+            commit.message.is_commit = is_commit;
+            cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
+            return cluster.finish(commit);
+        };
+        CHECK(write("open", false) == "done");
+        cluster.nodes.world.run_for(milliseconds(200));
+        const std::string early = has_cuts ? "done" : "";
+        CHECK(cluster.finish(cluster.start("behind"), milliseconds(300)) == early);
+        CHECK(cluster.finish(cluster.start("batch", {{"t", 1}}), milliseconds(300)) == early);
+        CHECK(write("last", true) == "done");
+        for (const RowCommit& commit : cluster.commits)
+            CHECK(cluster.finish(commit, seconds(1)) == "done");
+    }
+}
+
+TEST_CASE("a decided commit succeeds although a partition cannot get its marker") {
     CommitterCluster cluster;
-    TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
-    const auto write = [&](std::string key, bool is_commit) {
-        RowCommit& commit = cluster.prepare(std::move(key), {{"t", 0}, {"t", 1}, {"t", 2}});
-        commit.message.is_commit = is_commit;
-        cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
-        return cluster.finish(commit);
+    cluster.nodes.run(1, [](nodes_testing::Wire& wire) -> port::Task<void> {
+        protocol::CreateTopicsRequest request;
+        request.topics.push_back({.name = "lone", .num_partitions = 3, .replication_factor = 1});
+        request.topics.back().configs.push_back({.name = "cleanup.policy", .value = "compact"});
+        (void)co_await call(wire, 7, std::move(request));
+    });
+    cluster.nodes.world.run_for(seconds(2));
+    const node::MetadataPtr view = cluster.core().view;
+    const node::TopicView& topic = *view->find(std::string_view("lone"));
+    const auto has_local_marker = [&] {
+        return std::ranges::any_of(std::vector{0, 1, 2}, [&](std::int32_t number) {
+            node::Core& owner = cluster.core().other(topic.owner(number));
+            const auto log = owner.shard.find(topic.topic->id, PartitionId(number));
+            return log != nullptr && log->log_end_offset() == Offset(2);
+        });
     };
-    CHECK(write("open", false) == "done");
-    cluster.nodes.world.run_for(milliseconds(200));
-    CHECK(cluster.finish(cluster.start("behind"), milliseconds(200)) == "done");
-    CHECK(cluster.finish(cluster.start("batch", {{"t", 1}}), milliseconds(200)) == "done");
-    CHECK(write("last", true) == "done");
+    const RowCommit& commit = cluster.start("a", {{"lone", 0}, {"lone", 1}, {"lone", 2}});
+    REQUIRE(cluster.nodes.world.run_until(has_local_marker, seconds(5)));
+    cluster.nodes.world.crash(cluster.nodes.host(3));
+    CHECK(cluster.finish(commit, seconds(3)) == "done");
+    CHECK(commit.appended.runs.empty());
 }
 
 /// Returns the outcome of a write in two messages, between which one leader loses power.

@@ -8,7 +8,7 @@ import psycopg
 from histories import COMMITTED
 from waiting import PATIENCE_S
 
-from shop.checks import Step, check
+from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, CommandError, Role, Workload
 
@@ -17,8 +17,6 @@ BLOCKED_AFTER_S = 5
 
 
 class KafkaTransaction(Workload):
-    waits_for = Step.CUTS
-
     def __init__(self):
         self.number = 0
 
@@ -61,7 +59,7 @@ class KafkaTransaction(Workload):
             client.read(sql, "stock", Source.STATEMENT, query)
 
 
-@check(waits_for=Step.CUTS)
+@check()
 def an_open_kafka_transaction_blocks_no_reader_and_hides_no_commit(history: History):
     reads = history.of("stock")
     assert reads, "the history has no read beside an open Kafka transaction"
