@@ -1,5 +1,6 @@
 #include "live/progress.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <initializer_list>
 #include <span>
@@ -28,8 +29,32 @@ std::optional<std::vector<std::int64_t>> parse_numbers(std::span<const std::stri
     return numbers;
 }
 
+bool parse_excluded(std::span<const std::string_view> words, Progress& progress) {
+    const auto input = progress.inputs.find(std::string(words[0]));
+    std::size_t partition = 0;
+    contract::ExcludedTransaction one;
+    if (input == progress.inputs.end() || !parse_into(words[1], partition) ||
+        partition >= input->second.size() || !parse_into(words[2], one.first) ||
+        !parse_into(words[3], one.producer))
+        return false;
+    contract::OffsetRange& cut = input->second[partition];
+    cut.excluded.push_back(one);
+    return 0 <= one.first && one.first < cut.end &&
+           (cut.excluded.size() == 1 || cut.excluded[cut.excluded.size() - 2] <= one);
+}
+
+bool parse_hold(std::span<const std::string_view> words, Progress& progress) {
+    const auto numbers = parse_numbers(words);
+    if (numbers) progress.holds[{numbers->at(0), numbers->at(1)}] = numbers->at(2);
+    return numbers.has_value();
+}
+
 bool parse_part(std::string_view part, Progress& progress) {
     const std::vector<std::string_view> words = split_at(part, ' ');
+    if (words.size() == 5 && words[0] == "x")
+        return parse_excluded(std::span(words).subspan(1), progress);
+    if (words.size() == 4 && words[0] == "w")
+        return parse_hold(std::span(words).subspan(1), progress);
     const auto parsed =
         words.size() < 2 ? std::nullopt : parse_numbers(std::span(words).subspan(2));
     if (!parsed) return false;
@@ -53,12 +78,32 @@ bool parse_part(std::string_view part, Progress& progress) {
 
 }  // namespace
 
+void Progress::keep_activity_of(const Progress& earlier) {
+    for (auto& [name, partitions] : times) {
+        const auto known = earlier.times.find(name);
+        if (known == earlier.times.end()) continue;
+        for (std::size_t i = 0; i < std::min(partitions.size(), known->second.size()); ++i)
+            if (partitions[i].last() == known->second[i].last())
+                partitions[i].active_at = known->second[i].active_at;
+    }
+}
+
 std::string progress_text(const Progress& progress) {
     std::string text = std::to_string(kVersion);
     append(text, {progress.shape, progress.closed, progress.late, progress.missed});
     for (const auto& [id, partitions] : progress.inputs) {
         text += ";i " + id;
-        for (const Covered& covered : partitions) append(text, {covered.first, covered.end});
+        for (const contract::OffsetRange& cut : partitions) append(text, {cut.first, cut.end});
+        for (std::size_t i = 0; i < partitions.size(); ++i) {
+            for (const contract::ExcludedTransaction& one : partitions[i].excluded) {
+                text += ";x " + id;
+                append(text, {static_cast<std::int64_t>(i), one.first, one.producer});
+            }
+        }
+    }
+    for (const auto& [transaction, watermark] : progress.holds) {
+        text += ";w";
+        append(text, {transaction.first, transaction.second, watermark});
     }
     for (const auto& [name, partitions] : progress.times) {
         text += ";t " + name;

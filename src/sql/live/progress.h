@@ -7,8 +7,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "contract/offset_range.h"
 #include "live/time_index.h"
 
 namespace dlog::live {
@@ -30,14 +32,6 @@ struct KeyCheck {
     std::int64_t time = kNoTime;
 };
 
-/// The offset range of a partition from which the output rows were computed.
-struct Covered {
-    std::int64_t first = 0;
-    std::int64_t end = 0;
-
-    bool operator==(const Covered&) const = default;
-};
-
 struct Progress {
     /// A hash of the query and of its inputs' columns. 0 before the first refresh.
     std::int64_t shape = 0;
@@ -47,17 +41,29 @@ struct Progress {
     std::int64_t late = 0;
     /// The number of offsets that retention deleted before they were read.
     std::int64_t missed = 0;
-    /// Both maps hold one element per partition. Their keys contain no space or semicolon.
-    std::map<std::string, std::vector<Covered>> inputs = {};  ///< by the topic's id
+    /// Both maps hold one element per partition. Their keys contain no space or semicolon. `inputs`
+    /// has, by topic id, the cuts from which the output rows were computed. Only their offsets and
+    /// excluded transactions are stored.
+    std::map<std::string, std::vector<contract::OffsetRange>> inputs = {};
     std::map<std::string, std::vector<TimeIndex>> times = {};
     /// Used only for time windows with computed keys, because their query hash (`shape`) excludes
     /// kSemanticsRevision.
     KeyCheck key_check = {};
+    /// For each open transaction of the input that drives the watermark, by partition and first
+    /// offset: the watermark before it began. Windows close no further until it has ended.
+    std::map<std::pair<std::int64_t, std::int64_t>, std::int64_t> holds = {};
+
+    /// Copies `TimeIndex::active_at`, which is not stored, for the partitions that have had no
+    /// records since `earlier`.
+    void keep_activity_of(const Progress& earlier);
 };
 
 /// Serializes as `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest
 /// ...`, optionally followed by `;t keys revision time 0 0`. Earlier versions discard that last
 /// part as the time index of an unknown input.
+///
+/// Open transactions add `;x ID partition first producer` and `;w partition first watermark`.
+/// Earlier versions reject these parts, but cuts exclude nothing below feature level 14.
 [[nodiscard]] std::string progress_text(const Progress& progress);
 /// Returns `nullopt` for malformed input or an unknown version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);

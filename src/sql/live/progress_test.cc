@@ -37,8 +37,10 @@ TEST_CASE("progress comes back from its text, and no other text is taken") {
     REQUIRE(read);
     CHECK(progress_text(*read) == progress_text(progress));
     CHECK(read->times["a1.0"].at(0).first_offset(60) == 1000);
-    for (const char* text : {"", "2 0 0 0 0", "1 0 0 0", "1 0 0 0 0;", "1 0 0 0 0;i a 1",
-                             "1 0 0 0 0;t a 1 2", "1 0 9223372036854775807 0 0"})
+    for (const char* text :
+         {"", "2 0 0 0 0", "1 0 0 0", "1 0 0 0 0;", "1 0 0 0 0;i a 1", "1 0 0 0 0;t a 1 2",
+          "1 0 9223372036854775807 0 0", "1 0 0 0 0;x a 0 1 7", "1 0 0 0 0;i a 0 9;x a 1 1 7",
+          "1 0 0 0 0;i a 0 9;x a 0 9 7"})
         CHECK_MESSAGE(!parse_progress(text), text);
 }
 
@@ -61,6 +63,20 @@ TEST_CASE("a time index never skips a record that is new enough, and skips most 
         REQUIRE(std::all_of(skipped - std::min<std::int64_t>(first, 1000), skipped,
                             [&](std::int64_t each) { return each < time; }));
     }
+}
+
+TEST_CASE("progress has new parts only while a transaction is open") {
+    for (const char* text : {"1 7 60 2 0;i a1 0 9 3 4", "1 7 60 2 0;i a1 0 9;x a1 0 5 77;w 0 5 50"})
+        CHECK(progress_text(parse_progress(text).value()) == text);
+}
+
+TEST_CASE("a time index finds the records of a transaction that commits late") {
+    TimeIndex index;
+    for (const std::int64_t offset : {1000, 2000, 3000}) index.add({offset, offset});
+    CHECK(index.first_offset(2500) == 2000);
+    index.add_from(1500, {1600, 2600});
+    CHECK(TimeIndex(index.used(), index.last()).first_offset(2500) == 0);
+    CHECK(index.first_offset(2500) == 1000);
 }
 
 TEST_CASE("the slowest partition sets the watermark until it is idle") {

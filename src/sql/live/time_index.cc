@@ -42,6 +42,16 @@ void TimeIndex::add(Mark block) {
     DLOG_ASSERT(marks_.front() == Mark());
 }
 
+void TimeIndex::add_from(std::int64_t first, Mark block) {
+    DLOG_ASSERT(0 <= first && first < block.offset, first, block.offset);
+    const auto raise = [&](Mark& mark) {
+        if (mark.offset > first) mark.newest = std::max(mark.newest, block.newest);
+    };
+    std::ranges::for_each(marks_, raise);
+    raise(used_);
+    add(block);
+}
+
 std::int64_t TimeIndex::first_offset(std::int64_t time) {
     const auto later = std::ranges::lower_bound(marks_, time, {}, &Mark::newest);
     used_ = later == marks_.begin() ? Mark() : *std::prev(later);

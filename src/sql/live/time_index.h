@@ -30,6 +30,9 @@ class TimeIndex {
 
     /// Adds the records up to `block.offset`, of which the newest has the time `block.newest`.
     void add(Mark block);
+    /// Like `add`, for records from the offset `first` on. Those of a transaction that has
+    /// committed late lie before records that were added earlier.
+    void add_from(std::int64_t first, Mark block);
     /// Returns an offset before which all records are older than `time`.
     [[nodiscard]] std::int64_t first_offset(std::int64_t time);
 
