@@ -238,6 +238,33 @@ def test_each_record_counts_once_while_leaders_are_killed_and_frozen(tmp_path, r
         eventually(lambda: sum(node.metric("dlog_live_views") for node in nodes), equals=2)
 
 
+def test_views_on_several_nodes_share_snapshots_beside_an_open_transaction(tmp_path):
+    with NodeCluster(tmp_path) as cluster, connect(cluster.nodes[1]) as sql:
+        nodes = list(cluster.nodes.values())
+        sql.execute("CREATE TABLE moves (n INT) WITH (partitions = 2)")
+        for view in ("plus AS SELECT sum(n) AS n FROM moves WHERE n > 0",
+                     "minus AS SELECT sum(n) AS n FROM moves WHERE n < 0",
+                     "books AS SELECT plus.n AS plus, minus.n AS minus FROM plus, minus"):
+            sql.execute(f"CREATE MATERIALIZED VIEW {view}")
+        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "slow"})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        for partition, n in enumerate((1000, -1000)):
+            producer.produce("moves", json.dumps({"n": n}), partition=partition)
+        producer.flush(PATIENCE_S)
+        for count in range(1, 13):
+            with connect(nodes[count % 3]) as other:
+                other.execute("INSERT INTO moves (_partition, n) VALUES (0, 1), (1, -1)")
+                if count % 2:
+                    other.execute("REFRESH MATERIALIZED VIEW books")
+                    assert other.execute("FROM books").fetchall() == [(count, -count)]
+        eventually(lambda: sql.execute("FROM books").fetchall(), equals=[(12, -12)])
+        producer.commit_transaction(PATIENCE_S)
+        eventually(lambda: sql.execute("FROM books").fetchall(), equals=[(1012, -1012)])
+        states = [json.loads(record.value()) for record in records(cluster.bootstrap, "books")]
+        assert all(int(state["plus"] or 0) == -int(state["minus"] or 0) for state in states), states
+
+
 @pytest.mark.parametrize(
     ("kind", "output"), [("MATERIALIZED VIEW big", "big"), ("CONTINUOUS QUERY big INTO out", "out")]
 )

@@ -1,10 +1,11 @@
 """A live view has the rights of its owner, and nobody gets others by it."""
 
+import json
 import subprocess
 
 import psycopg
 import pytest
-from following import described, dlog, error_of
+from following import described, dlog, error_of, records
 from node import BINARY, Node, answers, free_port
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
@@ -58,6 +59,32 @@ def test_a_view_reads_with_its_owners_rights_and_stops_without_them(users):
         users.rule("add", "ann", "--operation", "read", "--topic", "salaries")
         eventually(lambda: not error_of(eve, "FROM ann_total"), "it goes on")
         eventually(lambda: eve.execute("FROM ann_total").fetchall(), equals=[(3,)])
+
+
+def test_views_of_several_owners_share_a_snapshot_and_keep_their_secrets(users):
+    with users.connect("ann") as ann, users.connect("root") as root:
+        ann.execute("CREATE TABLE ann_in (n INT, note TEXT)")
+        ann.execute("CREATE MATERIALIZED VIEW ann_hidden AS SELECT n, note::INT AS note FROM ann_in")
+        ann.execute("CREATE MATERIALIZED VIEW ann_shown AS SELECT coalesce(sum(n), 0) AS n FROM ann_hidden")
+        root.execute("CREATE TABLE eve_spent (n INT)")
+        users.rule("add", "eve", "--operation", "read", "--topic", "ann_shown")
+    with users.connect("eve") as eve, users.connect("root") as root:
+        eve.execute(
+            "CREATE MATERIALIZED VIEW eve_both AS SELECT n, (SELECT count(*) FROM eve_spent) AS m FROM ann_shown"
+        )
+        transfer = "INSERT INTO ann_in (n) VALUES (1); INSERT INTO eve_spent VALUES (1)"
+        for count in range(1, 6):
+            root.execute(transfer)
+            eve.execute("REFRESH MATERIALIZED VIEW eve_both")
+            assert eve.execute("FROM eve_both").fetchall() == [(count, count)]
+        eventually(lambda: root.execute(transfer) and eve.execute("SELECT n > 6 FROM eve_both").fetchone()[0])
+        states = [json.loads(one.value()) for one in records(users.node.bootstrap, "eve_both") if one.value()]
+        assert all(int(state["n"]) == state["m"] for state in states), states
+        root.execute("INSERT INTO ann_in VALUES (1, 'secret')")
+        error = error_of(eve, "REFRESH MATERIALIZED VIEW eve_both")
+        assert error and "secret" not in error
+        eventually(lambda: "has stopped" in error_of(eve, "FROM eve_both"), "it stops")
+        root.execute("DROP TABLE ann_in CASCADE")
 
 
 def test_nobody_has_a_query_run_with_the_rights_of_another(users):

@@ -7,9 +7,10 @@
 
 #include "base/assert.h"
 #include "base/sorted.h"
-#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "live/cut_delta.h"
 #include "tables/keyed_rows.h"
+#include "tables/time_travel.h"
 
 namespace dlog::duck {
 namespace {
@@ -30,13 +31,17 @@ void keep_newest(std::map<std::size_t, std::int64_t>& times, std::int64_t partit
 
 }  // namespace
 
-LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, live::Progress& progress)
+InputCuts current_cuts(LiveSession& session, const LivePlan& plan) {
+    return plan.inputs.empty() ? InputCuts() : value_or_raise(session.log().ranges(plan.inputs));
+}
+
+LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, InputCuts cuts,
+                       live::Progress& progress)
     : session_(session), plan_(plan), progress_(progress) {
-    if (plan.inputs.empty()) return;
-    auto all = value_or_raise(session.log().ranges(plan.inputs));
-    for (std::size_t i = 0; i < all.size(); ++i) {
+    DLOG_ASSERT(cuts.size() == plan.inputs.size(), cuts.size(), plan.inputs.size());
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
         const contract::TopicPtr& topic = plan.inputs[i];
-        inputs_[topic->first_id()] = {.topic = topic, .ranges = std::move(all[i]), .from = {}};
+        inputs_[topic->first_id()] = {.topic = topic, .ranges = std::move(cuts[i])};
     }
     std::erase_if(progress.inputs,
                   [&](const auto& entry) { return !inputs_.contains(entry.first); });
@@ -44,7 +49,7 @@ LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, live::Progres
         return !inputs_.contains(entry.first.substr(0, entry.first.rfind('.')));
     });
     for (const auto& [id, input] : inputs_) {
-        std::vector<live::Covered>& covered = progress.inputs[id];
+        PinnedLog::Ranges& covered = progress.inputs[id];
         for (std::size_t i = covered.size(); i < input.ranges.size(); ++i)
             covered.push_back({.first = input.ranges[i].first, .end = input.ranges[i].first});
         covered.resize(input.ranges.size());
@@ -61,7 +66,7 @@ bool LiveInputs::have_lost_start() const {
 bool LiveInputs::have_lost_end() const {
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
-            if (input.ranges[i].end < progress_.inputs.at(id)[i].end) return true;
+            if (!live::includes(input.ranges[i], progress_.inputs.at(id)[i])) return true;
     return false;
 }
 
@@ -69,18 +74,20 @@ void LiveInputs::restart_empty() {
     progress_.times.clear();
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
-            progress_.inputs.at(id)[i].end = input.ranges[i].first;
+            progress_.inputs.at(id)[i] = {.first = input.ranges[i].first,
+                                          .end = input.ranges[i].first};
 }
 
 void LiveInputs::pin(std::int64_t records_max) {
     for (auto& [id, input] : inputs_) {
-        std::vector<live::Covered>& covered = progress_.inputs.at(id);
+        PinnedLog::Ranges& covered = progress_.inputs.at(id);
         DLOG_ASSERT(input.from.empty() && covered.size() == input.ranges.size(), id);
         std::int64_t backlog = 0;
         for (std::size_t i = 0; i < covered.size(); ++i) {
             const contract::OffsetRange& range = input.ranges[i];
             progress_.missed += std::max<std::int64_t>(range.first - covered[i].end, 0);
-            input.from.push_back(std::clamp(covered[i].end, range.first, range.end));
+            input.old.push_back(live::retained(covered[i], range));
+            input.from.push_back(live::first_new(input.old[i], range));
             backlog += range.end - input.from[i];
         }
         // Take the same fraction of each partition's backlog, so that their event times stay close.
@@ -89,9 +96,9 @@ void LiveInputs::pin(std::int64_t records_max) {
         for (std::size_t i = 0; i < covered.size(); ++i) {
             contract::OffsetRange& range = input.ranges[i];
             const std::int64_t share = (range.end - input.from[i] + steps - 1) / steps;
-            if (steps > 1) range = range.part(range.first, input.from[i] + share);
-            covered[i] = {.first = range.first, .end = range.end};
+            if (steps > 1) range = live::step_towards(input.old[i], range, input.from[i] + share);
         }
+        covered = input.ranges;
         session_.pinned().pin(input.topic, input.ranges);
     }
 }
@@ -123,8 +130,10 @@ std::vector<contract::Pause::Watched> LiveInputs::watched() const {
     std::vector<contract::Pause::Watched> all;
     for (const auto& [id, input] : inputs_) {
         all.push_back({.topic = input.topic->name, .ends = {}});
-        for (const contract::OffsetRange& range : input.ranges)
+        for (const contract::OffsetRange& range : input.ranges) {
             all.back().ends.push_back(range.end);
+            all.back().firsts.push_back(range.first);
+        }
     }
     return all;
 }
@@ -140,6 +149,8 @@ std::vector<live::TimeIndex>& LiveInputs::times(std::size_t source) {
 
 void LiveInputs::read_times(std::int64_t now_us) {
     const std::int64_t horizon = now_us + kClockSkewMaxUs;
+    // The watermark's indexes start as copies, which must not include the new records.
+    if (plan_.definition.closes_windows()) (void)event_times(now_us);
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
         const LiveSource& timed = plan_.sources[source];
         if (!timed.time) continue;
@@ -149,16 +160,17 @@ void LiveInputs::read_times(std::int64_t now_us) {
         SelectTree records = select_of("SELECT _partition, _offset", table_of(timed));
         records->select_list.push_back(expression_of("dlog_micros($1)", {timed.time.get()}));
         keep_new(*records, source);
-        const Collected blocks = session_.run(
-            select_of("SELECT p, max(o) + 1, min(t), max(t), max(t) FILTER (WHERE t <= " +
-                          std::to_string(horizon) + ") WHERE t IS NOT NULL GROUP BY p, o // " +
-                          std::to_string(kBlockOffsets) + " ORDER BY 2",
-                      as_table(std::move(records), "r", {"p", "o", "t"})));
+        const Collected blocks = session_.run(select_of(
+            "SELECT p, max(o) + 1, min(t), max(t), max(t) FILTER (WHERE t <= " +
+                std::to_string(horizon) + "), min(o) WHERE t IS NOT NULL GROUP BY p, o // " +
+                std::to_string(kBlockOffsets) + " ORDER BY 2",
+            as_table(std::move(records), "r", {"p", "o", "t"})));
         for (const duckdb::ColumnDataRow& block : blocks->Rows()) {
             const auto at = [&](duckdb::idx_t column) {
                 return block.GetValue(column).GetValue<std::int64_t>();
             };
-            indexes.at(static_cast<std::size_t>(at(0))).add({.offset = at(1), .newest = at(3)});
+            indexes.at(static_cast<std::size_t>(at(0)))
+                .add_from(at(5), {.offset = at(1), .newest = at(3)});
             std::int64_t& oldest = oldest_new_.try_emplace(source, at(2)).first->second;
             oldest = std::min(oldest, at(2));
             if (source != plan_.clock) continue;
@@ -212,9 +224,33 @@ std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
     for (std::size_t i = 0; i < partitions.size(); ++i)
         if (partitions[i].active_at == live::kNoTime || input.from[i] < input.ranges[i].end)
             partitions[i].active_at = now_us;
+    const std::int64_t before = live::watermark_of(partitions, now_us);
     for (const auto& [i, newest] : newest_new_)
-        partitions.at(i).add({.offset = input.ranges[i].end, .newest = std::min(newest, now_us)});
-    return live::watermark_of(partitions, now_us);
+        partitions.at(i).add_from(
+            input.from[i], {.offset = input.ranges[i].end, .newest = std::min(newest, now_us)});
+    return hold_watermark(before, live::watermark_of(partitions, now_us));
+}
+
+/// The records of an open transaction were not late when they were written, so later records must
+/// not close their windows.
+std::int64_t LiveInputs::hold_watermark(std::int64_t before, std::int64_t after) {
+    const PinnedLog::Ranges& ranges = input_of(*plan_.clock).ranges;
+    const auto known = std::exchange(progress_.holds, {});
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+        for (const contract::ExcludedTransaction& one : ranges[i].excluded) {
+            const std::pair place(static_cast<std::int64_t>(i), one.first);
+            const auto found = known.find(place);
+            progress_.holds[place] = found == known.end() ? before : found->second;
+            after = std::min(after, progress_.holds[place]);
+        }
+    }
+    return after;
+}
+
+bool LiveInputs::has_active_partition(std::int64_t now_us) {
+    return std::ranges::any_of(event_times(now_us), [&](const live::TimeIndex& partition) {
+        return now_us - partition.active_at < live::kIdleUs;
+    });
 }
 
 std::optional<std::int64_t> LiveInputs::oldest_new(std::size_t source) const {
@@ -238,7 +274,8 @@ std::optional<std::vector<std::vector<std::string>>> LiveInputs::changed_keys(co
                                                  .range = range.part(input.from[i], range.end)});
         while (const auto records = value_or_raise(cursor->next()))
             for (const contract::Record& record : records->all())
-                keys[i].push_back(escaped_key(record.key).value_or(std::string(record.key)));
+                if (!input.old[i].shows(record.offset, record.producer))
+                    keys[i].push_back(escaped_key(record.key).value_or(std::string(record.key)));
         sort_unique(keys[i]);
     }
     return keys;
@@ -254,12 +291,9 @@ bool LiveInputs::read_changed_rows() {
         PinnedLog& log = session_.pinned();
         try {
             images_[source].before =
-                log.show(slot + 'b', input.topic, session_.look_up(input.topic, *keys, input.from));
+                log.show(slot + 'b', input.topic, session_.look_up(input.topic, *keys, input.old));
         } catch (const std::exception& thrown) {
-            const std::string sqlstate = sqlstate_of(thrown);
-            if (sqlstate == sqlstate::kSnapshotTooOld ||
-                sqlstate == sqlstate::kSerializationFailure)
-                return false;
+            if (has_lost_race(thrown)) return false;
             throw;
         }
         images_[source].after =
@@ -274,11 +308,19 @@ std::string LiveInputs::show(std::size_t source, char slot, const Offsets& first
     const Input& input = input_of(source);
     PinnedLog::Ranges ranges;
     for (std::size_t i = 0; i < input.ranges.size(); ++i) {
-        const contract::OffsetRange& all = input.ranges[i];
-        const std::int64_t end = is_old ? input.from[i] : all.end;
-        ranges.push_back(all.part(std::clamp(firsts[i], all.first, end), end));
+        const contract::OffsetRange& all = is_old ? input.old[i] : input.ranges[i];
+        ranges.push_back(all.part(std::clamp(firsts[i], all.first, all.end), all.end));
     }
     return session_.pinned().show(std::to_string(source) + slot, input.topic, std::move(ranges));
+}
+
+std::string LiveInputs::show_new(std::size_t source) {
+    const Input& input = input_of(source);
+    PinnedLog::Ranges ranges;
+    for (std::size_t i = 0; i < input.ranges.size(); ++i)
+        ranges.push_back(input.ranges[i].part(input.from[i], input.ranges[i].end));
+    return session_.pinned().show(std::to_string(source) + 'n', input.topic, std::move(ranges),
+                                  input.old);
 }
 
 void LiveInputs::redirect(duckdb::SelectNode& select, std::size_t source,
@@ -290,7 +332,7 @@ void LiveInputs::redirect(duckdb::SelectNode& select, std::size_t source,
 }
 
 void LiveInputs::keep_new(duckdb::SelectNode& select, std::size_t source) {
-    redirect(select, source, show(source, 'n', input_of(source).from, false));
+    redirect(select, source, show_new(source));
 }
 
 bool LiveInputs::keep_since(duckdb::SelectNode& select, std::size_t source, std::int64_t time,
@@ -351,10 +393,7 @@ void LiveInputs::turn_back(duckdb::SelectNode& select, std::size_t source) {
         redirect(select, source, show(source, 'w', Offsets(input_of(source).from.size(), 0), true));
         return;
     }
-    duckdb::vector<duckdb::Value> offsets;
-    for (const std::int64_t offset : input_of(source).from)
-        offsets.push_back(duckdb::Value::BIGINT(offset));
-    const auto version = duckdb::Value::LIST(duckdb::LogicalType::BIGINT, std::move(offsets));
+    const duckdb::Value version = version_value(input_of(source).old);
     change_source(*select.from_table, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
         table.at_clause = duckdb::make_uniq<duckdb::AtClause>(
             "VERSION", duckdb::make_uniq<duckdb::ConstantExpression>(version));
@@ -373,7 +412,7 @@ ExpressionTree LiveInputs::matches_change(std::size_t source) {
         test->Cast<duckdb::SubqueryExpression>().subquery->node = std::move(changed);
         return test;
     };
-    if (right.is_log()) return exists(show(source, 'n', input_of(source).from, false));
+    if (right.is_log()) return exists(show_new(source));
     const Images& images = images_.at(source);
     return expression_of("$1 OR $2", {exists(images.before).get(), exists(images.after).get()});
 }

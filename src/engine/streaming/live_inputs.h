@@ -15,13 +15,19 @@
 
 namespace dlog::duck {
 
-/// The inputs of one refresh. Advances `progress` to the offsets that the refresh covers. The
+/// For each of `LivePlan::inputs`, the cuts of its partitions.
+using InputCuts = std::vector<PinnedLog::Ranges>;
+
+/// Returns the cuts of a new snapshot. Throws on error.
+InputCuts current_cuts(LiveSession& session, const LivePlan& plan);
+
+/// The inputs of one refresh. Advances `progress` to the cuts that the refresh covers. The
 /// constructor's arguments must outlive it, and its functions throw on error. A `source` is an
 /// index into the plan's sources, and a "log" is an input without a PRIMARY KEY.
 class LiveInputs {
   public:
-    /// Fetches the current offset ranges of the inputs.
-    LiveInputs(LiveSession& session, const LivePlan& plan, live::Progress& progress);
+    LiveInputs(LiveSession& session, const LivePlan& plan, InputCuts cuts,
+               live::Progress& progress);
     LiveInputs(const LiveInputs&) = delete;
     LiveInputs& operator=(const LiveInputs&) = delete;
     ~LiveInputs() { session_.pinned().hide_parts(); }
@@ -40,7 +46,7 @@ class LiveInputs {
     [[nodiscard]] bool has_changed() const;
     [[nodiscard]] bool has_changed(std::size_t source) const;
     [[nodiscard]] bool is_trimmed() const;
-    /// Returns the inputs' end offsets. The next refresh is due when one of them changes.
+    /// Returns the inputs' offsets. The next refresh is due when one of them changes.
     [[nodiscard]] std::vector<contract::Pause::Watched> watched() const;
 
     /// Adds the new records to the indexes that map event times to offsets.
@@ -48,6 +54,8 @@ class LiveInputs {
     /// Updates each partition's event time from its new records, and returns the watermark. Call it
     /// once, after `read_times`, and only if `LivePlan::clock` is set.
     [[nodiscard]] std::int64_t advance_watermark(std::int64_t now_us);
+    /// Whether the watermark can advance without a new record, when a partition becomes idle.
+    [[nodiscard]] bool has_active_partition(std::int64_t now_us);
     /// Returns the oldest time among the source's new records, or nullopt if none has a time.
     [[nodiscard]] std::optional<std::int64_t> oldest_new(std::size_t source) const;
     /// Loads the before and after images of the changed rows of keyed sources. Returns false if
@@ -73,8 +81,9 @@ class LiveInputs {
     using Offsets = std::vector<std::int64_t>;
     struct Input {
         contract::TopicPtr topic;
-        PinnedLog::Ranges ranges;  ///< up to where this refresh reads
-        Offsets from;              ///< the first new offset of each partition
+        PinnedLog::Ranges ranges;    ///< up to where this refresh reads
+        PinnedLog::Ranges old = {};  ///< the cuts of the previous refresh
+        Offsets from = {};           ///< the first offset of each partition that may be new
     };
     /// The table names under which statements read the changed rows of a keyed source.
     struct Images {
@@ -86,11 +95,13 @@ class LiveInputs {
     [[nodiscard]] std::vector<live::TimeIndex>& times(std::size_t source);
     [[nodiscard]] std::vector<live::TimeIndex>& event_times(std::int64_t now_us);
     void count_future_records(std::int64_t now_us);
+    [[nodiscard]] std::int64_t hold_watermark(std::int64_t before, std::int64_t after);
     [[nodiscard]] static bool has_new(const Input& input);
     /// Returns the changed keys by partition, or nullopt if there are too many.
     [[nodiscard]] std::optional<std::vector<std::vector<std::string>>> changed_keys(
         const Input& input);
     std::string show(std::size_t source, char slot, const Offsets& firsts, bool is_old);
+    std::string show_new(std::size_t source);
     void redirect(duckdb::SelectNode& select, std::size_t source, const std::string& name) const;
     /// In an interval join of two streams, restricts the other stream to the records that the new
     /// records of `source` can match.

@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "contract/node.h"
 #include "duck/errors.h"
-#include "streaming/live_inputs.h"
 #include "streaming/live_originals.h"
 #include "tables/scan_plan.h"
 #include "types/json_fields.h"
@@ -24,6 +24,8 @@ using KeySet = std::unordered_set<std::string>;
 /// If the changes affect more keys than this, the whole query runs, since the keys are held in
 /// memory.
 constexpr duckdb::idx_t kReachedMax = 500'000;
+/// A merge holds the stored rows of this many chunks of groups in memory at a time.
+constexpr duckdb::idx_t kMergedChunksMax = 256;
 /// The minimum pause between refreshes, which batches records that arrive one by one.
 constexpr std::int64_t kRestMinMs = 30;
 constexpr std::int64_t kWholeRestMinMs = 1000;
@@ -46,21 +48,22 @@ void drop_unchanged(std::vector<contract::NewRecord>& records,
 
 class Refresh {
   public:
-    Refresh(LiveSession& session, const LivePlan& plan, live::Progress& progress, LiveStore& store)
+    Refresh(LiveSession& session, const LivePlan& plan, InputCuts cuts, live::Progress& progress,
+            LiveStore& store)
         : session_(session),
           plan_(plan),
           progress_(progress),
           store_(store),
-          inputs_(session, plan, progress),
+          inputs_(session, plan, std::move(cuts), progress),
           encoder_(plan),
           was_closed_(progress.closed) {}
 
     void run(const RefreshOptions& options, Refreshed& refreshed) {
         const bool is_whole = !options.only_appends && !plan_.definition.is_final && needs_whole();
         if (is_whole) inputs_.restart_empty();
-        inputs_.pin(is_whole || plan_.way == LivePlan::Strategy::kWhole || options.skips_records
-                        ? INT64_MAX
-                        : options.records_max);
+        // A part of a backlog is no snapshot, so a result with a state takes all of it.
+        inputs_.pin(options.only_appends && !options.skips_records ? options.records_max
+                                                                   : INT64_MAX);
         progress_.shape = plan_.shape;
         if (has_computed_window_keys() && (is_whole || is_of_other_revision()))
             progress_.key_check = {.revision = live::kSemanticsRevision,
@@ -70,6 +73,8 @@ class Refresh {
         const std::int64_t now_us = now_ms() * 1000;
         inputs_.read_times(now_us);
         if (plan_.definition.closes_windows()) close_windows(now_us);
+        refreshed.is_timed = plan_.is_timed || (plan_.definition.closes_windows() &&
+                                                inputs_.has_active_partition(now_us));
         refreshed.has_worked =
             is_whole || plan_.is_timed || inputs_.has_changed() || has_closed_some();
         if (!refreshed.has_worked || options.skips_records) return;
@@ -192,9 +197,9 @@ class Refresh {
     }
 
     /// Earlier versions summed quotients as DOUBLE, without the counts that subtraction needs.
+    bool may_lack_states() const { return plan_.subtracts() && !plan_.merge->hidden_names.empty(); }
     bool lacks_states(const std::string& value) const {
-        const auto& names = plan_.merge->hidden_names;
-        return plan_.subtracts() && !names.empty() && !value.contains('"' + names.back() + "\":");
+        return may_lack_states() && !value.contains('"' + plan_.merge->hidden_names.back() + "\":");
     }
 
     /// Returns false, with the store unchanged, if a stored group must be recomputed.
@@ -214,9 +219,18 @@ class Refresh {
             regrouped->from_table = as_table(std::move(query), "$merged", std::move(names));
             query = std::move(regrouped);
         }
+        const Collected partials = session_.run(std::move(query));
+        // Only the first batch may fall back, because it has changed no row yet.
+        if (partials->ChunkCount() > kMergedChunksMax && may_lack_states()) return false;
+        for (duckdb::idx_t first = 0; first < partials->ChunkCount(); first += kMergedChunksMax)
+            if (!merge_batch(*partials, first)) return false;
+        return true;
+    }
+
+    bool merge_batch(duckdb::ColumnDataCollection& partials, duckdb::idx_t first_chunk) {
+        const MergePlan& plan = *plan_.merge;
         std::unordered_map<std::string, std::string> old;
-        const Collected both = with_old_states(*session_.run(std::move(query)), old);
-        if (both->Count() == 0) return true;
+        const Collected both = with_old_states(partials, first_chunk, old);
         if (std::ranges::any_of(old, [&](const auto& row) { return lacks_states(row.second); }))
             return false;
         SelectTree merged = copy_of(*plan.merged);
@@ -224,7 +238,7 @@ class Refresh {
         const Collected rows = session_.run(std::move(merged));
         for (DataChunk& chunk : rows->Chunks()) {
             std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
-            if (negated) remove_empty(chunk, records, old);
+            if (plan.negated) remove_empty(chunk, records, old);
             drop_unchanged(records, old);
             store_.put(std::move(records));
         }
@@ -247,15 +261,21 @@ class Refresh {
         store_.remove(std::move(gone));
     }
 
-    /// Appends to each row the stored states for its key. `old` receives the stored records.
-    Collected with_old_states(duckdb::ColumnDataCollection& partials,
+    /// Appends to each row of a batch the stored states for its key. `old` receives the stored
+    /// records.
+    Collected with_old_states(duckdb::ColumnDataCollection& partials, duckdb::idx_t first_chunk,
                               std::unordered_map<std::string, std::string>& old) {
         const MergePlan& plan = *plan_.merge;
         auto types = partials.Types();
         types.insert(types.end(), plan.state_types.begin(), plan.state_types.end());
         auto both = duckdb::make_uniq<duckdb::ColumnDataCollection>(session_.context(), types);
         JsonFields reader(session_.context());
-        for (DataChunk& chunk : partials.Chunks()) {
+        DataChunk chunk;
+        partials.InitializeScanChunk(chunk);
+        const duckdb::idx_t end = std::min(first_chunk + kMergedChunksMax, partials.ChunkCount());
+        for (duckdb::idx_t number = first_chunk; number < end; ++number) {
+            chunk.Reset();
+            partials.FetchChunk(number, chunk);
             DataChunk rows;
             rows.Initialize(duckdb::Allocator::DefaultAllocator(), types, chunk.size());
             for (duckdb::idx_t i = 0; i < chunk.ColumnCount(); ++i)
@@ -461,28 +481,45 @@ class Refresh {
 
 }  // namespace
 
-Refreshed refresh(LiveSession& session, const LivePlan& plan, live::Progress progress,
-                  LiveStore& store, const RefreshOptions& options) {
+Refreshed refresh(LiveSession& session, const LivePlan& plan, InputCuts cuts,
+                  live::Progress progress, LiveStore& store, const RefreshOptions& options) {
     DLOG_ASSERT(options.records_max > 0 && (!options.only_appends || plan.only_adds()));
     session.check_interrupt();
     const std::int64_t was_closed = progress.closed;
     Refreshed refreshed{.progress = std::move(progress)};
-    Refresh(session, plan, refreshed.progress, store).run(options, refreshed);
+    Refresh(session, plan, std::move(cuts), refreshed.progress, store).run(options, refreshed);
     DLOG_ASSERT(refreshed.progress.closed >= was_closed, refreshed.progress.closed, was_closed);
     return refreshed;
 }
 
-contract::Pause Pace::after(const LivePlan& plan, const Refreshed& refreshed,
-                            std::int64_t took_ms) {
-    contract::Pause pause{.watched = refreshed.watched};
-    if (!refreshed.has_worked || refreshed.is_behind) return pause;
+bool Pace::is_idle(LiveSession& session) {
+    offsets_.reset();
+    contract::Node* const node = session.log().node();
+    // A busy query saves the request: its pause has most likely ended for a new record.
+    if (node == nullptr ||
+        (worked_at_ms_ && steady_ms() - *worked_at_ms_ < contract::kPauseIdleMs / 2))
+        return false;
+    std::vector<std::string> topics;
+    for (const contract::Pause::Watched& one : pause_.watched) topics.push_back(one.topic);
+    if (!topics.empty()) offsets_ = value_or_raise(node->offsets_of(std::move(topics)));
+    if (!can_idle_ || (offsets_ && *offsets_ != pause_.watched)) return false;
+    pause_.least_ms = 0;
+    return true;
+}
+
+void Pace::after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms) {
+    pause_ = {.watched = std::exchange(offsets_, std::nullopt).value_or(refreshed.watched)};
+    can_idle_ = !refreshed.is_timed && !refreshed.is_behind;
+    worked_at_ms_ = refreshed.has_worked ? std::optional(steady_ms()) : std::nullopt;
+    // No topic has the end offset -1, so the wait ends at once.
+    if (refreshed.is_behind) pause_.watched.front().ends = {-1};
+    if (!refreshed.has_worked || refreshed.is_behind) return;
     // Use the shorter of the last two durations, so that one slow refresh does not delay the next.
     const std::int64_t usual_ms = std::min(took_ms, std::exchange(last_took_ms_, took_ms));
-    pause.least_ms = plan.way == LivePlan::Strategy::kWhole
-                         ? std::max(kWholeRestMinMs, 4 * usual_ms)
-                         : std::max(kRestMinMs, usual_ms);
-    pause.least_ms = std::min(pause.least_ms, contract::kPauseDelayMaxMs);
-    return pause;
+    pause_.least_ms = plan.way == LivePlan::Strategy::kWhole
+                          ? std::max(kWholeRestMinMs, 4 * usual_ms)
+                          : std::max(kRestMinMs, usual_ms);
+    pause_.least_ms = std::min(pause_.least_ms, contract::kPauseDelayMaxMs);
 }
 
 std::int64_t steady_ms() {

@@ -2,8 +2,9 @@
 /// subscriptions. A refresh turns the inputs' new records into changes of the stored result.
 ///
 /// 1. Plan (`live_plan.h`). Choose the row keys and a strategy. Replan when a topic is redefined.
-/// 2. Pin (`live_inputs.h`). Fix each input's offset ranges for all queries of the refresh. The
-///    offsets past `live::Progress` are new. A large backlog of a log takes several refreshes.
+/// 2. Pin (`live_inputs.h`). Fix each input at its cut of one snapshot, for all queries of the
+///    refresh. The records that the cuts in `live::Progress` do not show are new
+///    (`live/cut_delta.h`). Only an append-only result takes a large backlog in several refreshes.
 /// 3. Validate. Recompute everything if the plan's shape changed or an input lost records.
 ///    Append-only and EMIT FINAL results are never recomputed, and windows survive retention.
 /// 4. Close windows (EMIT FINAL, WITHIN). Advance the watermark, and set late records aside.
@@ -19,7 +20,7 @@
 ///    (`materialized_view.h`). A subscription keeps both in memory.
 ///
 /// Invariants:
-/// - The stored rows are the query's result at the offsets in the progress, except that closed
+/// - The stored rows are the query's result at the cuts in the progress, except that closed
 ///   windows and appended rows never change, and that windows outlive their records.
 /// - A strategy that falls back to another one does so before it changes a stored row.
 /// - A refresh never decreases `Progress::closed`. Only a plan with a clock closes windows.
@@ -27,10 +28,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "contract/pause.h"
 #include "live/progress.h"
+#include "streaming/live_inputs.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_rows.h"
 #include "streaming/live_session.h"
@@ -40,7 +43,7 @@ namespace dlog::duck {
 struct RefreshOptions {
     /// Written rows are never retracted, even if their source records are deleted.
     bool only_appends = false;
-    /// The maximum number of offsets read from one log, unless the whole query runs.
+    /// With `only_appends`: the maximum number of offsets read from one log.
     std::int64_t records_max = 1'000'000;
     /// With `only_appends`: marks the existing records as read without processing them.
     bool skips_records = false;
@@ -51,22 +54,37 @@ struct Refreshed {
     bool has_worked = false;
     /// Whether the inputs had more new records than one refresh processes.
     bool is_behind = false;
+    /// Whether the result can change with the passing of time alone.
+    bool is_timed = false;
     std::vector<contract::Pause::Watched> watched = {};
 };
 
 /// Updates the store from the result at `progress` to the result at the returned progress. All
-/// queries run before the first change of a row, unless the plan only adds rows. Throws on error.
-Refreshed refresh(LiveSession& session, const LivePlan& plan, live::Progress progress,
-                  LiveStore& store, const RefreshOptions& options);
+/// queries of the inputs run before the first change of a row, unless the plan only adds rows.
+/// Throws on error.
+Refreshed refresh(LiveSession& session, const LivePlan& plan, InputCuts cuts,
+                  live::Progress progress, LiveStore& store, const RefreshOptions& options);
 
 /// Chooses the pause between refreshes, so that a live query uses at most half of a CPU core, or a
 /// fifth if it is fully recomputed each time.
 class Pace {
   public:
-    contract::Pause after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms);
+    /// Whether the next refresh would do nothing. It is then skipped, because its snapshot may
+    /// involve the whole cluster. Call it before each refresh. Throws on error.
+    [[nodiscard]] bool is_idle(LiveSession& session);
+    void after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms);
+    /// Valid after `after`, or if `is_idle` is true.
+    [[nodiscard]] const contract::Pause& pause() const { return pause_; }
 
   private:
+    contract::Pause pause_;
     std::int64_t last_took_ms_ = 0;
+    /// The end of the last refresh, if it has worked.
+    std::optional<std::int64_t> worked_at_ms_;
+    bool can_idle_ = false;
+    /// The inputs' offsets before this refresh. A cut's end omits open transactions at the end of
+    /// the log, so a wait for a different offset than the cut's could return at once, forever.
+    std::optional<std::vector<contract::Pause::Watched>> offsets_;
 };
 
 /// A monotonic clock in milliseconds, for measuring durations.

@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "operators/keyed_scan.h"
@@ -88,6 +89,11 @@ std::string sqlstate_of(const std::exception& thrown) {
     return error_from(duckdb::ErrorData(thrown), {}).sqlstate;
 }
 
+bool has_lost_race(const std::exception& thrown) {
+    const std::string state = sqlstate_of(thrown);
+    return state == sqlstate::kSerializationFailure || state == sqlstate::kSnapshotTooOld;
+}
+
 contract::Result<std::unique_ptr<contract::Rows>> guarded(
     DuckSession& session, const std::function<std::unique_ptr<contract::Rows>()>& run) {
     try {
@@ -151,7 +157,7 @@ Collected LiveSession::run(QueryTree query) {
 
 std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
                                            std::span<const std::vector<std::string>> keys,
-                                           const std::vector<std::int64_t>& version) {
+                                           const PinnedLog::Ranges& earlier) {
     check_interrupt();
     std::vector<RowImage> images;
     if (std::ranges::all_of(keys, &std::vector<std::string>::empty)) return images;
@@ -161,7 +167,7 @@ std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
         if (table == nullptr) reject('"' + topic->name + "\" cannot be read as a table");
         ImageWriter writer(context(), *table);
         std::optional<PointInTime> at;
-        if (!version.empty()) at = {.is_offset = true, .offsets = version};
+        if (!earlier.empty()) at = point_of(earlier);
         for (std::size_t i = 0; i < keys.size(); ++i) {
             if (keys[i].empty()) continue;
             const auto partition = static_cast<std::int32_t>(i);

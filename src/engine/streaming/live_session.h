@@ -42,10 +42,10 @@ class LiveSession {
     std::optional<duckdb::vector<duckdb::LogicalType>> types_of(const duckdb::QueryNode& query);
     Collected run(QueryTree query);
     /// Looks up rows of a keyed topic by key; `keys` has one list per partition. Reads the pinned
-    /// state, or the state before the offsets in `version`.
+    /// state, or the state at the `earlier` cuts.
     std::vector<RowImage> look_up(const contract::TopicPtr& topic,
                                   std::span<const std::vector<std::string>> keys,
-                                  const std::vector<std::int64_t>& version = {});
+                                  const PinnedLog::Ranges& earlier = {});
 
   private:
     const std::shared_ptr<contract::Log> log_;
@@ -57,6 +57,9 @@ class LiveSession {
 /// Runs a statement in the user's session. If `run` throws, the session's transaction is aborted.
 contract::Result<std::unique_ptr<contract::Rows>> guarded(
     DuckSession& session, const std::function<std::unique_ptr<contract::Rows>()>& run);
+
+/// Whether the error means that a refresh has lost a race, so that a later one may succeed.
+bool has_lost_race(const std::exception& thrown);
 
 /// Returns the SQLSTATE of an exception thrown by this module.
 std::string sqlstate_of(const std::exception& thrown);

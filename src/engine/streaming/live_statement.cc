@@ -19,6 +19,7 @@
 #include "session/statement.h"
 #include "streaming/live_rows.h"
 #include "streaming/materialized_view.h"
+#include "streaming/view_refresh.h"
 #include "tables/column_origins.h"
 
 namespace dlog::duck {
@@ -41,12 +42,12 @@ void notice(DuckSession& session, std::string message) {
             {.sqlstate = sqlstate::kSuccessfulCompletion, .message = std::move(message)});
 }
 
-/// Returns once the view has caught up with its inputs.
+/// Returns once the view has caught up with its base tables.
 void refresh_until_current(DuckSession& session, TopicPtr topic) {
-    MaterializedView view(session, std::move(topic));
+    ViewRefresh view(session, std::move(topic), ViewRefresh::Kind::kRequested);
     for (bool is_done = false; !is_done;) {
         try {
-            is_done = view.refresh_once();
+            is_done = view.attempt();
         } catch (const std::exception& thrown) {
             // Retry, because the other transaction will commit, or be aborted if its node has
             // failed.
@@ -62,14 +63,15 @@ class Reports final : public contract::Rows {
     static inline const std::vector<contract::Column> kColumns = {
         {.name = "topic"}, {.name = "partition"}, {.name = "offset"}, {.name = "note"}};
 
-    Reports(DuckSession& session, TopicPtr topic) : view_(session, std::move(topic)) {}
+    Reports(DuckSession& session, TopicPtr topic)
+        : refresh_(session, std::move(topic), ViewRefresh::Kind::kAutomatic) {}
 
     Result<const contract::Chunk*> next() override {
         try {
             // Follow each report with an empty chunk, because the caller pauses only after an empty
             // chunk.
             if (std::exchange(chunk_.row_count, 0) > 0) return &chunk_;
-            (void)view_.refresh_once();
+            (void)refresh_.attempt();
             if (view_.has_refreshed()) report();
             return &chunk_;
         } catch (const std::exception& thrown) {
@@ -77,7 +79,7 @@ class Reports final : public contract::Rows {
         }
     }
     std::uint64_t affected() const override { return 0; }
-    const contract::Pause* pause() const override { return &view_.pause(); }
+    const contract::Pause* pause() const override { return &refresh_.pause(); }
 
   private:
     /// `dlog view describe` reads this note from the committed offsets of the view's consumer
@@ -116,7 +118,8 @@ class Reports final : public contract::Rows {
         for (const auto& column : columns_) chunk_.columns.push_back({.data = column.data()});
     }
 
-    MaterializedView view_;
+    ViewRefresh refresh_;
+    const MaterializedView& view_ = refresh_.view();
     std::int64_t reported_at_ms_ = INT64_MIN / 2;
     std::vector<std::string> cells_;  ///< row by row
     std::vector<std::vector<std::string_view>> columns_;
@@ -130,6 +133,11 @@ class RefreshStatement final : public contract::Statement {
         reader.take({"concurrently"});
         name_ = value_or_raise(ddl::read_relation(reader));
         is_endless_ = reader.take({"continuously"});
+        if (!is_endless_ && reader.take({"in", "round"})) {
+            round_ = live::parse_round(reader.peek().value());
+            if (!round_) raise(ddl::syntax_error(reader).error());
+            reader.skip();
+        }
         reader.take({"with", "data"});
         value_or_raise(ddl::expect_end(reader));
     }
@@ -159,6 +167,10 @@ class RefreshStatement final : public contract::Statement {
                 raise(sqlstate::kWrongObjectType,
                       ddl::quoted(name_) + " is not a materialized view");
             if (is_endless_) return std::make_unique<Reports>(session_, std::move(topic));
+            if (round_) {
+                const std::int64_t end = refresh_in_round(session_, std::move(topic), *round_);
+                return std::make_unique<NoRows>(static_cast<std::uint64_t>(end));
+            }
             refresh_until_current(session_, topic);
             // Clear the stored error. If the user lacks the privilege, the node clears it at its
             // next attempt.
@@ -174,6 +186,7 @@ class RefreshStatement final : public contract::Statement {
     const std::string_view tag_;
     std::string name_;
     bool is_endless_ = false;
+    std::optional<live::Round> round_;
 };
 
 /// Removes `WITH [NO] DATA` from the end of the text. Returns false for WITH NO DATA.

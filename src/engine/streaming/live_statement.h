@@ -1,7 +1,9 @@
 /// CREATE and REFRESH of materialized views and continuous queries. DROP is in `ddl/views.h`.
 ///
 /// The node maintains a view by running `REFRESH MATERIALIZED VIEW name CONTINUOUSLY`, which never
-/// ends. Its rows periodically report how far each input partition has been read.
+/// ends. Its rows periodically report how far each input partition has been read. In a round over
+/// several owners, it runs `REFRESH MATERIALIZED VIEW name IN ROUND 'text'` (`view_refresh.h`),
+/// whose row count is the end offset of the result.
 #pragma once
 
 #include <memory>

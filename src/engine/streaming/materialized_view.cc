@@ -10,6 +10,7 @@
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
+#include "live/cut_delta.h"
 #include "schema/live.h"
 #include "streaming/live_rows.h"
 #include "tables/scan_plan.h"
@@ -21,10 +22,6 @@ namespace {
 using contract::NewRecord;
 using contract::TopicPtr;
 
-/// The retry delay when another session is refreshing the view.
-constexpr std::int64_t kTurnPauseMs = 20;
-/// Another node's transaction that stays open longer than this probably belongs to a crashed node.
-constexpr std::int64_t kRejectedMaxMs = 1000;
 /// A continuous query that produces no rows writes its progress at this interval.
 constexpr std::int64_t kQuietMaxMs = 10'000;
 
@@ -279,6 +276,11 @@ void check_keepable(contract::Log& log, const std::string& name, const LivePlan&
         raise(sqlstate::kInvalidObjectDefinition, ddl::quoted(name) + " would read its own rows");
 }
 
+void reject_outdated_refresh(const contract::Topic& view) {
+    raise(sqlstate::kSerializationFailure,
+          "another session has refreshed " + ddl::quoted(view.name) + " concurrently");
+}
+
 MaterializedView::MaterializedView(DuckSession& outer, TopicPtr view)
     : session_(outer, outer.state().log), view_(std::move(view)), memory_(memory_of(view_->id)) {
     if (!view_->live.is_own)
@@ -292,39 +294,45 @@ void MaterializedView::follow_topics() {
     view_ = view;
     if (plan_ && is_same && !session_.pinned().is_outdated()) return;
     plan_.reset();
-    plan_ = plan_live(session_, value_or_raise(live::read_definition(view_->live.query)));
-    check_plan();
+    pace_ = {};
+    LivePlan plan = plan_live(session_, value_or_raise(live::read_definition(view_->live.query)));
+    check_plan(plan);
+    plan_ = std::move(plan);
 }
 
-void MaterializedView::check_plan() {
+void MaterializedView::check_plan(const LivePlan& plan) {
     constexpr const char* kAnew = "Drop it and create it again.";
-    check_keepable(session_.log(), view_->name, *plan_);
+    check_keepable(session_.log(), view_->name, plan);
     const auto allowed = schema::parse_inputs(view_->live.inputs);
-    for (const schema::LiveInput& input : plan_->named)
+    for (const schema::LiveInput& input : plan.named)
         if (std::ranges::count(allowed, input) == 0)
             stop("its input " + ddl::quoted(input.topic) +
                      " is not the table or view that it was created with",
                  kAnew);
-    if (plan_->is_continuous() == view_->is_materialized() || view_->partition_count != 1 ||
+    if (plan.is_continuous() == view_->is_materialized() || view_->partition_count != 1 ||
         !view_->view.empty())
         stop("the settings of its topic do not match its query", kAnew);
-    if (plan_->is_continuous()) return;
+    if (plan.is_continuous()) return;
     const auto is_same = [&](const contract::Field& one, const contract::Field& other) {
         const duckdb::LogicalType computed = type_of(session_.context(), one);
         const duckdb::LogicalType declared = type_of(session_.context(), other);
-        if (computed != declared && declared.IsFloating() && is_window_key(*plan_, one.name))
+        if (computed != declared && declared.IsFloating() && is_window_key(plan, one.name))
             return false;
         return one.name == other.name && !other.is_key && fits_declared_type(computed, declared);
     };
     bool are_same = false;
     session_.context().RunFunctionInTransaction(
-        [&] { are_same = std::ranges::equal(fields_of(*plan_), view_->fields, is_same); });
+        [&] { are_same = std::ranges::equal(fields_of(plan), view_->fields, is_same); });
     if (!are_same) stop("its query's columns have changed since it was created", kAnew);
+}
+
+/// Another refresh's open transaction must count as missing, so that the log rejects this refresh.
+contract::OffsetRange MaterializedView::own_range() {
+    return value_or_raise(session_.log().ranges({&view_, 1})).at(0).at(0).stable();
 }
 
 void MaterializedView::follow_view(const contract::OffsetRange& range) {
     if (memory_->end == range.end) return;
-    rejected_since_ms_.reset();
     // A windowed view over append-only inputs can safely repeat a refresh that only deleted rows,
     // whereas a rebuild would reopen its closed windows.
     const bool can_repeat = plan_->definition.closes_windows() &&
@@ -332,55 +340,64 @@ void MaterializedView::follow_view(const contract::OffsetRange& range) {
     const bool has_deletions =
         !plan_->is_continuous() && !plan_->definition.is_final && !can_repeat;
     const std::string text = read_progress(session_.log(), view_, range, has_deletions);
-    if (text.empty() || text != memory_->written)
-        memory_->progress = live::parse_progress(text).value_or(live::Progress());
+    if (text.empty() || text != memory_->written) {
+        live::Progress stored = live::parse_progress(text).value_or(live::Progress());
+        stored.keep_activity_of(memory_->progress);
+        memory_->progress = std::move(stored);
+    }
     memory_->end = range.end;
 }
 
-bool MaterializedView::write_refresh() {
+bool MaterializedView::is_ahead_of(const InputCuts& cuts) const {
+    for (std::size_t input = 0; input < cuts.size(); ++input) {
+        const auto found = memory_->progress.inputs.find(plan_->inputs[input]->first_id());
+        if (found == memory_->progress.inputs.end()) continue;
+        for (std::size_t i = 0; i < std::min(cuts[input].size(), found->second.size()); ++i)
+            if (cuts[input][i].first < found->second[i].first ||
+                !live::includes(cuts[input][i], found->second[i]))
+                return true;
+    }
+    return false;
+}
+
+bool MaterializedView::refresh(std::optional<InputCuts> cuts) {
+    const std::unique_lock turn(memory_->turn, std::try_to_lock);
+    if (!turn.owns_lock()) reject_outdated_refresh(*view_);
     const std::int64_t began_ms = steady_ms();
-    const contract::OffsetRange range =
-        value_or_raise(session_.log().ranges({&view_, 1})).at(0).at(0);
+    const contract::OffsetRange range = own_range();
     follow_view(range);
+    // A view that is also ahead of a new snapshot has an input that has lost records.
+    if (cuts && is_ahead_of(*cuts) && !is_ahead_of(current_cuts(session_, *plan_)))
+        reject_outdated_refresh(*view_);
+    if (!cuts) cuts = current_cuts(session_, *plan_);
     session_.pinned().pin(view_, {range});
     TopicStore store(session_, *plan_, view_, range);
-    Refreshed refreshed = refresh(session_, *plan_, memory_->progress, store,
-                                  {.only_appends = plan_->is_continuous()});
+    Refreshed refreshed = duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress,
+                                        store, {.only_appends = plan_->is_continuous()});
+    result_ = range;
     if (store.has_records() ||
         (refreshed.has_worked && began_ms - memory_->written_at_ms >= kQuietMaxMs)) {
         std::string text = live::progress_text(refreshed.progress);
         if (store.commit(text)) {
-            memory_->written = std::move(text);
+            result_ = memory_->written = std::move(text);
             memory_->written_at_ms = began_ms;
             memory_->end = store.new_end();
         }
     }
-    pause_ = pace_.after(*plan_, refreshed, steady_ms() - began_ms);
+    pace_.after(*plan_, refreshed, steady_ms() - began_ms);
     progress_ = memory_->progress = std::move(refreshed.progress);
-    rejected_since_ms_.reset();
     has_refreshed_ = true;
     return !refreshed.is_behind;
 }
 
-bool MaterializedView::refresh_once() {
-    session_.check_interrupt();
-    // No topic has the end offset -1, so the wait ends right after the minimum pause.
-    pause_ = {.least_ms = kTurnPauseMs, .watched = {{.topic = view_->name, .ends = {-1}}}};
-    const std::unique_lock turn(memory_->turn, std::try_to_lock);
-    if (!turn.owns_lock()) return false;
-    follow_topics();
-    try {
-        return write_refresh();
-    } catch (const std::exception& thrown) {
-        if (sqlstate_of(thrown) != sqlstate::kSerializationFailure) throw;
-    }
-    // The log may have accepted the refresh and rejected only its retry. The next call finds out.
-    session_.log().forget_topics();
-    if (!rejected_since_ms_) rejected_since_ms_ = steady_ms();
-    if (steady_ms() - *rejected_since_ms_ < kRejectedMaxMs) return false;
-    rejected_since_ms_.reset();
-    raise(sqlstate::kObjectInUse,
-          "another transaction is still writing to " + ddl::quoted(view_->name));
+contract::OffsetRange MaterializedView::result_cut() {
+    DLOG_ASSERT(has_refreshed_, view_->name);
+    if (const auto* const unchanged = std::get_if<contract::OffsetRange>(&result_))
+        return *unchanged;
+    contract::OffsetRange range = own_range();
+    if (read_progress(session_.log(), view_, range, false) != std::get<std::string>(result_))
+        reject_outdated_refresh(*view_);
+    return range;
 }
 
 }  // namespace dlog::duck

@@ -13,9 +13,9 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
-#include "contract/pause.h"
 #include "live/progress.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_refresh.h"
@@ -28,6 +28,9 @@ std::vector<contract::Field> fields_of(const LivePlan& plan);
 /// Throws if a view of this name cannot store the plan's rows: it would read its own output, expose
 /// encrypted values, or write to an incompatible target.
 void check_keepable(contract::Log& log, const std::string& name, const LivePlan& plan);
+
+/// Throws 40001, after which the refresh of the view can be repeated.
+[[noreturn]] void reject_outdated_refresh(const contract::Topic& view);
 
 /// State shared by all sessions of this process that refresh a view. `turn` serializes their
 /// refreshes.
@@ -49,35 +52,39 @@ class MaterializedView {
     /// privileges.
     MaterializedView(DuckSession& outer, contract::TopicPtr view);
 
-    /// Runs one refresh. Returns true if the view now reflects all records that existed when the
-    /// call began.
-    bool refresh_once();
-    /// Returns how long to wait before the next `refresh_once`.
-    [[nodiscard]] const contract::Pause& pause() const { return pause_; }
-    /// `plan` and `progress` are valid once a refresh has succeeded.
+    /// Replans the query if a topic's definition has changed. Call it before each refresh.
+    void follow_topics();
+    /// Runs one refresh, at the cuts or else at a new snapshot. Returns false if a continuous query
+    /// needs further ones to get there. Throws 40001 if another refresh has come first.
+    bool refresh(std::optional<InputCuts> cuts);
+    /// Returns the cut of the view's topic that holds the result of the last refresh. Throws 40001
+    /// if another refresh has followed.
+    [[nodiscard]] contract::OffsetRange result_cut();
+
+    [[nodiscard]] const contract::TopicPtr& topic() const { return view_; }
+    [[nodiscard]] LiveSession& session() { return session_; }
+    [[nodiscard]] Pace& pace() { return pace_; }
+    /// `progress` is valid once a refresh has succeeded, and `plan` after `follow_topics`.
     [[nodiscard]] bool has_refreshed() const { return has_refreshed_; }
     [[nodiscard]] const LivePlan& plan() const { return *plan_; }
     [[nodiscard]] const live::Progress& progress() const { return progress_; }
 
   private:
-    /// Replans the query if a topic's definition has changed.
-    void follow_topics();
-    void check_plan();
+    void check_plan(const LivePlan& plan);
+    [[nodiscard]] contract::OffsetRange own_range();
     /// Reloads the progress from the topic if another writer has appended to it.
     void follow_view(const contract::OffsetRange& range);
-    bool write_refresh();
+    [[nodiscard]] bool is_ahead_of(const InputCuts& cuts) const;
 
     LiveSession session_;
     contract::TopicPtr view_;
     const std::shared_ptr<ViewMemory> memory_;
     std::optional<LivePlan> plan_;
     live::Progress progress_;  ///< after this object's last refresh
-    /// The time at which the log began to reject refreshes although no new record is visible in the
-    /// view's topic.
-    std::optional<std::int64_t> rejected_since_ms_;
+    /// The result of that refresh: its cut if it has written nothing, or else the stored progress.
+    std::variant<contract::OffsetRange, std::string> result_;
     bool has_refreshed_ = false;
     Pace pace_;
-    contract::Pause pause_;
 };
 
 }  // namespace dlog::duck

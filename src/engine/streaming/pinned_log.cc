@@ -32,6 +32,40 @@ class OnePiece final : public contract::Cursor {
     contract::RecordsPtr records_;
 };
 
+/// Skips the records that an earlier cut shows.
+class DeltaCursor final : public contract::Cursor {
+  public:
+    DeltaCursor(std::unique_ptr<contract::Cursor> all, contract::OffsetRange earlier)
+        : all_(std::move(all)), earlier_(std::move(earlier)) {}
+
+    Result<contract::RecordsPtr> next() override {
+        for (;;) {
+            DLOG_TRY_ASSIGN(contract::RecordsPtr records, all_->next());
+            if (records == nullptr || records->all().front().offset >= earlier_.end) return records;
+            auto kept = std::make_shared<const NewRecords>(std::move(records), earlier_);
+            if (!kept->all().empty()) return kept;
+        }
+    }
+
+  private:
+    class NewRecords final : public contract::Records {
+      public:
+        NewRecords(contract::RecordsPtr source, const contract::OffsetRange& earlier)
+            : source_(std::move(source)) {
+            for (const contract::Record& record : source_->all())
+                if (!earlier.shows(record.offset, record.producer)) list_.push_back(record);
+            records_ = list_;
+        }
+
+      private:
+        const contract::RecordsPtr source_;
+        std::vector<contract::Record> list_;
+    };
+
+    const std::unique_ptr<contract::Cursor> all_;
+    const contract::OffsetRange earlier_;
+};
+
 /// A partition and an offset in it.
 using RecordPosition = std::pair<std::int32_t, std::int64_t>;
 
@@ -119,10 +153,14 @@ PinnedLog::Part& PinnedLog::part_of(const std::string& slot, const TopicPtr& top
     return known->second;
 }
 
-std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic, Ranges ranges) {
-    const std::string& name = part_of(slot, topic).shown->name;
-    ranges_[name] = std::move(ranges);
-    return name;
+std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic, Ranges ranges,
+                            Ranges except) {
+    for (std::size_t i = 0; i < except.size(); ++i)
+        if (ranges.at(i).first < except[i].end) ranges[i].record_count.reset();
+    Part& part = part_of(slot, topic);
+    part.except = std::move(except);
+    ranges_[part.shown->name] = std::move(ranges);
+    return part.shown->name;
 }
 
 std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic,
@@ -169,6 +207,16 @@ Result<std::vector<PinnedLog::Ranges>> PinnedLog::ranges(std::span<const TopicPt
     return all;
 }
 
+Result<contract::SnapshotRanges> PinnedLog::ranges_at(
+    std::span<const TopicPtr> topics, const std::optional<contract::Snapshot>& snapshot) {
+    // The pinned ranges are one snapshot, which is later than any time travel point.
+    constexpr std::int64_t kPinnedTime = INT64_MAX;
+    if (snapshot && snapshot->time_ns != kPinnedTime) return log_->ranges_at(topics, snapshot);
+    DLOG_TRY_ASSIGN(auto pinned, ranges(topics));
+    return contract::SnapshotRanges{.snapshot = {.time_ns = kPinnedTime},
+                                    .ranges = std::move(pinned)};
+}
+
 Result<std::vector<std::int64_t>> PinnedLog::first_at(const TopicPtr& topic,
                                                       std::int64_t timestamp_ms) {
     const auto part = parts_.find(topic->name);
@@ -184,6 +232,10 @@ std::unique_ptr<contract::Cursor> PinnedLog::read(contract::Scan scan) {
             return std::make_unique<OnePiece>(rows->all().empty() ? nullptr : rows);
         }
         scan.topic = part->second.source;
+        if (const Ranges& except = part->second.except; !except.empty()) {
+            const auto& earlier = except.at(static_cast<std::size_t>(scan.partition));
+            return std::make_unique<DeltaCursor>(log_->read(std::move(scan)), earlier);
+        }
     }
     return log_->read(std::move(scan));
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -42,8 +43,10 @@ class PinnedLog final : public contract::Log {
     /// Makes the topic visible to statements, limited to these offset ranges.
     void pin(const contract::TopicPtr& topic, Ranges ranges);
     /// Both overloads expose records as a virtual topic with the columns of `topic` and no primary
-    /// key. They return its name, which depends only on `slot`.
-    std::string show(const std::string& slot, const contract::TopicPtr& topic, Ranges ranges);
+    /// key. They return its name, which depends only on `slot`. The topic omits the records that
+    /// `except` shows, which is empty or has a range for each partition.
+    std::string show(const std::string& slot, const contract::TopicPtr& topic, Ranges ranges,
+                     Ranges except = {});
     std::string show(const std::string& slot, const contract::TopicPtr& topic,
                      std::vector<RowImage> rows);
     /// Frees the rows that were passed to `show`.
@@ -58,6 +61,15 @@ class PinnedLog final : public contract::Log {
     }
     contract::Result<std::vector<Ranges>> ranges(
         std::span<const contract::TopicPtr> topics) override;
+    contract::Result<contract::SnapshotRanges> ranges_at(
+        std::span<const contract::TopicPtr> topics,
+        const std::optional<contract::Snapshot>& snapshot) override;
+    /// Not pinned, because a row store calls it to notice a concurrent compaction. Only point
+    /// statements read at such a cut, and a live session runs none.
+    contract::Result<contract::OffsetRange> range_of(const contract::TopicPtr& topic,
+                                                     std::int32_t partition) override {
+        return log_->range_of(topic, partition);
+    }
     contract::Result<std::vector<std::int64_t>> first_at(const contract::TopicPtr& topic,
                                                          std::int64_t timestamp_ms) override;
     std::unique_ptr<contract::Cursor> read(contract::Scan scan) override;
@@ -91,6 +103,7 @@ class PinnedLog final : public contract::Log {
         /// The virtual topic's rows, in order of partition and offset. Null if it is an offset
         /// range of the real topic.
         std::shared_ptr<const std::vector<RowImage>> rows = nullptr;
+        Ranges except = {};
     };
     Part& part_of(const std::string& slot, const contract::TopicPtr& topic);
 

@@ -182,7 +182,7 @@ class SubscriptionRows final : public contract::Rows {
         }
     }
     std::uint64_t affected() const override { return 0; }
-    const contract::Pause* pause() const override { return &pause_; }
+    const contract::Pause* pause() const override { return &pace_.pause(); }
 
   private:
     void check_columns() const {
@@ -196,27 +196,29 @@ class SubscriptionRows final : public contract::Rows {
         if (session_.pinned().is_outdated()) {
             const bool only_added = plan_.only_adds();
             plan_ = plan_live(session_, live::Definition(plan_.definition));
+            pace_ = {};
             check_columns();
             if (plan_.only_adds() != only_added)
                 raise(sqlstate::kObjectNotInPrerequisiteState,
                       "the PRIMARY KEY of an input of the subscription has changed");
         }
+        if (pace_.is_idle(session_)) return;
         const bool only_adds = plan_.only_adds();
         store_.begin(++refresh_count_, !only_adds && !plan_.definition.is_final, tells);
         const RefreshOptions options{.only_appends = only_adds,
-                                     .records_max = only_adds ? added_max_
-                                                    : tells   ? RefreshOptions().records_max
-                                                              : INT64_MAX,
+                                     .records_max = added_max_,
                                      .skips_records = only_adds && !tells};
         try {
-            Refreshed refreshed = refresh(session_, plan_, progress_, store_, options);
-            pause_ = pace_.after(plan_, refreshed, steady_ms() - began_ms);
+            Refreshed refreshed =
+                refresh(session_, plan_, current_cuts(session_, plan_), progress_, store_, options);
+            pace_.after(plan_, refreshed, steady_ms() - began_ms);
             progress_ = std::move(refreshed.progress);
         } catch (const std::exception& thrown) {
             // A table's history expired during the read. The next refresh reads a later state.
-            if (sqlstate_of(thrown) == sqlstate::kSerializationFailure && !only_adds &&
-                refresh_count_ > 1)
-                return;
+            const bool is_late = plan_.is_timed
+                                     ? sqlstate_of(thrown) == sqlstate::kSerializationFailure
+                                     : has_lost_race(thrown);
+            if (is_late && !only_adds && refresh_count_ > 1) return;
             if (!only_adds || added_max_ == 1 ||
                 sqlstate_of(thrown) != sqlstate::kProgramLimitExceeded)
                 throw;
@@ -269,7 +271,6 @@ class SubscriptionRows final : public contract::Rows {
     /// windows up to that time have closed.
     std::optional<std::pair<std::int64_t, std::int64_t>> forgettable_;
     Pace pace_;
-    contract::Pause pause_;
     bool has_paused_ = false;
     const contract::Chunk no_rows_;
 };

@@ -23,6 +23,7 @@ enum ScanField : duckdb::field_id_t {
     kBoundsField,
     kPointInTimeField,
     kEndsField,
+    kExcludedField,
 };
 
 }  // namespace
@@ -61,6 +62,9 @@ void write_scan(duckdb::Serializer& to, duckdb::optional_ptr<duckdb::FunctionDat
         ends = {scan.ends->first ? 1 : 0, static_cast<std::int64_t>(scan.ends->last),
                 static_cast<std::int64_t>(scan.ends->by)};
     to.WriteProperty(kEndsField, "ends", ends);
+    Numbers excluded;
+    if (scan.at) excluded.assign(scan.at->excluded.begin(), scan.at->excluded.end());
+    to.WriteProperty(kExcludedField, "excluded", excluded);
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> read_scan(duckdb::Deserializer& from,
@@ -79,6 +83,8 @@ duckdb::unique_ptr<duckdb::FunctionData> read_scan(duckdb::Deserializer& from,
         scan->ends = Ends{.first = ends.at(0) != 0,
                           .last = static_cast<std::size_t>(ends.at(1)),
                           .by = static_cast<Source>(ends.at(2))};
+    const auto excluded = from.ReadProperty<Numbers>(kExcludedField, "excluded");
+    if (scan->at) scan->at->excluded.assign(excluded.begin(), excluded.end());
     return scan;
 }
 

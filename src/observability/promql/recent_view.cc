@@ -59,6 +59,9 @@ Result<bool> SampleCache::catch_up(contract::Log& log, api::Source& source, Time
     // This fails if the user may not read the topic.
     DLOG_TRY_ASSIGN(const std::vector<Ranges> all, log.ranges({&topic, 1}));
     const Ranges& ranges = all.front();
+    // The cache advances by offset, so it would miss a transaction that commits below a cut's end.
+    if (std::ranges::any_of(ranges, [](const auto& range) { return !range.excluded.empty(); }))
+        return false;
     DLOG_TRY_ASSIGN(const bool goes_on, can_resume(log, topic, ranges));
     if (!goes_on) DLOG_TRY(begin(log, topic, ranges, now));
     if (samples_.first_ms() + kForgetEveryMs <= now.ms - kRecentMs)

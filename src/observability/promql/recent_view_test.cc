@@ -177,5 +177,16 @@ TEST_CASE("the view pauses if not even the last minutes fit") {
     CHECK(test.update(kNow + 2 * kRecentMs).value());
 }
 
+TEST_CASE("the cache is not used while a transaction is open, and then has its samples") {
+    Fixture fixture;
+    fixture.log.append(
+        kSampleTopic, 0,
+        {{.topic = fixture.topic(), .timestamp_ms = kNow - 2, .key = "up", .value = "1"}}, 7);
+    fixture.write(kNow - 1, 2);
+    CHECK(!fixture.update().value());
+    fixture.log.commit(7);
+    CHECK(fixture.values() == Values{1, 2});
+}
+
 }  // namespace
 }  // namespace dlog::promql

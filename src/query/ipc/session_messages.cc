@@ -110,8 +110,8 @@ Piece to_message(const wire::Response& answer) {
     if (answer.changed_rows) message.changed_rows = static_cast<std::int64_t>(*answer.changed_rows);
     if (!answer.pause) return message;
     message.pause_ms = answer.pause->least_ms;
-    for (const auto& [topic, ends] : answer.pause->watched)
-        message.watched.push_back({topic, ends});
+    for (const contract::Pause::Watched& one : answer.pause->watched)
+        message.watched.push_back({one.topic, one.ends});
     return message;
 }
 

@@ -151,6 +151,31 @@ std::vector<std::string> RemoteNode::channels() {
     return {channels_.begin(), channels_.end()};
 }
 
+Result<std::vector<contract::Pause::Watched>> RemoteNode::offsets_of(
+    std::vector<std::string> topics) {
+    ipc::FindWatched request;
+    request.topics = std::move(topics);
+    DLOG_TRY_ASSIGN(const auto response, pin_partition<ipc::WatchedList>(request));
+    std::vector<contract::Pause::Watched> all;
+    for (const auto& [topic, ends, firsts] : response.topics) all.push_back({topic, ends, firsts});
+    return all;
+}
+
+Result<std::string> RemoteNode::refresh_views(std::vector<std::string> names) {
+    // The refreshes may need this statement's thread.
+    if (!hooks_.waits.begin()) {
+        return contract::fail(sqlstate::kInsufficientResources,
+                              "too many statements are waiting for locks or views",
+                              "Try again later.");
+    }
+    ipc::RefreshViews request;
+    request.names = std::move(names);
+    auto response = pin_partition<ipc::RefreshedViews>(request);
+    hooks_.waits.end();
+    if (!response) return std::unexpected(std::move(response).error());
+    return std::move(response->round);
+}
+
 Result<std::vector<contract::Role>> RemoteNode::roles() {
     DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::RoleList>(ipc::ListRoles()));
     if (told.roles.empty()) return std::unexpected(unexpected_response());

@@ -48,6 +48,9 @@ class RemoteNode final : public contract::Node {
     contract::Result<void> set_listening(const std::string& channel, bool is_on) override;
     bool is_listening(const std::string& channel) override;
     std::vector<std::string> channels() override;
+    contract::Result<std::vector<contract::Pause::Watched>> offsets_of(
+        std::vector<std::string> topics) override;
+    contract::Result<std::string> refresh_views(std::vector<std::string> names) override;
     contract::Result<std::vector<contract::Role>> roles() override;
     contract::Result<std::vector<contract::TablePrivileges>> grants() override;
     contract::Result<contract::UserPrivileges> privileges_of(const std::string& role) override;

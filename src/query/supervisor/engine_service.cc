@@ -45,7 +45,8 @@ EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess acce
                 .runner = std::move(runner),
                 .ended_counts = ended_counts_,
                 .on_end = [this] { sweeper_.wake(); }},
-      services_(settings_.cores, settings_.access, [this](CoreId core) { return lanes_of(core); }),
+      services_(settings_.cores, settings_.access, *this,
+                [this](CoreId core) { return lanes_of(core); }),
       sweeper_(
           first(), settings_.access,
           {.is_running =

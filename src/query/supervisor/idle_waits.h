@@ -2,7 +2,10 @@
 #pragma once
 
 #include <functional>
+#include <string>
+#include <vector>
 
+#include "contract/error.h"
 #include "contract/pause.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -16,5 +19,9 @@ namespace dlog::supervisor {
 [[nodiscard]] port::Task<void> wait_for_input(contract::Pause pause, NodeLog* log,
                                               port::Notifier* changed,
                                               std::function<bool()> is_cut);
+
+/// See `contract::Node::offsets_of`.
+[[nodiscard]] port::Task<contract::Result<std::vector<contract::Pause::Watched>>> find_watched(
+    NodeLog* log, std::vector<std::string> topics);
 
 }  // namespace dlog::supervisor

@@ -45,9 +45,9 @@ bool may_pass(const wire::Error& error) {
            error.sqlstate == sqlstate::kObjectInUse;
 }
 
-/// The view's readers see this text but may lack access to its inputs, so it omits any message that
-/// could quote a value.
-std::string reason_of(const wire::Error& error) {
+}  // namespace
+
+std::string reason_for_readers(const wire::Error& error) {
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     const bool names_no_value = group == "42" || group == "53" || group == "54" || group == "55" ||
                                 group == "57" || group == "08" || group == "0A";
@@ -57,8 +57,6 @@ std::string reason_of(const wire::Error& error) {
     if (text.contains(" (SQLSTATE ")) return text;
     return text + " (SQLSTATE " + printable(error.sqlstate.substr(0, 5)) + ')';
 }
-
-}  // namespace
 
 void ViewRefresher::note_change(const node::TopicView* before, const node::TopicView* after) {
     if (is_live(before)) views_.erase(before->topic->id);
@@ -147,7 +145,7 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
         pause = kept->has_refreshed ? kRetryMin : std::min(pause + pause, kRetryMax);
         if (!kept->is_wanted || !views_.contains(kept->id)) break;
         if (!may_pass(error) || clock.now() - stands_since >= kTransientErrorGrace) {
-            co_await show_error(kept, reason_of(error));
+            co_await show_error(kept, reason_for_readers(error));
         } else {
             pause = std::min(pause, seconds(1));
         }

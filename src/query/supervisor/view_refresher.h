@@ -22,6 +22,10 @@
 
 namespace dlog::supervisor {
 
+/// Describes the error of a refresh. The view's readers may lack access to its inputs, so this
+/// omits any message that could quote a value.
+[[nodiscard]] std::string reason_for_readers(const wire::Error& error);
+
 /// Two nodes may refresh the same view during a failover. That is safe, because a refresh is a
 /// conditional write that fails if it is outdated. Belongs to the first core. The constructor
 /// arguments must outlive it.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "contract/error.h"
+#include "contract/pause.h"
 #include "locking/mode.h"
 
 namespace dlog::contract {
@@ -159,6 +160,15 @@ class Node {
     [[nodiscard]] virtual Result<void> set_listening(const std::string& channel, bool is_on) = 0;
     [[nodiscard]] virtual bool is_listening(const std::string& channel) = 0;
     [[nodiscard]] virtual std::vector<std::string> channels() = 0;
+
+    /// Returns the offsets whose change ends a `Pause`. A later snapshot includes every commit
+    /// below them. Unlike a snapshot, this involves only the partitions' leaders.
+    [[nodiscard]] virtual Result<std::vector<Pause::Watched>> offsets_of(
+        std::vector<std::string> topics) = 0;
+    /// Refreshes materialized views that the user may read, and all views that they read, at one
+    /// new snapshot and each as its owner. Returns the text of a `live::Round`. After 40001, 55P03
+    /// or 72000, the caller should try again.
+    [[nodiscard]] virtual Result<std::string> refresh_views(std::vector<std::string> names) = 0;
 
     /// Returns the roles that are visible to the user, starting with the session's own.
     [[nodiscard]] virtual Result<std::vector<Role>> roles() = 0;

@@ -11,8 +11,12 @@ namespace dlog::contract {
 struct Pause {
     struct Watched {
         std::string topic;
-        /// The committed end offset of each partition, as last seen by the statement.
+        /// The end offset of each partition, as last seen by the statement.
         std::vector<std::int64_t> ends;
+        /// The log start offsets. The wait ignores them.
+        std::vector<std::int64_t> firsts = {};
+
+        bool operator==(const Watched&) const = default;
     };
 
     /// The minimum wait. The statement then resumes when a watched end offset moves, or after

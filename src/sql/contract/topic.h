@@ -42,6 +42,8 @@ struct Live {
     /// The session's user owns the live query.
     bool is_own = false;
     std::string owner = {};
+    /// The topic is being mirrored or restored, so its query does not run here.
+    bool is_copy = false;
 
     bool operator==(const Live&) const = default;
 };

@@ -12,8 +12,10 @@
 #include "ipc/node_messages.h"
 #include "port/spawn.h"
 #include "supervisor/engine_lane.h"
+#include "supervisor/idle_waits.h"
 #include "supervisor/session_list.h"
 #include "supervisor/shared_services.h"
+#include "supervisor/view_round.h"
 
 namespace dlog::supervisor {
 
@@ -29,7 +31,7 @@ constexpr bool kIsQuestion =
     kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks, ipc::ListLocks,
              ipc::ListSessions, ipc::SignalSession, ipc::PrepareToNotify, ipc::SetListening,
              ipc::ListRoles, ipc::ListGrants, ipc::ListPrivileges, ipc::StageAccess,
-             ipc::CommitAccess>;
+             ipc::CommitAccess, ipc::FindWatched, ipc::RefreshViews>;
 
 ipc::Truth truth(bool is_true) {
     ipc::Truth message;
@@ -190,6 +192,25 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::SetListening question) {
     }
     DLOG_CO_TRY(co_await notifications.listen(listener_, question.name, &log_.client()));
     co_return ipc::Done();
+}
+
+NodeCalls::ReplyTask NodeCalls::answer(ipc::FindWatched request) {
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await find_watched(&log_, std::move(request.topics)));
+    ipc::WatchedList response;
+    for (const auto& [topic, ends, firsts] : all) response.topics.push_back({topic, ends, firsts});
+    co_return response;
+}
+
+NodeCalls::ReplyTask NodeCalls::answer(ipc::RefreshViews request) {
+    // If another engine is slow to stop, this one must not be killed for it.
+    is_committing_ = true;
+    const auto round = co_await run_view_round(&lane_.services().service(), &log_, info_.process,
+                                               std::move(request.names));
+    is_committing_ = false;
+    if (!round) co_return std::unexpected(round.error());
+    ipc::RefreshedViews response;
+    response.round = live::round_text(*round);
+    co_return response;
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ListRoles /*question*/) {

@@ -35,7 +35,8 @@ class NodeCalls {
     /// violation.
     [[nodiscard]] bool ask(FromEngine question);
 
-    /// Returns whether privilege changes are being committed. They cannot be interrupted.
+    /// Returns whether privilege changes or refreshes are being committed, which delays an
+    /// interrupt.
     [[nodiscard]] bool is_committing() const { return is_committing_; }
     [[nodiscard]] bool holds_locks() const { return holds_locks_; }
     [[nodiscard]] bool is_listening() const;
@@ -63,6 +64,8 @@ class NodeCalls {
     ReplyTask answer(ipc::SignalSession question);
     ReplyTask answer(ipc::PrepareToNotify question);
     ReplyTask answer(ipc::SetListening question);
+    ReplyTask answer(ipc::FindWatched request);
+    ReplyTask answer(ipc::RefreshViews request);
     ReplyTask answer(ipc::ListRoles question);
     ReplyTask answer(ipc::ListGrants question);
     ReplyTask answer(ipc::ListPrivileges question);

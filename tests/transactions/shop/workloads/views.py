@@ -1,6 +1,6 @@
 """Materialized views over the accounts, and one over those views."""
 
-from shop.checks import Step, check
+from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload
 from shop.workloads.accounts import TOTAL
@@ -27,8 +27,7 @@ class Views(Workload):
 
     def observe(self, client, sql, source):
         if source == Source.FINAL:
-            for name in VIEWS:
-                sql.execute(f"REFRESH MATERIALIZED VIEW {name}")
+            sql.execute("REFRESH MATERIALIZED VIEW company")
         client.read(sql, "branches", source, lambda sql: dict(sql.execute("SELECT * FROM branches").fetchall()))
         client.read(sql, "company", source, lambda sql: [total for (total,) in sql.execute("SELECT * FROM company")])
 
@@ -49,7 +48,7 @@ def refreshed_views_equal_their_queries(history: History):
             yield f"{view} has {history.final(view)} instead of {expected}"
 
 
-@check(waits_for=Step.COPIES)
+@check()
 def a_view_over_views_shows_only_states_that_existed(history: History):
     for read in history.reads("company", Source.STATEMENT):
         if read.value != [TOTAL]:
