@@ -96,6 +96,7 @@ nav:
           - formats/column-files.md
           - formats/table-file.md
           - formats/backup.md
+          - formats/mirror-journal.md
           - formats/tree.md
           - formats/record-leaf.md
           - formats/receipt.md

@@ -1,6 +1,7 @@
 """`dlog mirror` between real nodes. The simulator's tests are in src/copies/mirror."""
 
 import base64
+import contextlib
 import itertools
 import json
 import os
@@ -11,6 +12,7 @@ import time
 import urllib.request
 
 import confluent_kafka
+import psycopg
 import pytest
 from certificates import Authority
 from disks import mount_small, unmount
@@ -201,6 +203,45 @@ def test_a_live_view_and_a_sequence_go_on_after_each_takeover(tmp_path):
             eventually(lambda: sql(leader, "FROM sums") == [f"a,{count}"], "the view has the new row")
             mirror("failover", leader, other)
         assert sql(west, "SELECT count(DISTINCT id) FROM sales") == ["3"]
+
+
+def test_a_forced_failover_under_load_keeps_tables_sequences_and_continuous_queries_in_step(tmp_path):
+    def connect(site) -> psycopg.Connection:
+        return psycopg.connect(host=site.host, port=site.postgres_port, user="ann", dbname="dlog", autocommit=True)
+
+    def place_orders() -> None:
+        with contextlib.suppress(psycopg.OperationalError):
+            while True:
+                with at_east.transaction():
+                    (order,) = at_east.execute("INSERT INTO orders DEFAULT VALUES RETURNING id").fetchone()
+                    at_east.execute("INSERT INTO items VALUES (%s), (%s)", (order, order))
+
+    def at_west(query: str) -> list[tuple]:
+        with connect(west) as sql:
+            return sql.execute(query).fetchall()
+
+    settings = SMALL | {"super-users": "User:ANONYMOUS"}
+    with Node(tmp_path / "east", settings) as east, Node(tmp_path / "west", settings) as west, connect(east) as at_east:
+        at_east.execute("CREATE TABLE orders (id SERIAL PRIMARY KEY) WITH (partitions = 3)")
+        at_east.execute("CREATE TABLE items (order_id INT)")
+        at_east.execute("CREATE TABLE shipments (order_id INT)")
+        at_east.execute("CREATE CONTINUOUS QUERY ship INTO shipments AS SELECT order_id FROM items")
+        mirror("", east, west, "--once", "--trust-view-owners")
+        load = threading.Thread(target=place_orders)
+        load.start()
+        with RunningMirror(tmp_path, east, west, "--trust-view-owners"):
+            eventually(lambda: len(records(west, "shipments")) > 20, "the mirror copies the query's output")
+            east.kill()
+        load.join()
+        said = mirror("failover", east, west, "--force", "--yes").stderr
+        assert "the tables are at the source's snapshot" in said and "warning" not in said
+        assert "__mirror" not in dlog("topic", "list", "--bootstrap", west.bootstrap).stdout
+        items = at_west("SELECT order_id FROM items ORDER BY 1")
+        assert items == sorted(2 * at_west("SELECT id FROM orders"))
+        assert at_west("SELECT nextval('orders_id_seq')")[0] > items[-1]
+        at_west("INSERT INTO items VALUES (0) RETURNING 1")
+        eventually(lambda: at_west("SELECT order_id FROM shipments ORDER BY 1"), "each item is shipped once",
+                   equals=[(0,), *items])
 
 
 @pytest.mark.full

@@ -20,18 +20,21 @@ namespace {
 using broker::testing::NodeProgram;
 
 struct Process final : sim::Program {
-    Process(sim::Host& host, const Site& from, const Site& to, Values* said, ClusterPair::Work body)
+    Process(sim::Host& host, const Site& from, const Site& to, Values* said, ClusterPair::Work body,
+            bool uses_rounds)
         : source(host.ports(), from.config),
           target(host.ports(), to.config),
           sites{source, target, [said](const std::string& text) { said->push_back(text); }},
           work(std::move(body)) {
-        host.ports().spawn.spawn(run(this));
+        host.ports().spawn.spawn(run(this, uses_rounds));
     }
-    static Task<void> run(Process* self) {
+    static Task<void> run(Process* self, bool uses_rounds) {
         if (self->work) {
             co_await self->work(self->sites);
         } else {
-            self->mirror.emplace(self->sites, MirrorConfig{.interval = milliseconds(300)});
+            MirrorConfig config{.interval = milliseconds(300)};
+            if (uses_rounds) config.snapshot_topics.emplace();
+            self->mirror.emplace(self->sites, config);
             co_await self->mirror->run();
         }
         self->has_ended = true;
@@ -162,7 +165,7 @@ void ClusterPair::run(Task<void> task) {
 sim::Host& ClusterPair::start(Site& from, Site& to, Work work) {
     sim::Host& host = world.add_host("process" + std::to_string(++process_count_));
     host.boot([this, &from, &to, work](sim::Host& booted) {
-        return std::make_unique<Process>(booted, from, to, &said, work);
+        return std::make_unique<Process>(booted, from, to, &said, work, uses_rounds);
     });
     return host;
 }
@@ -188,6 +191,7 @@ Status ClusterPair::status_of(sim::Host& host) {
 
 Status ClusterPair::mirror_once(Site& from, Site& to, MirrorConfig config) {
     config.is_once = true;
+    if (uses_rounds) config.snapshot_topics.emplace();
     Status status;
     run_process(from, to, [&](Sites& sites) -> Task<void> {
         Mirror mirror(sites, config);

@@ -14,7 +14,10 @@
 #include "client/copies.h"
 #include "mirror/comparison.h"
 #include "mirror/fence.h"
+#include "mirror/journal.h"
+#include "mirror/roll_forward.h"
 #include "port/clock.h"
+#include "port/spawn.h"
 #include "transfer/requests.h"
 #include "transfer/results.h"
 
@@ -257,7 +260,7 @@ port::Task<Result<void>> Failover::hand_over(Duration quiet) {
             "and run this again; affected topics",
             std::move(short_ones));
     }
-    DLOG_CO_TRY(co_await promote_all(sites_, names_of(pairs_)));
+    DLOG_CO_TRY(co_await promote_all(sites_, names_of(pairs_), false));
     DLOG_CO_TRY_ASSIGN(const Ends last, co_await source_ends());
     if (auto grown = topics_that_differ(ends, last); !grown.empty()) {
         co_return reject_for(
@@ -316,6 +319,40 @@ port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
     co_return copy;
 }
 
+/// Adds the committed round, which the failover will complete.
+void add_snapshot(CopyAtRisk& copy, const Side& side, const RoundCommit& cuts) {
+    const TopicCut* const topic = find_cut(cuts, copy.topic);
+    if (topic == nullptr || topic->partitions.size() > copy.ends.size()) return;
+    bool is_beyond = false;
+    for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
+        const Offset end(topic->partitions[i].end);
+        is_beyond = is_beyond || copy.ends[i] > end;
+        copy.ends[i] = std::max(copy.ends[i], end);
+    }
+    // An interrupted failover has appended markers.
+    if (is_beyond && !side.origin()->is_being_promoted) return;
+    copy.snapshot = Timestamp{topic->time / 1'000'000};
+}
+
+port::Task<Result<std::vector<CopyAtRisk>>> inspect_copies(Reader* reader, Writer* writer,
+                                                           const SiteTopics* site,
+                                                           bool uses_snapshots) {
+    client::Cluster& target = reader->cluster();
+    std::vector<CopyAtRisk> copies;
+    for (const auto& [name, side] : site->topics) {
+        DLOG_CO_TRY_ASSIGN(CopyAtRisk copy, co_await inspect_copy(reader, &side));
+        copies.push_back(std::move(copy));
+    }
+    if (copies.empty() || !uses_snapshots) co_return copies;
+    const std::string source = site->topics.begin()->second.origin()->cluster;
+    const auto read = [&] { return read_committed_cuts(*reader, *writer, source); };
+    auto cuts = co_await transfer::retry(target, target.default_deadline(), read);
+    if (!cuts) cuts.error().detail += "; --no-snapshots fails over the tables as they are";
+    if (!cuts) co_return unexpected(std::move(cuts).error());
+    for (CopyAtRisk& copy : copies) add_snapshot(copy, site->topics.at(copy.topic), *cuts);
+    co_return copies;
+}
+
 }  // namespace
 
 port::Task<Result<FailedOver>> take_over(Sites& sites, MirrorConfig config, Duration quiet) {
@@ -326,7 +363,8 @@ port::Task<Result<FailedOver>> take_over(Sites& sites, MirrorConfig config, Dura
 }
 
 port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& target,
-                                                           Selection selection) {
+                                                           Selection selection,
+                                                           bool uses_snapshots) {
     DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(target, selection));
     std::erase_if(site.topics, [](const auto& named) { return !named.second.origin(); });
     std::map<std::string, std::string> examples;
@@ -339,20 +377,17 @@ port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& targ
             joined(examples, ", ", [](const auto& one) { return one.second; }));
     }
     Reader reader(target);
-    Result<std::vector<CopyAtRisk>> copies;
-    for (const auto& [name, side] : site.topics) {
-        auto copy = co_await inspect_copy(&reader, &side);
-        if (!copy) {
-            copies = unexpected(std::move(copy).error());
-            break;
-        }
-        copies->push_back(*std::move(copy));
-    }
+    Writer writer(target);
+    auto copies = co_await inspect_copies(&reader, &writer, &site, uses_snapshots);
     co_await reader.close();
+    co_await writer.close();
+    // The reader or the writer may have resumed this coroutine, and has to return first.
+    co_await port::yield(target.ports().spawn);
     co_return copies;
 }
 
-port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics) {
+port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics,
+                                     bool rolls_forward) {
     client::Cluster& target = sites.target;
     DLOG_CO_TRY_ASSIGN(auto definitions, at_target(co_await transfer::read_definitions(
                                              target, topics, target.default_deadline())));
@@ -363,6 +398,12 @@ port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topi
         if (definition.is_live())
             DLOG_CO_TRY(co_await check_right_to_view(&target, definition.name));
     }
+    DLOG_CO_TRY_ASSIGN(SiteTopics site, at_target(co_await list_site(target, Selection())));
+    std::set<std::string> sources;
+    for (const std::string& name : topics) {
+        if (const auto origin = site.topics[name].origin()) sources.insert(origin->cluster);
+    }
+    if (rolls_forward) DLOG_CO_TRY(co_await roll_forward(sites, definitions));
     std::vector<port::Task<Result<void>>> tasks;
     for (const transfer::TopicDefinition& definition : definitions) {
         if (!definition.is_live()) tasks.push_back(promote(&sites, definition.name));
@@ -370,6 +411,10 @@ port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topi
     DLOG_CO_TRY(co_await try_together(sites.ports().spawn, std::move(tasks)));
     for (const transfer::TopicDefinition& definition : definitions) {
         if (definition.is_live()) DLOG_CO_TRY(co_await promote(&sites, definition.name));
+    }
+    for (const std::string& source : sources) {
+        const auto deleted = co_await delete_unused_journals(target, source);
+        if (!deleted) sites.say("an unused journal was not deleted: " + deleted.error().text());
     }
     co_return Result<void>();
 }

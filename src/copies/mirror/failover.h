@@ -34,16 +34,21 @@ struct CopyAtRisk {
     std::vector<Offset> ends = {};  ///< Indexed by partition.
     /// The newest timestamp among the last batches of all partitions.
     Timestamp newest = kNoTimestamp;
-    /// The failover aborts these transactions, although the source may have committed them. A
-    /// transaction counts once in each of its partitions.
+    /// Without a snapshot, the failover aborts these transactions, although the source may have
+    /// committed them. A transaction counts once in each of its partitions.
     std::int64_t open_transactions = 0;
+    /// The time of the source's snapshot to which the failover brings the topic, if any.
+    Timestamp snapshot = kNoTimestamp;
 };
 
 /// Lists the selected mirror topics. Fails if they come from several source clusters.
 [[nodiscard]] port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& target,
-                                                                         Selection selection);
+                                                                         Selection selection,
+                                                                         bool uses_snapshots);
 
-/// Promotes the mirror topics, with the inputs of live views first. Safe to retry.
-[[nodiscard]] port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics);
+/// Promotes the mirror topics, with the inputs of live views first. If it `rolls_forward`, it first
+/// brings the tables to a snapshot (roll_forward.h). Safe to retry.
+[[nodiscard]] port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics,
+                                                   bool rolls_forward);
 
 }  // namespace dlog::mirror

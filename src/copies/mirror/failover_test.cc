@@ -40,7 +40,7 @@ Result<Rejoined> try_return(ClusterPair& two, bool saves, std::uint64_t calls_ma
 
 void force_failover(ClusterPair& two) {
     two.run_process(two.east, two.west, [](Sites& sites) -> Task<void> {
-        const auto promoted = co_await promote_all(sites, Values(1, "t"));
+        const auto promoted = co_await promote_all(sites, Values(1, "t"), true);
         CHECK_MESSAGE(promoted.has_value(), promoted.error().text());
     });
 }

@@ -114,9 +114,13 @@ port::Task<Result<void>> set_origins(client::Cluster& cluster, std::vector<Fence
     co_return co_await for_all(&cluster, &fences, set_origin);
 }
 
-port::Task<Result<void>> fence_topics(client::Cluster& cluster, std::vector<Fence> fences) {
+port::Task<Result<void>> fence_mirrors(client::Cluster& cluster, std::vector<Fence> fences) {
     DLOG_CO_TRY(co_await for_all(&cluster, &fences, set_origin));
-    DLOG_CO_TRY(co_await for_all(&cluster, &fences, confirm));
+    co_return co_await for_all(&cluster, &fences, confirm);
+}
+
+port::Task<Result<void>> fence_topics(client::Cluster& cluster, std::vector<Fence> fences) {
+    DLOG_CO_TRY(co_await fence_mirrors(cluster, fences));
     DLOG_CO_TRY(co_await end_transactions(&cluster, &fences));
     // Confirm again, because a partition reports a transaction as ended before its marker is
     // committed.

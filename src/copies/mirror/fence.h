@@ -20,6 +20,10 @@ struct Fence {
 [[nodiscard]] port::Task<Result<void>> set_origins(client::Cluster& cluster,
                                                    std::vector<Fence> fences);
 
+/// Like `set_origins`, but returns only once no mirror can append with the previous origins.
+[[nodiscard]] port::Task<Result<void>> fence_mirrors(client::Cluster& cluster,
+                                                     std::vector<Fence> fences);
+
 /// Makes the topics read-only mirror topics, and ends the transactions that this cluster's
 /// producers have open in them. A producer gets a short grace period to commit before its
 /// transaction is aborted. Afterwards the logs no longer grow. Safe to retry.

@@ -11,6 +11,7 @@
 #include "client/admin/overview.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "schema/sequence.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
 
@@ -42,7 +43,8 @@ Mirror::Mirror(Sites& sites, MirrorConfig config)
     : sites_(sites),
       config_(std::move(config)),
       link_(sites, config_.is_once),
-      groups_(sites, config_.topics, config_.groups) {}
+      groups_(sites, config_.topics, config_.groups),
+      rounds_(link_, copies_, stopping_) {}
 
 Mirror::~Mirror() = default;
 
@@ -54,8 +56,10 @@ void Mirror::Topic::forget_copy() {
 }
 
 port::Task<void> Mirror::run() {
+    const auto list_work = [this] { return list_round_work(); };
     if (config_.is_once) {
         co_await attend({}, Duty::kTopics);
+        co_await rounds_.run({}, list_work, config_.interval);
         while (copies_.held() > 0) co_await copies_.left().wait();
         co_await attend({}, Duty::kGroups);
         co_await attend({}, Duty::kUsers);
@@ -63,14 +67,11 @@ port::Task<void> Mirror::run() {
         for (const Duty duty : {Duty::kTopics, Duty::kGroups, Duty::kUsers}) {
             sites_.ports().spawn.spawn(attend(duties_.enter(), duty));
         }
+        sites_.ports().spawn.spawn(rounds_.run(duties_.enter(), list_work, config_.interval));
     }
     while (duties_.held() > 0) co_await duties_.left().wait();
     while (copies_.held() > 0) co_await copies_.left().wait();
-    co_await link_.source.close();
-    co_await link_.target.close();
-    co_await link_.writer.close();
-    // `stop` may have resumed this coroutine, and has to return before the mirror is destroyed.
-    co_await port::yield(sites_.ports().spawn);
+    co_await link_.close();
 }
 
 void Mirror::stop() {
@@ -112,6 +113,7 @@ void Mirror::take_survey(Survey found) {
     for (TopicPair& pair : found.topics) {
         Topic& topic = topics_[pair.name];
         if (auto known = earlier.extract(pair.name)) topic = std::move(known.mapped());
+        topic.is_initial = topic.is_initial || source_cluster_.empty();
         const bool is_same_copy =
             pair.relation == Relation::kCopied && pair.target.info->id == topic.copy_id &&
             topic.pair.source.info != nullptr && pair.source.info->id == topic.pair.source.info->id;
@@ -148,6 +150,7 @@ port::Task<Result<void>> Mirror::update_topics() {
     if (!read && read.error().is_retriable()) co_return at_source<void>(unexpected(read.error()));
     std::map<std::string, std::optional<transfer::TopicDefinition>> definitions;
     if (read) {
+        tables_ = tables_among(*read);
         for (const transfer::TopicDefinition& one : *read) definitions[one.name] = one;
     }
     std::vector<port::Task<void>> tasks;
@@ -155,6 +158,7 @@ port::Task<Result<void>> Mirror::update_topics() {
         tasks.push_back(update_topic(&topics_.at(name), std::move(definitions[name])));
     }
     co_await run_together(sites_.ports().spawn, std::move(tasks), kTopicsAtOnce);
+    has_set_up_topics_ = true;
     co_await update_source_ends();
     co_return Result<void>();
 }
@@ -213,14 +217,49 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
                                          .target = {name, topic->copy_id, partition},
                                          .mirror_source = mirror_source,
                                          .is_verified = definition.is_verified()}));
-        sites_.ports().spawn.spawn(PartitionCopy::run(copies_.enter(), topic->partitions.back()));
     }
     // If the source does not report its tombstone retention, check every offset gap for missed
     // tombstones.
     const std::int64_t retention_ms =
         transfer::number_of(definition, "delete.retention.ms").value_or(0);
-    for (const auto& copy : topic->partitions) copy->set_tombstone_retention_ms(retention_ms);
+    // A topic never leaves the rounds, because one may be staging its partitions right now.
+    topic->is_in_rounds = topic->is_in_rounds || needs_rounds(*topic);
+    for (const auto& copy : topic->partitions) {
+        copy->set_tombstone_retention_ms(retention_ms);
+        if (!topic->is_in_rounds) PartitionCopy::start(copy, copies_, Until::kStopped);
+    }
     co_return Result<void>();
+}
+
+bool Mirror::needs_rounds(const Topic& topic) const {
+    // The snapshots of another mirror's target are not states of the original.
+    const std::optional<Origin> origin = topic.pair.source.origin();
+    if (!config_.uses_snapshots || (origin && origin->stage == Origin::Stage::kFollows)) {
+        return false;
+    }
+    const std::string& name = topic.pair.name;
+    return tables_.contains(name) ||
+           (topic.applied && tables_among({*topic.applied}).contains(name)) ||
+           (config_.snapshot_topics && config_.snapshot_topics->has(name));
+}
+
+Rounds::Work Mirror::list_round_work() const {
+    Rounds::Work work{source_cluster_, journal_name(source_cluster_, config_.topics.patterns())};
+    work.is_complete = has_set_up_topics_;
+    for (const auto& [name, topic] : topics_) {
+        const bool is_coming = topic.partitions.empty() && is_to_copy(topic.pair.relation) &&
+                               (!topic.error || is_transient_setup_error(*topic.error));
+        if (is_coming && needs_rounds(topic)) work.is_complete = false;
+        if (!topic.is_in_rounds || topic.partitions.empty()) continue;
+        work.tables.push_back(
+            {.name = name,
+             .source_id = topic.applied->id,
+             .target_id = topic.copy_id,
+             .is_sequence = topic.applied->settings.contains(schema::kSequenceSetting),
+             .is_initial = topic.is_initial,
+             .partitions = topic.partitions});
+    }
+    return work;
 }
 
 port::Task<Result<void>> Mirror::update_keyring(Topic* topic, std::string mirror_source) {
@@ -239,7 +278,8 @@ port::Task<Result<void>> Mirror::update_keyring(Topic* topic, std::string mirror
 port::Task<void> Mirror::update_source_ends() {
     std::vector<client::TopicInfoPtr> failing;
     for (const auto& [name, topic] : topics_) {
-        if (std::ranges::any_of(topic.partitions, &PartitionCopy::is_failing)) {
+        const bool is_stalled = topic.is_in_rounds && !topic.partitions.empty() && rounds_.error();
+        if (is_stalled || std::ranges::any_of(topic.partitions, &PartitionCopy::is_failing)) {
             failing.push_back(topic.pair.source.info);
         }
     }
@@ -307,6 +347,9 @@ Status Mirror::status() const {
     for (const auto& [duty, error] : errors_) {
         status.problems.push_back(std::string(kDutyFailures[std::to_underlying(duty)]) +
                                   error.text());
+    }
+    if (const auto error = rounds_.error()) {
+        status.problems.push_back("cannot copy the tables at a snapshot: " + error->text());
     }
     for (const auto& [name, topic] : topics_) {
         const Relation relation = topic.pair.relation;

@@ -13,6 +13,7 @@
 #include "mirror/clusters.h"
 #include "mirror/group_offset_sync.h"
 #include "mirror/partition_copy.h"
+#include "mirror/rounds.h"
 #include "mirror/status.h"
 #include "mirror/topic_pairs.h"
 #include "port/stop_signal.h"
@@ -29,6 +30,10 @@ namespace dlog::mirror {
 struct MirrorConfig {
     Selection topics = {};
     Selection groups = {};
+    /// Copies tables in rounds (rounds.h) if the source has snapshots.
+    bool uses_snapshots = true;
+    /// Further topics that are copied in rounds.
+    std::optional<Selection> snapshot_topics = {};
     /// Copies users, ACLs, roles, quotas, group settings and signing keys.
     bool copies_users = false;
     /// Skips `transfer::check_view_owner`, so views are copied whoever their owners are.
@@ -64,6 +69,8 @@ class Mirror {
         TopicId copy_id = {};
         std::vector<std::shared_ptr<PartitionCopy>> partitions = {};
         std::optional<Error> error = {};
+        bool is_initial = false;  ///< The first survey found it.
+        bool is_in_rounds = false;
 
         void forget_copy();
     };
@@ -77,6 +84,8 @@ class Mirror {
     port::Task<void> update_topic(Topic* topic, std::optional<transfer::TopicDefinition> known);
     port::Task<Result<void>> update_copy(Topic* topic, transfer::TopicDefinition definition);
     port::Task<Result<void>> update_keyring(Topic* topic, std::string mirror_source);
+    [[nodiscard]] bool needs_rounds(const Topic& topic) const;
+    [[nodiscard]] Rounds::Work list_round_work() const;
     port::Task<void> update_source_ends();
     port::Task<Result<void>> update_groups();
     port::Task<Result<void>> update_users();
@@ -89,7 +98,10 @@ class Mirror {
     port::StopSignal stopping_;
     port::Gate duties_;
     port::Gate copies_;
+    Rounds rounds_;
     std::string source_cluster_;
+    std::set<std::string> tables_;  ///< See `tables_among`.
+    bool has_set_up_topics_ = false;
     std::map<std::string, Topic> topics_;
     std::vector<std::string> survey_problems_;
     std::map<Duty, Error> errors_;

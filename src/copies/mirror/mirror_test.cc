@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string>
+#include <type_traits>
 
 #include "base/joined.h"
 #include "client/admin/admin.h"
@@ -22,6 +23,13 @@ namespace {
 
 std::string problems_of(const Status& status) {
     return joined(status.all_problems(), "\n");
+}
+
+void try_both_ways(ClusterPair& two) {
+    SUBCASE("directly") {}
+    SUBCASE("in rounds") {
+        two.uses_rounds = true;
+    }
 }
 
 void erase_before(ClusterPair& two, std::string topic, std::int64_t offset) {
@@ -106,12 +114,14 @@ TEST_CASE("a selection matches whole names, and keeps a table with its companion
 }
 
 TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone") {
+    ClusterPair two;
     bool is_ranked = false;
-    SUBCASE("the key is gone") {}
+    SUBCASE("the key is gone") {
+        try_both_ways(two);
+    }
     SUBCASE("the key has a new record that loses against the deleted one") {
         is_ranked = true;
     }
-    ClusterPair two;
     two.create(two.east, "t", 1,
                {{"cleanup.policy", "compact"},
                 {"compaction.strategy", is_ranked ? "first" : "offset"},
@@ -201,6 +211,7 @@ TEST_CASE("a copy has at least the default replication factor of its target") {
 
 TEST_CASE("a mirror follows records, new topics, partitions, settings and deletions") {
     ClusterPair two;
+    try_both_ways(two);
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"a", "b", "c"}));
     REQUIRE(two.write(two.east, "t", {"d"}));
@@ -231,6 +242,7 @@ TEST_CASE("a mirror follows records, new topics, partitions, settings and deleti
 TEST_CASE(
     "batches that are larger than a read asks for are copied and compared in all partitions") {
     ClusterPair two;
+    try_both_ways(two);
     two.create(two.east, "t", 3);
     for (std::int32_t partition = 0; partition < 3; ++partition) {
         REQUIRE(two.write(two.east, "t", {std::string(100'000, 'a')}, partition));
@@ -244,6 +256,7 @@ TEST_CASE(
 
 TEST_CASE("offsets of groups are copied, never beyond the copy nor over members") {
     ClusterPair two;
+    try_both_ways(two);
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"a", "b", "c"}));
     for (const char* group : {"idle", "busy", "unwanted"}) two.commit(two.east, group, "t", 2);
@@ -266,6 +279,7 @@ TEST_CASE("offsets of groups are copied, never beyond the copy nor over members"
 
 TEST_CASE("records that the source deletes before they are copied are counted") {
     ClusterPair two;
+    try_both_ways(two);
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"a"}));
     two.mirror_once(two.east, two.west);
@@ -280,8 +294,10 @@ TEST_CASE("records that the source deletes before they are copied are counted") 
     CHECK(two.are_same("t"));
 }
 
-TEST_CASE("a source that has lost records is not followed, and the other topics are") {
+TEST_CASE_TEMPLATE("a source that has lost records is not followed, and the other topics are",
+                   UsesRounds, std::false_type, std::true_type) {
     ClusterPair two;
+    two.uses_rounds = UsesRounds::value;
     sim::Host& mirror = two.start_mirror(two.east, two.west);
     lose_tail(two, mirror);
     const Contents copy = two.read(two.west, "t");
@@ -371,21 +387,9 @@ TEST_CASE("an encrypted copy rejects plaintext values, and accepts tombstones") 
     CHECK(append(std::nullopt));
 }
 
-TEST_CASE("a producer that pins a topic does not write to a later topic of that name") {
-    ClusterPair two;
-    two.create(two.east, "t");
-    Application& application = two.add_application(two.east);
-    application.producer.pin_topic("t", place_at(two, two.east).id);
-    two.run(application.send("t", 0, {"a"}));
-    delete_topic(two, two.east, "t");
-    two.create(two.east, "t");
-    two.run(application.send("t", 0, {"b"}));
-    CHECK(application.acknowledged == Values{"a"});
-    CHECK(two.read(two.east, "t").committed.empty());
-}
-
 TEST_CASE("a full disk at the target is told of, and the mirror goes on when there is room") {
     ClusterPair two;
+    try_both_ways(two);
     two.create(two.east, "t");
     sim::Host& mirror = two.start_mirror(two.east, two.west);
     REQUIRE(two.eventually([&] { return two.are_same("t"); }));

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "base/assert.h"
 #include "client/admin/descriptions.h"
 #include "transfer/topics.h"
 
@@ -39,8 +38,8 @@ std::optional<Origin> Origin::parse(std::string_view text) {
 }
 
 std::string Origin::text() const {
-    DLOG_ASSERT(!is_being_promoted);
-    return std::string(kPrefixes[std::to_underlying(stage)]) + cluster + '/' + topic;
+    return std::string(kPrefixes[std::to_underlying(stage)]) + cluster + '/' + topic +
+           std::string(is_being_promoted ? transfer::kPromotingEnding : "");
 }
 
 }  // namespace dlog::mirror

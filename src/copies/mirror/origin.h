@@ -1,5 +1,4 @@
-/// The value of a mirror topic's `mirror.source` setting, which is the only state that a mirror
-/// keeps.
+/// The value of a mirror topic's `mirror.source` setting, which identifies its source.
 #pragma once
 
 #include <cstdint>

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -20,6 +21,15 @@
 
 namespace dlog::mirror {
 
+class Journal;
+
+/// Shorter failures, such as a leader election, are not reported as problems.
+inline constexpr Duration kQuietFailure = seconds(3);
+
+/// Includes POLICY_VIOLATION: a node with stale metadata may not know yet that the topic is a
+/// mirror topic.
+[[nodiscard]] bool is_transient_copy_error(const Error& error);
+
 /// The objects that all partitions of a mirror share.
 struct Link {
     Link(Sites& both, bool ends)
@@ -29,21 +39,30 @@ struct Link {
           writer(both.target),
           tombstones(both),
           is_once(ends) {}
+    /// Waits until no request is in flight, and the object may be destroyed.
+    [[nodiscard]] port::Task<void> close();
 
     Sites& sites;
     Reader source;
     Reader target;
     Writer writer;
     TombstoneCheck tombstones;
-    /// If true, each partition stops once it has the records that the source had at its first fetch
-    /// response.
+    /// If true, each partition stops once it has caught up.
     const bool is_once;
     std::int64_t copied_bytes = 0;
+};
+
+/// The end of a direct copy.
+enum class Until : std::uint8_t {
+    kStopped,
+    kCaughtUp,  ///< The mirror has the records that the source had at the next fetch response.
 };
 
 /// Appends only source records that continue the mirror's log. The source can lose records only in
 /// an election or a restart, which shows as a new leader epoch or a new connection. After either,
 /// and after every error, the mirror's last records are therefore compared with the source.
+///
+/// It either copies directly (`start`) or takes part in rounds (`stage`), never both at once.
 class PartitionCopy {
   public:
     struct Config {
@@ -55,9 +74,23 @@ class PartitionCopy {
 
     PartitionCopy(Link& link, Config config);
 
-    /// Retries after errors. With `Link::is_once`, it gives up after one request timeout.
-    static port::Task<void> run(port::Gate::Hold hold, std::shared_ptr<PartitionCopy> self);
+    /// Starts the direct copy, or changes the end of the running one. It holds `gate`, and retries
+    /// after errors. With `Link::is_once`, it gives up after one request timeout.
+    static void start(const std::shared_ptr<PartitionCopy>& self, port::Gate& gate, Until until);
     void stop() { stopping_.raise(); }
+    [[nodiscard]] bool is_running() const { return is_running_; }
+    [[nodiscard]] bool has_caught_up() const { return is_done_; }
+
+    /// Stages the source's batches before `end` that neither the mirror nor the journal has.
+    /// Returns false if the source had already removed some of their records.
+    [[nodiscard]] port::Task<Result<bool>> stage(Offset end, Journal* journal);
+    /// Call it once the staged batches are in the mirror topic.
+    [[nodiscard]] port::Task<Result<void>> finish_round(Instant snapshot_at);
+    /// True for a while after an error that is not transient.
+    [[nodiscard]] bool is_suspended() const;
+    /// Queries the mirror's offset range, and forgets the staged batches. Fails if the mirror topic
+    /// is fenced.
+    [[nodiscard]] port::Task<Result<void>> locate();
 
     [[nodiscard]] PartitionStatus status() const;
     /// Returns the mirror's end offset, if the source is known to have the same records before it.
@@ -80,21 +113,38 @@ class PartitionCopy {
         Instant time;
     };
 
+    /// The partition's part of the current round.
+    struct Staged {
+        Journal* journal = nullptr;
+        std::uint64_t generation = 0;
+        Offset stored_end;  ///< The mirror's end offset, without the staged batches.
+        /// The base offset and the CRC of the last staged batch.
+        std::optional<std::pair<Offset, std::uint32_t>> last_batch = {};
+    };
+
+    static port::Task<void> run(port::Gate::Hold hold, std::shared_ptr<PartitionCopy> self);
     /// Returns early, without an error, if another mirror has appended.
     port::Task<Result<void>> follow();
+    port::Task<Result<bool>> stage_pages(Offset end);
     port::Task<Result<Offset>> offset_after_rejection(Offset asked, Error rejection);
+    port::Task<Result<void>> check_continuity(const Page* page);
     port::Task<Result<void>> check(Range source);
-    port::Task<Result<void>> check_tombstones(const Page* page, Instant requested_at);
+    port::Task<Result<void>> check_staged(Range source);
+    port::Task<Result<void>> check_tombstones(const Page* page, Instant requested_at, bool is_last);
     /// Returns false if another mirror has appended.
     port::Task<Result<bool>> append(const Page* page);
+    port::Task<Result<client::CopyRange>> write(client::CopyAppend append);
     port::Task<Result<void>> complete_tree();
     void note_progress(const Page& page);
+    [[nodiscard]] Offset stored_end() const { return staged_ ? staged_->stored_end : copy_.end; }
     [[nodiscard]] Instant now() const;
 
     Link& link_;
     const Config config_;
     port::StopSignal stopping_;
-    Range copy_;
+    Range copy_;  ///< The mirror's offset range, including the staged batches.
+    std::optional<Staged> staged_;
+    Until until_ = Until::kStopped;
     Offset source_end_ = kNoOffset;
     std::optional<Offset> goal_;
     std::optional<Witness> witness_;
@@ -116,7 +166,8 @@ class PartitionCopy {
     bool has_diverged_ = false;
     bool may_lack_leaves_ = true;
     bool is_done_ = false;
-    bool has_ended_ = false;
+    bool is_running_ = false;
+    bool has_given_up_ = false;
 };
 
 }  // namespace dlog::mirror

@@ -92,6 +92,8 @@ class ClusterPair {
     std::int64_t committed(Site& site, std::string group);
     [[nodiscard]] bool has_said(std::string_view part) const;
 
+    /// If set, `start_mirror` and `mirror_once` copy all topics like tables.
+    bool uses_rounds = false;
     Values said;
     sim::World world;
     sim::Host& application_host;

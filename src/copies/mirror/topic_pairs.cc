@@ -115,6 +115,8 @@ std::expected<Selection, std::string> Selection::make(const std::vector<std::str
     Selection selection;
     DLOG_TRY_ASSIGN(selection.wanted_, compile(wanted));
     DLOG_TRY_ASSIGN(selection.unwanted_, compile(unwanted));
+    for (const std::string& text : wanted) selection.patterns_ += '+' + text + '\n';
+    for (const std::string& text : unwanted) selection.patterns_ += '-' + text + '\n';
     return selection;
 }
 

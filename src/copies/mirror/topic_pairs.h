@@ -28,8 +28,11 @@ class Selection {
     [[nodiscard]] bool has(std::string_view name) const;
     /// Never selects an internal topic. A conflict table is selected together with its table.
     [[nodiscard]] bool has_topic(std::string_view name) const;
+    /// Equal for selections that were made of the same patterns.
+    [[nodiscard]] const std::string& patterns() const { return patterns_; }
 
   private:
+    std::string patterns_;
     std::vector<pattern::Search> wanted_;
     std::vector<pattern::Search> unwanted_;
 };

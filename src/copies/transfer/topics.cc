@@ -117,7 +117,8 @@ bool is_copied(std::string_view topic) {
     // Notification topics are not copied: their records are short-lived, and meant only for one
     // cluster's sessions.
     return !metadata::is_internal_topic(topic) && !metadata::is_for_super_users(topic) &&
-           topic != "__notifications" && topic != "__remote_log_metadata";
+           topic != "__notifications" && topic != "__remote_log_metadata" &&
+           !topic.starts_with(kJournalPrefix);
 }
 
 Task<Result<std::vector<std::string>>> list_topics(client::Cluster& cluster, Instant deadline) {

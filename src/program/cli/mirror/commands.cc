@@ -116,20 +116,21 @@ port::Task<int> take_over(ClusterPair* both, mirror::MirrorConfig config, Durati
 
 std::string risk_text(const std::vector<mirror::CopyAtRisk>& copies) {
     std::vector<std::vector<std::string>> rows = {
-        {"topic", "newest record", "open transactions", "end offsets"}};
+        {"topic", "newest record", "snapshot", "open transactions", "end offsets"}};
     for (const mirror::CopyAtRisk& copy : copies) {
         rows.push_back(
             {copy.topic, copy.newest == kNoTimestamp ? "-" : utc_text(copy.newest),
+             copy.snapshot == kNoTimestamp ? "-" : utc_text(copy.snapshot),
              std::to_string(copy.open_transactions),
              joined(copy.ends, " ", [](Offset end) { return std::to_string(end.value); })});
     }
     return "the source is not contacted or fenced; state of the mirror topics:\n" +
            table_text(std::move(rows)) +
-           "  Records after these offsets will be missing, even if the source acknowledged them.\n "
-           " Open transactions are aborted, so one that the source committed may be incomplete "
-           "here.\n  Sequences may repeat values: advance them with setval. Continuous queries may "
-           "repeat or miss rows.\n  Groups may reprocess some records. If the source is reachable, "
-           "omit --force to lose nothing.";
+           "  Records after these offsets will be missing, even if the source acknowledged them.\n"
+           "  Topics with a snapshot get the state that the source had then. In the others, a "
+           "committed\n  transaction may be incomplete, sequences may repeat values, and "
+           "continuous queries may repeat or\n  miss rows. Groups may reprocess some records. If "
+           "the source is reachable, omit --force to lose nothing.";
 }
 
 bool is_confirmed() {
@@ -141,7 +142,9 @@ bool is_confirmed() {
 
 port::Task<int> force_failover(ClusterPair* both, mirror::Selection selection,
                                const Invocation* invocation) {
-    const auto copies = co_await mirror::copies_at_risk(both->sites.target, selection);
+    const bool uses_snapshots = !invocation->is_on("no-snapshots");
+    const auto copies =
+        co_await mirror::copies_at_risk(both->sites.target, selection, uses_snapshots);
     if (!copies) co_return report_mirror_error(copies.error());
     std::vector<std::string> topics;
     for (const mirror::CopyAtRisk& copy : *copies) topics.push_back(copy.topic);
@@ -150,7 +153,7 @@ port::Task<int> force_failover(ClusterPair* both, mirror::Selection selection,
         if (!invocation->is_on("yes") && !is_confirmed()) {
             co_return tell(kFailed, "nothing was changed; use --yes to confirm");
         }
-        const auto promoted = co_await mirror::promote_all(both->sites, topics);
+        const auto promoted = co_await mirror::promote_all(both->sites, topics, uses_snapshots);
         if (!promoted) co_return report_mirror_error(promoted.error());
     }
     const int exit_code = print_result(taken_text(topics, false, invocation->is_on("json")));

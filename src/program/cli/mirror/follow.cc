@@ -121,6 +121,12 @@ std::expected<mirror::MirrorConfig, std::string> mirror_config_of(const Invocati
     mirror::MirrorConfig config{.copies_users = invocation.is_on("users"),
                                 .trusts_view_owners = invocation.is_on("trust-view-owners")};
     DLOG_TRY_ASSIGN(config.topics, topics_of(invocation));
+    config.uses_snapshots = !invocation.is_on("no-snapshots");
+    if (const auto patterns = invocation.all("snapshot-topics"); !patterns.empty()) {
+        if (!config.uses_snapshots)
+            return unexpected("--snapshot-topics contradicts --no-snapshots");
+        DLOG_TRY_ASSIGN(config.snapshot_topics, mirror::Selection::make(patterns, {}));
+    }
     DLOG_TRY_ASSIGN(config.groups, mirror::Selection::make(invocation.all("groups"),
                                                            invocation.all("exclude-groups")));
     return config;

@@ -44,6 +44,11 @@ Options copy_options() {
     return {
         repeated("groups", "PATTERN", "Copy only these consumer groups' offsets. Default: all."),
         repeated("exclude-groups", "PATTERN", "Exclude matching consumer groups."),
+        repeated("snapshot-topics", "PATTERN",
+                 "Copy matching topics at the same snapshots as the tables. Repeatable."),
+        {.name = "no-snapshots",
+         .documentation = "Treat tables like other topics, so a forced failover may divide "
+                          "transactions."},
         {.name = "trust-view-owners",
          .documentation = "Copy live views with their owners on the source. Implied by --users."},
         {.name = "users",

@@ -6,7 +6,7 @@ import psycopg
 from node import BINARY, Node
 from waiting import eventually
 
-from shop.checks import Step, check
+from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload, command, connect
 from shop.workloads.accounts import impossible_states
@@ -35,7 +35,7 @@ class Mirrors(Workload):
                 workload.observe(client, sql, Source.FAILOVER)
 
 
-@check(waits_for=Step.COPIES)
+@check()
 def a_forced_failover_shows_a_state_that_existed(history: History):
     yield from impossible_states(history, Source.FAILOVER)
     yield from inconsistent_orders(history, Source.FAILOVER)

@@ -1,0 +1,338 @@
+#include "mirror/journal.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/hex.h"
+#include "base/key_partition.h"
+#include "base/result.h"
+#include "client/admin/admin.h"
+#include "mirror/clusters.h"
+#include "mirror/origin.h"
+#include "mirror/topic_pairs.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "record/builder.h"
+#include "transfer/results.h"
+#include "transfer/topics.h"
+
+namespace dlog::mirror {
+
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr std::size_t kJournalBatchBytes = 4 << 20;
+/// Only whole segments are deleted, so this is about the disk space of an idle journal.
+constexpr std::int64_t kJournalSegmentBytes = 64 << 20;
+
+std::string source_cluster_of(std::string_view journal) {
+    journal.remove_prefix(transfer::kJournalPrefix.size());
+    return std::string(journal.substr(0, journal.rfind('.')));
+}
+
+std::string journal_source(std::string_view source_cluster) {
+    return std::string("journal:").append(source_cluster);
+}
+
+/// The error is retriable.
+std::unexpected<Error> changed_by_other() {
+    return unexpected(
+        client::broker_error(ErrorCode::kOffsetNotAvailable, "another process has written to it"));
+}
+
+/// Another process may delete records of the journal at any time.
+port::Task<Result<Page>> read_journal(Reader* reader, Place place, Offset from, ReadKind kind) {
+    auto page = co_await reader->read(std::move(place), from, kind);
+    if (page ? page->batches.empty() : page.error().code == ErrorCode::kOffsetOutOfRange) {
+        co_return changed_by_other();
+    }
+    co_return page;
+}
+
+}  // namespace
+
+std::string journal_name(std::string_view source_cluster, std::string_view patterns) {
+    return std::string(transfer::kJournalPrefix).append(source_cluster) + '.' +
+           hex(murmur2(as_bytes(patterns)), 8);
+}
+
+port::Task<Result<std::vector<std::string>>> list_journals(client::Cluster& target,
+                                                           std::string source_cluster) {
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
+    std::vector<std::string> names;
+    for (const client::TopicInfoPtr& topic : all) {
+        if (!topic->name.starts_with(transfer::kJournalPrefix)) continue;
+        if (source_cluster_of(topic->name) == source_cluster) names.push_back(topic->name);
+    }
+    co_return names;
+}
+
+port::Task<Result<RoundCommit>> read_committed_cuts(Reader& target, Writer& writer,
+                                                    std::string source_cluster) {
+    DLOG_CO_TRY_ASSIGN(const auto names, co_await list_journals(target.cluster(), source_cluster));
+    RoundCommit all;
+    for (const std::string& name : names) {
+        Journal journal(target, writer, name);
+        DLOG_CO_TRY(co_await journal.load());
+        merge_cuts(all, journal.last_round().topics);
+    }
+    co_return all;
+}
+
+Journal::Journal(Reader& reader, Writer& writer, std::string name)
+    : reader_(reader),
+      writer_(writer),
+      source_cluster_(source_cluster_of(name)),
+      place_{.topic = std::move(name), .id = {}} {}
+
+Error Journal::error_of(Error cause) const {
+    cause.detail += " (the journal " + name() + ")";
+    return cause;
+}
+
+port::Task<Result<void>> Journal::create(std::int16_t replication_factor) {
+    client::Cluster& target = reader_.cluster();
+    std::vector<client::NewTopic> topics(1);
+    topics.front() = {name(), 1, replication_factor, {}};
+    topics.front().configs = {
+        {std::string(client::kMirrorSourceSetting), journal_source(source_cluster_)},
+        {"cleanup.policy", "delete"},
+        {"retention.bytes", "-1"},
+        {"retention.ms", "-1"},
+        {"segment.bytes", std::to_string(kJournalSegmentBytes)},
+        {"write.caching", "false"}};
+    DLOG_CO_TRY_ASSIGN(const auto outcomes,
+                       co_await client::create_topics(target, topics, target.default_deadline()));
+    for (const client::TopicOutcome& one : outcomes) {
+        if (one.result || one.result.error().code == ErrorCode::kTopicAlreadyExists) continue;
+        co_return unexpected(error_of(one.result.error()));
+    }
+    co_return Result<void>();
+}
+
+port::Task<Result<Range>> Journal::load() {
+    client::Cluster& target = reader_.cluster();
+    is_open_ = false;
+    target.forget_topic(name());
+    DLOG_CO_TRY_ASSIGN(const auto info,
+                       co_await target.shape_of(name(), target.default_deadline()));
+    place_.id = info->id;
+    DLOG_CO_TRY(co_await append({}));
+    last_round_ = {};
+    ends_with_round_ = false;
+    if (range_.start < range_.end) {
+        DLOG_CO_TRY_ASSIGN(ends_with_round_, co_await load_round_at(range_.end - 1));
+        if (!ends_with_round_) DLOG_CO_TRY(co_await load_round_at(range_.start));
+    }
+    DLOG_CO_TRY(co_await drop_former_mirror_topics());
+    co_return range_;
+}
+
+/// Returns false if the record is a staged append. A `RoundCommit` is alone in its batch.
+port::Task<Result<bool>> Journal::load_round_at(Offset offset) {
+    const auto page = co_await read_journal(&reader_, place_, offset, ReadKind::kProbe);
+    if (!page) co_return unexpected(error_of(page.error()));
+    auto entries = decode_entries(page->batches.front().bytes);
+    if (!entries) co_return unexpected(error_of(entries.error()));
+    auto* const round =
+        entries->size() == 1 ? std::get_if<RoundCommit>(&entries->front()) : nullptr;
+    if (round != nullptr) last_round_ = std::move(*round);
+    co_return round != nullptr;
+}
+
+/// A topic that is being promoted stays, because it needs the committed round most of all.
+port::Task<Result<void>> Journal::drop_former_mirror_topics() {
+    sources_.clear();
+    if (last_round_.topics.empty()) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(reader_.cluster(), Selection()));
+    for (const TopicCut& topic : last_round_.topics) {
+        if (const auto found = site.refused.find(topic.name); found != site.refused.end()) {
+            found->second.detail = "the settings of " + topic.name;
+            co_return unexpected(found->second);
+        }
+        const Side& side = site.topics[topic.name];
+        std::optional<Origin> origin = side.origin();
+        if (!origin || side.info->id != topic.target_id) continue;
+        origin->is_being_promoted = false;
+        if (*origin != Origin::of(source_cluster_, topic.source_id)) continue;
+        sources_[topic.name] = side.mirror_source;
+    }
+    std::erase_if(last_round_.topics,
+                  [this](const TopicCut& topic) { return !sources_.contains(topic.name); });
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> Journal::open(bool displaces) {
+    DLOG_ASSERT(!is_flushing_);
+    queue_.clear();
+    flushed_count_ = queued_count_ = 0;
+    flush_error_.reset();
+    is_contended_ = false;
+    DLOG_CO_TRY(co_await load());
+    if (ends_with_round_) DLOG_CO_TRY(co_await apply_round());
+    if (!ends_with_round_ || displaces) {
+        DLOG_CO_TRY(co_await write(std::vector(1, encode_entry(last_round_))));
+    }
+    co_return co_await trim();
+}
+
+port::Task<Result<void>> Journal::stage(client::CopyAppend append) {
+    queue_.push_back(encode_entry(StagedAppend{.topic = std::move(append.topic),
+                                               .partition = append.partition,
+                                               .from = append.from.value,
+                                               .to = append.to.value,
+                                               .start = append.start.value,
+                                               .batches = append.batches.view(),
+                                               .compacted_end = append.compacted_end.value}));
+    const std::uint64_t position = ++queued_count_;
+    while (is_open_ && flushed_count_ < position) {
+        if (is_flushing_) {
+            co_await flushed_.wait();
+        } else {
+            co_await flush();
+        }
+    }
+    if (is_open_) co_return Result<void>();
+    co_return unexpected(flush_error_.value_or(
+        client::broker_error(ErrorCode::kOffsetNotAvailable, "the round was abandoned")));
+}
+
+port::Task<void> Journal::flush() {
+    is_flushing_ = true;
+    // Yield, so that the other partitions of the same fetch can queue their appends.
+    co_await port::yield(reader_.cluster().ports().spawn);
+    std::vector<Buffer> entries;
+    for (std::size_t size_bytes = 0; !queue_.empty(); queue_.pop_front()) {
+        size_bytes += queue_.front().size();
+        if (size_bytes > kJournalBatchBytes && !entries.empty()) break;
+        entries.push_back(std::move(queue_.front()));
+    }
+    const std::size_t count = entries.size();
+    if (const auto written = co_await write(std::move(entries)); written) {
+        flushed_count_ += count;
+    } else {
+        flush_error_ = written.error();
+        is_open_ = false;
+    }
+    is_flushing_ = false;
+    flushed_.notify_all();
+}
+
+port::Task<Result<void>> Journal::commit(RoundCommit round) {
+    DLOG_ASSERT(is_open_ && queue_.empty() && !is_flushing_);
+    is_open_ = false;
+    DLOG_CO_TRY(co_await write(std::vector(1, encode_entry(round))));
+    last_round_ = std::move(round);
+    for (const TopicCut& topic : last_round_.topics) {
+        sources_[topic.name] = Origin::of(source_cluster_, topic.source_id).text();
+    }
+    DLOG_CO_TRY(co_await apply_round());
+    co_return co_await trim();
+}
+
+/// Never retries, because a repeated append cannot tell its own records from another process's.
+port::Task<Result<void>> Journal::append(client::CopyAppend append) {
+    const bool is_query = append.from == kNoOffset;
+    append.source = journal_source(source_cluster_);
+    const auto range = co_await writer_.append(place_, std::move(append));
+    if (!range) co_return unexpected(error_of(range.error()));
+    if (!is_query && !range->is_appended) {
+        is_contended_ = true;
+        co_return unexpected(error_of(changed_by_other().error()));
+    }
+    range_ = {.start = range->start, .end = range->end};
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> Journal::write(std::vector<Buffer> entries) {
+    record::BatchSpec spec;
+    spec.base_offset = range_.end;
+    record::BatchBuilder builder(spec);
+    const Timestamp now = reader_.cluster().ports().clock.wall_now();
+    for (const Buffer& entry : entries) builder.append(now, std::nullopt, entry.view());
+    client::CopyAppend wanted{.from = range_.end, .to = range_.end + std::ssize(entries)};
+    auto batch = builder.build();
+    if (!batch) co_return transfer::refused("a batch is too large for the journal " + name());
+    wanted.batches = *std::move(batch);
+    entries.clear();
+    co_return co_await append(std::move(wanted));
+}
+
+port::Task<Result<void>> Journal::trim() {
+    if (has_staged()) {
+        client::CopyAppend wanted{.from = range_.end, .to = range_.end, .start = range_.end - 1};
+        DLOG_CO_TRY(co_await append(std::move(wanted)));
+    }
+    ++generation_;
+    is_open_ = true;
+    co_return Result<void>();
+}
+
+/// The journal ends with `last_round_`.
+port::Task<Result<void>> Journal::apply_round() {
+    for (Offset next = range_.start; next < range_.end - 1;) {
+        const auto page = co_await read_journal(&reader_, place_, next, ReadKind::kBulk);
+        if (!page) co_return unexpected(error_of(page.error()));
+        DLOG_CO_TRY(co_await apply_page(&*page));
+        next = page->next;
+    }
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> Journal::apply_page(const Page* page) {
+    std::map<std::pair<std::string, std::int32_t>, std::vector<StagedAppend>> by_partition;
+    for (const auto& batch : page->batches) {
+        auto entries = decode_entries(batch.bytes);
+        if (!entries) co_return unexpected(error_of(entries.error()));
+        for (JournalEntry& entry : *entries) {
+            const auto* const staged = std::get_if<StagedAppend>(&entry);
+            if (staged == nullptr || batch.header.base_offset >= range_.end) continue;
+            // A topic may have left the round after some of its appends were staged.
+            const TopicCut* const topic = find_cut(last_round_, staged->topic);
+            const auto index = static_cast<std::size_t>(staged->partition);
+            if (topic == nullptr || index >= topic->partitions.size()) continue;
+            if (staged->to > topic->partitions[index].end) continue;
+            by_partition[{staged->topic, staged->partition}].push_back(*staged);
+        }
+    }
+    Result<void> outcome;
+    std::vector<port::Task<void>> tasks;
+    for (auto& [partition, appends] : by_partition) {
+        tasks.push_back(apply_appends(std::move(appends), &page->bytes, &outcome));
+    }
+    co_await run_together(reader_.cluster().ports().spawn, std::move(tasks),
+                          by_partition.size() + 1);
+    co_return outcome;
+}
+
+/// The appends are consecutive ones of one partition, and views into `frame`.
+port::Task<void> Journal::apply_appends(std::vector<StagedAppend> appends, const Buffer* frame,
+                                        Result<void>* outcome) {
+    const TopicCut& topic = *find_cut(last_round_, appends.front().topic);
+    const Place place{topic.name, topic.target_id, appends.front().partition};
+    for (const StagedAppend& whole : appends) {
+        // An interrupted or concurrent process may have applied any prefix.
+        for (std::optional<StagedAppend> rest = whole; rest;) {
+            client::CopyAppend wanted{.source = sources_.at(topic.name),
+                                      .from = Offset(rest->from),
+                                      .to = Offset(rest->to),
+                                      .start = Offset(rest->start),
+                                      .compacted_end = Offset(rest->compacted_end)};
+            if (!rest->batches.empty()) wanted.batches = frame->slice_of(rest->batches);
+            auto range = co_await writer_.append(place, std::move(wanted));
+            if (!range) {
+                // An append of which only a part is done fails too, however often it is repeated.
+                client::CopyAppend query{.source = sources_.at(topic.name)};
+                auto found = co_await writer_.append(place, std::move(query));
+                if (found && found->end.value != rest->from) range = std::move(found);
+            }
+            if (!range) *outcome = unexpected(range.error());
+            if (!range) co_return;
+            rest = remainder_of(*std::move(rest), range->end);
+        }
+    }
+}
+
+}  // namespace dlog::mirror

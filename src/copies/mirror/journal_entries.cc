@@ -1,0 +1,95 @@
+#include "mirror/journal_entries.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/hybrid_time.h"
+#include "base/result.h"
+#include "protocol/record_variant.h"
+#include "record/batch.h"
+#include "record/reader.h"
+#include "transfer/results.h"
+
+namespace dlog::mirror {
+
+namespace {
+
+bool is_valid(const StagedAppend& staged) {
+    return staged.partition >= 0 && staged.from >= 0 && staged.from <= staged.to;
+}
+
+bool is_valid(const RoundCommit& round) {
+    const auto is_valid_topic = [](const TopicCut& topic) {
+        const auto has_end = [](const PartitionCut& cut) { return cut.end >= 0; };
+        return is_hybrid_time(topic.time) && std::ranges::all_of(topic.partitions, has_end);
+    };
+    return std::ranges::is_sorted(round.topics, {}, &TopicCut::name) &&
+           std::ranges::all_of(round.topics, is_valid_topic);
+}
+
+}  // namespace
+
+Buffer encode_entry(const JournalEntry& entry) {
+    protocol::Writer writer;
+    const auto written = protocol::write_record(writer, entry);
+    DLOG_ASSERT(written.has_value());
+    return writer.take();
+}
+
+client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
+    const auto invalid = [] {
+        return transfer::refused("a record is corrupt, or was written by a later version");
+    };
+    // Entries are views into the batch, so it must not be decompressed into the scratch buffer.
+    const auto header = record::read_batch_header(batch);
+    if (!header || header->is_compressed()) return invalid();
+    record::ReaderScratch scratch;
+    auto reader = record::BatchReader::open(batch, scratch);
+    if (!reader) return invalid();
+    std::vector<JournalEntry> entries;
+    for (record::Record record;;) {
+        const auto has_record = reader->next(record);
+        if (has_record && !*has_record) return entries;
+        if (!has_record || !record.value) return invalid();
+        auto entry = protocol::read_record<JournalEntry>(*record.value);
+        if (!entry || !std::visit([](const auto& one) { return is_valid(one); }, *entry)) {
+            return invalid();
+        }
+        entries.push_back(*std::move(entry));
+    }
+}
+
+std::optional<StagedAppend> remainder_of(StagedAppend staged, Offset end) {
+    if (end.value < staged.from || end.value >= staged.to) return std::nullopt;
+    staged.from = end.value;
+    for (record::BatchSplitter splitter(staged.batches);;) {
+        staged.batches = splitter.rest();
+        // The target validates the batches, and rejects corrupt ones.
+        const auto item = splitter.next();
+        if (!item || !item->has_value() || (*item)->header.last_offset() >= end) return staged;
+    }
+}
+
+const TopicCut* find_cut(const RoundCommit& round, std::string_view topic) {
+    const auto found = std::ranges::lower_bound(round.topics, topic, {}, &TopicCut::name);
+    return found != round.topics.end() && found->name == topic ? &*found : nullptr;
+}
+
+bool merge_cuts(RoundCommit& round, std::vector<TopicCut> more) {
+    bool has_changed = false;
+    for (TopicCut& topic : more) {
+        const auto at = std::ranges::lower_bound(round.topics, topic.name, {}, &TopicCut::name);
+        if (at == round.topics.end() || at->name != topic.name) {
+            round.topics.insert(at, std::move(topic));
+            has_changed = true;
+        } else if (topic.time >= at->time || topic.target_id != at->target_id) {
+            at->time = topic.time;
+            has_changed = has_changed || *at != topic;
+            *at = std::move(topic);
+        }
+    }
+    return has_changed;
+}
+
+}  // namespace dlog::mirror

@@ -1,0 +1,37 @@
+/// The records of a journal (journal.h), and the decisions that depend only on them.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "base/buffer.h"
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "client/copies.h"
+#include "client/error.h"
+#include "mirror/messages/journal_records.h"
+
+namespace dlog::mirror {
+
+using TopicCut = RoundCommit::TopicCut;
+using PartitionCut = RoundCommit::PartitionCut;
+/// A `StagedAppend` is a view into the bytes from which it was decoded.
+using JournalEntry = std::variant<StagedAppend, RoundCommit>;
+
+[[nodiscard]] Buffer encode_entry(const JournalEntry& entry);
+/// Decodes the records of one whole batch. The input is untrusted.
+[[nodiscard]] client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch);
+
+/// Returns the part of `staged` that a log that ends at `end` lacks. Returns nothing if there is no
+/// such part, or if the log ends before it.
+[[nodiscard]] std::optional<StagedAppend> remainder_of(StagedAppend staged, Offset end);
+
+/// Returns null if the round does not have the topic.
+[[nodiscard]] const TopicCut* find_cut(const RoundCommit& round, std::string_view topic);
+/// Adds the topics of `more` to `round`, and sorts them by name. Of two cuts of one topic, the
+/// later one stays. Returns true if anything but a time has changed.
+bool merge_cuts(RoundCommit& round, std::vector<TopicCut> more);
+
+}  // namespace dlog::mirror

@@ -1,0 +1,235 @@
+#include "mirror/roll_forward.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/joined.h"
+#include "base/result.h"
+#include "base/time_text.h"
+#include "client/admin/admin.h"
+#include "client/admin/transaction_admin.h"
+#include "client/copies.h"
+#include "mirror/fence.h"
+#include "mirror/journal.h"
+#include "mirror/rounds.h"
+#include "mirror/topic_pairs.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "record/batch.h"
+#include "record/end_marker.h"
+#include "transfer/requests.h"
+
+namespace dlog::mirror {
+
+namespace {
+
+/// Appends a commit marker at `*end` and advances it. Fails with a retriable error if the partition
+/// has grown.
+port::Task<Result<void>> append_commit_marker(client::Cluster* target, client::OpenTransaction open,
+                                              std::string source, Offset* end) {
+    Buffer marker =
+        record::build_end_marker({.producer_id = ProducerId(open.producer_id),
+                                  .producer_epoch = ProducerEpoch(open.producer_epoch),
+                                  .coordinator_epoch = std::max(open.coordinator_epoch, 0),
+                                  .is_commit = true},
+                                 target->ports().clock.wall_now());
+    record::set_base_offset(marker.mutable_view(), *end);
+    client::CopyAppend append{open.topic, open.partition, std::move(source), *end, *end + 1};
+    append.batches = std::move(marker);
+    DLOG_CO_TRY_ASSIGN(const client::CopyRange range,
+                       co_await client::append_copy(*target, append, target->default_deadline()));
+    *end = range.end;
+    if (range.is_appended) co_return Result<void>();
+    co_return unexpected(
+        client::broker_error(protocol::ErrorCode::kOffsetNotAvailable, open.topic));
+}
+
+class RollForward {
+  public:
+    explicit RollForward(Sites& sites)
+        : sites_(sites), target_(sites.target), reader_(sites.target), writer_(sites.target) {}
+
+    port::Task<Result<void>> run(const std::vector<transfer::TopicDefinition>* topics);
+    port::Task<void> close() {
+        co_await reader_.close();
+        co_await writer_.close();
+    }
+
+  private:
+    port::Task<Result<void>> complete_rounds(std::string source_cluster);
+    port::Task<Result<void>> resolve(const Fence* fence, std::size_t partition_count);
+    port::Task<Result<bool>> try_resolve(const Fence* fence, const TopicCut* topic);
+    port::Task<Result<bool>> has_only_markers(Place place, Range range);
+    void report(const std::vector<std::string>& tables) const;
+
+    Sites& sites_;
+    client::Cluster& target_;
+    Reader reader_;
+    Writer writer_;
+    RoundCommit cuts_;
+    /// The snapshot of each topic whose partitions all end at their cuts.
+    std::map<std::string, std::int64_t> times_;
+};
+
+port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster) {
+    DLOG_CO_TRY_ASSIGN(const auto names, co_await list_journals(target_, source_cluster));
+    for (const std::string& name : names) {
+        Journal journal(reader_, writer_, name);
+        const Instant deadline = target_.default_deadline();
+        client::Backoff backoff(target_.config(), target_.random());
+        Result<void> opened = co_await journal.open(true);
+        while (!opened && is_transient_copy_error(opened.error()) &&
+               co_await target_.wait(backoff.next(), deadline)) {
+            opened = co_await journal.open(true);
+        }
+        if (!opened) {
+            sites_.say(
+                "the last round cannot be completed; run this again, or use --no-snapshots to fail "
+                "over the tables as they are");
+            co_return opened;
+        }
+        merge_cuts(cuts_, journal.last_round().topics);
+    }
+    co_return Result<void>();
+}
+
+/// An interrupted failover may have appended markers after the cut.
+port::Task<Result<bool>> RollForward::has_only_markers(Place place, Range range) {
+    const auto is_marker = [](const auto& batch) { return batch.header.is_control(); };
+    while (range.start < range.end) {
+        const auto page = co_await reader_.read(place, range.start, ReadKind::kProbe);
+        if (!page && page.error().code == protocol::ErrorCode::kOffsetOutOfRange) co_return false;
+        if (!page) co_return unexpected(page.error());
+        if (page->batches.empty() || !std::ranges::all_of(page->batches, is_marker))
+            co_return false;
+        range.start = page->next;
+    }
+    co_return true;
+}
+
+/// Commits the topic's visible transactions. Returns true if all partitions end at their cuts.
+port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence, const TopicCut* topic) {
+    const std::size_t count = topic->partitions.size();
+    const Instant deadline = target_.default_deadline();
+    DLOG_CO_TRY_ASSIGN(std::vector<Offset> ends, co_await transfer::read_high_watermarks(
+                                                     target_, topic->name, count, deadline));
+    DLOG_CO_TRY_ASSIGN(const auto all_open,
+                       co_await client::open_transactions(target_, topic->name, deadline));
+    for (const client::OpenTransaction& open : all_open) {
+        const auto index = static_cast<std::size_t>(open.partition);
+        if (index >= count) continue;
+        const PartitionCut& cut = topic->partitions[index];
+        const bool is_excluded = std::ranges::count(cut.excluded_producers, open.producer_id) > 0;
+        if (is_excluded || open.start.value >= cut.end || ends[index].value < cut.end) continue;
+        DLOG_CO_TRY(
+            co_await append_commit_marker(&target_, open, fence->origin.text(), &ends[index]));
+    }
+    for (std::size_t i = 0; i < count; ++i) {
+        const Range tail{Offset(topic->partitions[i].end), ends[i]};
+        if (tail.end < tail.start) co_return false;
+        const Place place{topic->name, topic->target_id, static_cast<std::int32_t>(i)};
+        DLOG_CO_TRY_ASSIGN(const bool is_at_cut, co_await has_only_markers(place, tail));
+        if (!is_at_cut) co_return false;
+    }
+    co_return true;
+}
+
+port::Task<Result<void>> RollForward::resolve(const Fence* fence, std::size_t partition_count) {
+    const TopicCut* const topic = find_cut(cuts_, fence->topic);
+    if (topic == nullptr || topic->partitions.size() > partition_count) co_return Result<void>();
+    const auto attempt = [&] { return try_resolve(fence, topic); };
+    DLOG_CO_TRY_ASSIGN(const bool is_at_cuts,
+                       co_await transfer::retry(target_, target_.default_deadline(), attempt));
+    if (is_at_cuts) times_[topic->name] = topic->time;
+    co_return Result<void>();
+}
+
+void RollForward::report(const std::vector<std::string>& tables) const {
+    std::map<std::int64_t, std::vector<std::string>, std::greater<>> by_time;
+    for (const auto& [name, time] : times_) by_time[time].push_back(name);
+    for (const auto& [time, names] : by_time) {
+        const std::string when = utc_text(Timestamp{time / 1'000'000});
+        sites_.say(time == by_time.begin()->first
+                       ? "the tables are at the source's snapshot of " + when
+                       : "warning: these tables are at the earlier snapshot of " + when +
+                             ", and may disagree with the others: " + joined(names, ", "));
+    }
+    std::vector<std::string> others = tables;
+    std::erase_if(others, [this](const std::string& name) { return times_.contains(name); });
+    if (others.empty()) return;
+    sites_.say(
+        "warning: these tables are not at a snapshot of the source: " + joined(others, ", ") +
+        "\n  they may hold part of a transaction; advance their sequences with setval");
+}
+
+port::Task<Result<void>> RollForward::run(const std::vector<transfer::TopicDefinition>* topics) {
+    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(target_, Selection()));
+    const std::set<std::string> all_tables = tables_among(*topics);
+    std::vector<std::string> tables;
+    std::vector<Fence> fences;
+    std::set<std::string> source_clusters;
+    for (const transfer::TopicDefinition& topic : *topics) {
+        std::optional<Origin> origin = site.topics[topic.name].origin();
+        // In the other stages, the topic holds this cluster's own records.
+        if (!origin || origin->stage != Origin::Stage::kFollows) continue;
+        origin->is_being_promoted = true;
+        source_clusters.insert(origin->cluster);
+        fences.push_back({topic.name, *std::move(origin)});
+        if (all_tables.contains(topic.name)) tables.push_back(topic.name);
+    }
+    DLOG_CO_TRY(co_await fence_mirrors(target_, fences));
+    for (const std::string& cluster : source_clusters) {
+        DLOG_CO_TRY(co_await complete_rounds(cluster));
+    }
+    std::vector<port::Task<Result<void>>> tasks;
+    for (const Fence& fence : fences) {
+        tasks.push_back(resolve(&fence, site.topics[fence.topic].info->partitions.size()));
+    }
+    DLOG_CO_TRY(co_await try_together(target_.ports().spawn, std::move(tasks)));
+    report(tables);
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
+                                          std::string source_cluster) {
+    client::Cluster& target = reader->cluster();
+    DLOG_CO_TRY_ASSIGN(const auto names, co_await list_journals(target, source_cluster));
+    for (const std::string& name : names) {
+        Journal journal(*reader, *writer, name);
+        DLOG_CO_TRY(co_await journal.load());
+        if (!journal.last_round().topics.empty()) continue;
+        DLOG_CO_TRY_ASSIGN(const auto outcomes,
+                           co_await client::delete_topics(target, std::vector(1, name),
+                                                          target.default_deadline()));
+        for (const client::TopicOutcome& one : outcomes) DLOG_CO_TRY(Result<void>(one.result));
+    }
+    co_return Result<void>();
+}
+
+}  // namespace
+
+port::Task<Result<void>> roll_forward(Sites& sites, std::vector<transfer::TopicDefinition> topics) {
+    RollForward work(sites);
+    auto outcome = at_target(co_await work.run(&topics));
+    co_await work.close();
+    // The reader or the writer may have resumed this coroutine, and has to return first.
+    co_await port::yield(sites.ports().spawn);
+    co_return outcome;
+}
+
+port::Task<Result<void>> delete_unused_journals(client::Cluster& target,
+                                                std::string source_cluster) {
+    Reader reader(target);
+    Writer writer(target);
+    auto outcome = co_await delete_if_unused(&reader, &writer, std::move(source_cluster));
+    co_await reader.close();
+    co_await writer.close();
+    co_await port::yield(target.ports().spawn);
+    co_return outcome;
+}
+
+}  // namespace dlog::mirror

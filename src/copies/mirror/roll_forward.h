@@ -1,0 +1,31 @@
+/// The first half of a forced failover: brings the tables to the last snapshot of the source that
+/// the target has in full (docs/decisions/0042-copies-at-a-snapshot.md).
+///
+/// 1. Fence all topics. A running mirror starts no round with a fenced topic once it has opened its
+///    journal again.
+/// 2. Open each journal, which completes its committed round and closes it for that mirror. No
+/// later
+///    round can include the topics, so a repeated failover finds the same cuts.
+/// 3. Commit the open transactions that the cuts do not exclude: their markers are beyond the cuts.
+///
+/// The promotion of the topics then aborts the other open transactions.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "mirror/clusters.h"
+#include "port/task.h"
+#include "transfer/topics.h"
+
+namespace dlog::mirror {
+
+/// Reports the snapshot, and the tables that are not at it, through `Sites::say`. Safe to retry.
+[[nodiscard]] port::Task<Result<void>> roll_forward(Sites& sites,
+                                                    std::vector<transfer::TopicDefinition> topics);
+
+/// Deletes the journals of this source that no longer list a mirror topic.
+[[nodiscard]] port::Task<Result<void>> delete_unused_journals(client::Cluster& target,
+                                                              std::string source_cluster);
+
+}  // namespace dlog::mirror

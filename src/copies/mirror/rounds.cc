@@ -1,0 +1,289 @@
+#include "mirror/rounds.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "client/snapshot.h"
+#include "mirror/topic_pairs.h"
+#include "port/clock.h"
+#include "schema/columns.h"
+#include "schema/constraints.h"
+#include "schema/sequence.h"
+#include "transfer/results.h"
+
+namespace dlog::mirror {
+
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr Duration kRoundInterval = seconds(1);
+/// The pause while no table is ready for a round.
+constexpr Duration kReadyPause = milliseconds(100);
+constexpr Duration kUpgradeCheckInterval = seconds(30);
+/// A round that waits longer is restarted, because the list of tables may have changed.
+constexpr Duration kSnapshotTimeout = seconds(5);
+
+using Tables = std::vector<Rounds::Table>;
+
+TopicCut cut_of(const Rounds::Table& table, const client::Cuts& cuts, HybridTime time) {
+    TopicCut topic{table.name, table.source_id, table.target_id, time.value, {}};
+    for (const client::RangeResponse& range : cuts.ranges.at(table.name)) {
+        PartitionCut& cut = topic.partitions.emplace_back();
+        cut.end = range.end;
+        for (const auto& one : range.excluded) cut.excluded_producers.push_back(one.producer_id);
+    }
+    return topic;
+}
+
+port::Task<Result<client::Cuts>> list_cuts_of(client::Cluster* source, const Tables* tables,
+                                              bool are_sequences) {
+    client::TopicSizes sizes;
+    for (const Rounds::Table& table : *tables) {
+        if (table.is_sequence != are_sequences) continue;
+        sizes[table.name] = static_cast<std::int32_t>(table.partitions.size());
+    }
+    const Instant deadline = source->ports().clock.now() + kSnapshotTimeout;
+    auto cuts = co_await client::list_cuts(*source, std::move(sizes), std::nullopt, deadline);
+    if (!cuts || cuts->snapshot.time > HybridTime{}) co_return cuts;
+    // A node may learn of the cluster's upgrade later than another.
+    co_return unexpected(
+        client::broker_error(ErrorCode::kOffsetNotAvailable, "a node returns no snapshot"));
+}
+
+/// A snapshot that omits a new partition could divide a transaction.
+port::Task<Result<void>> check_partition_counts(client::Cluster* source, const Tables* tables) {
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await source->all_topics(source->default_deadline()));
+    std::map<TopicId, std::size_t> counts;
+    for (const client::TopicInfoPtr& topic : all) counts[topic->id] = topic->partitions.size();
+    for (const Rounds::Table& table : *tables) {
+        if (counts[table.source_id] <= table.partitions.size()) continue;
+        co_return unexpected(client::broker_error(ErrorCode::kUnknownTopicOrPartition,
+                                                  table.name + " has new partitions"));
+    }
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> stage_partition(PartitionCopy* copy, Offset end, Journal* journal,
+                                         bool* is_exact) {
+    DLOG_CO_TRY_ASSIGN(const bool is_complete, co_await copy->stage(end, journal));
+    *is_exact = *is_exact && is_complete;
+    co_return Result<void>();
+}
+
+port::Task<void> keep_first_error(port::Task<Result<void>> task, Result<void>* outcome) {
+    Result<void> done = co_await std::move(task);
+    if (*outcome) *outcome = std::move(done);
+}
+
+/// Runs all tasks at once and to their end, so that their reads and appends share requests.
+port::Task<Result<void>> run_at_once(port::Spawn* spawn,
+                                     std::vector<port::Task<Result<void>>> tasks) {
+    Result<void> outcome;
+    std::vector<port::Task<void>> all;
+    for (auto& task : tasks) all.push_back(keep_first_error(std::move(task), &outcome));
+    co_await run_together(*spawn, std::move(all), tasks.size() + 1);
+    co_return outcome;
+}
+
+bool is_suspended(const Rounds::Table& table) {
+    return std::ranges::any_of(table.partitions, &PartitionCopy::is_suspended);
+}
+
+}  // namespace
+
+std::set<std::string> tables_among(const std::vector<transfer::TopicDefinition>& definitions) {
+    std::set<std::string> names;
+    for (const transfer::TopicDefinition& topic : definitions) {
+        const auto has = [&](std::string_view name) { return !setting_of(topic, name).empty(); };
+        const bool has_model = has("model") && setting_of(topic, "model") != "log";
+        if (has(schema::kSetting) || has(schema::kSequenceSetting) || has_model ||
+            topic.is_live() || topic.name.ends_with(schema::kConflictTableEnding)) {
+            names.insert(topic.name);
+        }
+        if (!topic.is_live()) continue;
+        for (std::string& name : transfer::needed_topics(topic)) names.insert(std::move(name));
+    }
+    return names;
+}
+
+port::Task<void> Rounds::run([[maybe_unused]] port::Gate::Hold hold,
+                             std::function<Work()> list_work, Duration interval) {
+    client::Cluster& target = link_.sites.target;
+    port::Clock& clock = target.ports().clock;
+    client::Backoff backoff(target.config(), target.random());
+    while (!stopping_.is_raised()) {
+        Instant next = clock.now() + std::min(interval, kRoundInterval);
+        const Result<bool> has_run = co_await attempt(list_work());
+        if (stopping_.is_raised()) break;
+        if (has_run) {
+            error_.reset();
+            if (link_.is_once) break;
+            if (!*has_run) next = clock.now() + kReadyPause;
+        } else {
+            if (!error_) backoff.reset();
+            if (!error_) failing_since_ = clock.now();
+            error_ = has_run.error();
+            const bool is_late = clock.now() - failing_since_ > target.config().request_timeout;
+            if (link_.is_once && (is_late || !is_transient_copy_error(*error_))) break;
+            next = clock.now() + backoff.next();
+        }
+        static_cast<void>(co_await stopping_.pause_until(clock, next));
+    }
+}
+
+std::optional<Error> Rounds::error() const {
+    const Instant now = link_.sites.ports().clock.now();
+    const bool is_brief = error_ && !link_.is_once && is_transient_copy_error(*error_) &&
+                          now - failing_since_ <= kQuietFailure;
+    return is_brief ? std::nullopt : error_;
+}
+
+port::Task<Result<bool>> Rounds::attempt(Work work) {
+    if (work.tables.empty()) co_return false;
+    DLOG_CO_TRY(co_await prepare(&work));
+    if (link_.is_once) {
+        for (const Table& table : work.tables) static_cast<void>(make_ready(table));
+        while (copies_.held() > 0) co_await copies_.left().wait();
+    }
+    std::erase_if(work.tables, [this](const Table& table) { return !make_ready(table); });
+    while (work.is_complete && !work.tables.empty() && !stopping_.is_raised()) {
+        const Result<void> copied = co_await copy_round(&work.tables);
+        if (copied) co_return true;
+        // A table with a permanent error reports it itself, and must not stop the others.
+        if (std::erase_if(work.tables, is_suspended) > 0) continue;
+        if (journal_->is_contended()) DLOG_CO_TRY(at_target(co_await yield_to_other_mirror()));
+        if (journal_->is_contended() && !link_.is_once) break;
+        co_return unexpected(copied.error());
+    }
+    co_return false;
+}
+
+/// Finds out whether the source has snapshots, and which tables need a first copy.
+port::Task<Result<void>> Rounds::prepare(const Work* work) {
+    client::Cluster& source = link_.sites.source;
+    const Instant now = source.ports().clock.now();
+    if (journal_ && journal_->name() == work->journal) co_return Result<void>();
+    if (next_check_ && now < *next_check_) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(bool has_snapshots, at_source(co_await takes_copies(source)));
+    if (has_snapshots) {
+        DLOG_CO_TRY_ASSIGN(const client::Cuts cuts,
+                           at_source(co_await client::list_cuts(source, {}, std::nullopt,
+                                                                source.default_deadline())));
+        has_snapshots = cuts.snapshot.time > HybridTime{};
+    }
+    if (!has_snapshots) {
+        if (!next_check_) {
+            link_.sites.say(
+                "the source has no snapshots, because it is Apache Kafka or below feature level "
+                "14; a forced failover may divide transactions between partitions");
+        }
+        next_check_ = now + kUpgradeCheckInterval;
+        journal_.reset();
+        co_return Result<void>();
+    }
+    DLOG_CO_TRY_ASSIGN(
+        const RoundCommit committed,
+        at_target(co_await read_committed_cuts(link_.target, link_.writer, work->source_cluster)));
+    for (const TopicCut& topic : committed.topics) loaded_.insert(topic.target_id);
+    journal_.emplace(link_.target, link_.writer, work->journal);
+    co_return Result<void>();
+}
+
+/// Starts or ends the table's direct copies. Returns true if it can take part in a round.
+bool Rounds::make_ready(const Table& table) {
+    const bool needs_first_copy = table.is_initial && !loaded_.contains(table.target_id);
+    bool is_ready = journal_ && !is_suspended(table);
+    for (const auto& copy : table.partitions) {
+        if (journal_ && !needs_first_copy && !copy->is_running()) continue;
+        PartitionCopy::start(copy, copies_, journal_ ? Until::kCaughtUp : Until::kStopped);
+        is_ready = is_ready && !copy->is_running() && copy->has_caught_up();
+    }
+    if (is_ready) loaded_.insert(table.target_id);
+    return is_ready;
+}
+
+port::Task<Result<void>> Rounds::open_journal(const Tables* tables) {
+    client::Cluster& target = link_.sites.target;
+    const auto opened = co_await journal_->open(false);
+    if (opened || opened.error().code != ErrorCode::kUnknownTopicOrPartition) co_return opened;
+    // A failover deletes the journal. Do not create it again for tables that it has promoted.
+    std::size_t replicas = 1;
+    for (const Table& table : *tables) {
+        DLOG_CO_TRY(co_await table.partitions.front()->locate());
+        DLOG_CO_TRY_ASSIGN(const auto info,
+                           co_await target.shape_of(table.name, target.default_deadline()));
+        std::size_t least = SIZE_MAX;
+        // A partition under reassignment lists both its old and its new replicas.
+        for (const auto& one : info->partitions) least = std::min(least, one.replicas.size());
+        if (!info->partitions.empty()) replicas = std::max(replicas, least);
+    }
+    DLOG_CO_TRY(co_await journal_->create(static_cast<std::int16_t>(replicas)));
+    co_return co_await journal_->open(false);
+}
+
+/// Opening the journal would discard the other mirror's round, so wait while that round grows.
+port::Task<Result<void>> Rounds::yield_to_other_mirror() {
+    client::Cluster& target = link_.sites.target;
+    // A failover runs one round while producers are fenced, so it has precedence.
+    const std::int64_t pause_ms = link_.is_once ? 200 : 1000;
+    DLOG_CO_TRY_ASSIGN(Range earlier, co_await journal_->load());
+    while (co_await stopping_.pause_for(
+        target.ports().clock, milliseconds(target.random().between(pause_ms, 2 * pause_ms)))) {
+        DLOG_CO_TRY_ASSIGN(const Range later, co_await journal_->load());
+        if (later.start != earlier.start || later.end == earlier.end) break;
+        earlier = later;
+    }
+    co_return Result<void>();
+}
+
+/// Returns the cuts in the order of `tables`.
+port::Task<Result<std::vector<TopicCut>>> Rounds::take_snapshot(const Tables* tables) {
+    client::Cluster* const source = &link_.sites.source;
+    DLOG_CO_TRY_ASSIGN(const client::Cuts rows, co_await list_cuts_of(source, tables, false));
+    client::Cuts sequences;
+    if (std::ranges::any_of(*tables, &Table::is_sequence)) {
+        DLOG_CO_TRY_ASSIGN(sequences, co_await list_cuts_of(source, tables, true));
+    }
+    DLOG_CO_TRY(co_await check_partition_counts(source, tables));
+    std::vector<TopicCut> cuts;
+    for (const Table& table : *tables) {
+        cuts.push_back(cut_of(table, table.is_sequence ? sequences : rows, rows.snapshot.time));
+        DLOG_ASSERT(cuts.back().partitions.size() == table.partitions.size(), table.name);
+    }
+    co_return cuts;
+}
+
+port::Task<Result<void>> Rounds::copy_round(const Tables* tables) {
+    const port::Ports& ports = link_.sites.ports();
+    if (!journal_->is_open()) DLOG_CO_TRY(at_target(co_await open_journal(tables)));
+    Instant snapshot_at;
+    std::vector<TopicCut> cuts;
+    std::vector<port::Task<Result<void>>> tasks;
+    for (bool is_exact = false; !std::exchange(is_exact, true);) {
+        snapshot_at = ports.clock.now();
+        DLOG_CO_TRY_ASSIGN(cuts, at_source(co_await take_snapshot(tables)));
+        for (std::size_t i = 0; i < tables->size(); ++i) {
+            auto cut = cuts[i].partitions.begin();
+            for (const auto& copy : (*tables)[i].partitions) {
+                const Offset end((cut++)->end);
+                tasks.push_back(stage_partition(copy.get(), end, &*journal_, &is_exact));
+            }
+        }
+        DLOG_CO_TRY(co_await run_at_once(&ports.spawn, std::exchange(tasks, {})));
+    }
+    RoundCommit round = journal_->last_round();
+    if (merge_cuts(round, std::move(cuts)) || journal_->has_staged()) {
+        DLOG_CO_TRY(at_target(co_await journal_->commit(std::move(round))));
+    }
+    for (const Table& table : *tables) {
+        for (const auto& copy : table.partitions) tasks.push_back(copy->finish_round(snapshot_at));
+    }
+    co_return co_await run_at_once(&ports.spawn, std::move(tasks));
+}
+
+}  // namespace dlog::mirror

@@ -1,0 +1,98 @@
+/// Copies tables from one snapshot of the source to the next, so that a forced failover can always
+/// reach a state that existed (docs/decisions/0042-copies-at-a-snapshot.md).
+///
+/// A round has these steps:
+///
+/// 1. Take a new snapshot of the source. Sequences get a second, later one, because a value is
+///    reserved before its row is written, but may have the greater timestamp.
+/// 2. Stage each partition's batches up to its cut in the journal (journal.h).
+/// 3. If compaction had removed any of them, the records that superseded them may be beyond the
+/// cut.
+///    They are not beyond that of a later snapshot, so continue with step 1.
+/// 4. Commit the round, which appends the batches to the mirror topics.
+///
+/// After an error at the source, the next attempt keeps the staged batches and takes a new
+/// snapshot. No round therefore depends on an old timestamp, which a crash of the source could have
+/// lost.
+///
+/// A table that existed when the mirror started and is in no journal is first copied directly. It
+/// has no state to protect, and a large one would delay the others.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "mirror/journal.h"
+#include "mirror/partition_copy.h"
+#include "port/stop_signal.h"
+#include "port/sync.h"
+#include "port/task.h"
+#include "transfer/topics.h"
+
+namespace dlog::mirror {
+
+/// Returns the names of the topics that SQL needs at one snapshot: tables, sequences and live
+/// views, and the topics that live views read and write.
+[[nodiscard]] std::set<std::string> tables_among(
+    const std::vector<transfer::TopicDefinition>& definitions);
+
+/// Belongs to one core.
+class Rounds {
+  public:
+    struct Table {
+        std::string name;
+        TopicId source_id;
+        TopicId target_id;
+        bool is_sequence = false;
+        /// The source had the table when the mirror started.
+        bool is_initial = false;
+        std::vector<std::shared_ptr<PartitionCopy>> partitions = {};
+    };
+    struct Work {
+        std::string source_cluster;
+        std::string journal;
+        std::vector<Table> tables = {};
+        /// False while the mirror is setting up other tables, which a round must not leave behind.
+        bool is_complete = true;
+    };
+
+    /// Direct copies hold `copies`. The arguments must outlive this object.
+    Rounds(Link& link, port::Gate& copies, port::StopSignal& stopping)
+        : link_(link), copies_(copies), stopping_(stopping) {}
+
+    /// Starts a round every second, or every `interval` if that is shorter. With `Link::is_once`,
+    /// it returns after one round, or after failing for one request timeout.
+    port::Task<void> run(port::Gate::Hold hold, std::function<Work()> list_work, Duration interval);
+    /// Returns the reason why rounds fail, unless the failure has been brief.
+    [[nodiscard]] std::optional<Error> error() const;
+
+  private:
+    /// Returns false if no table was ready.
+    port::Task<Result<bool>> attempt(Work work);
+    port::Task<Result<void>> prepare(const Work* work);
+    [[nodiscard]] bool make_ready(const Table& table);
+    port::Task<Result<void>> open_journal(const std::vector<Table>* tables);
+    port::Task<Result<void>> yield_to_other_mirror();
+    port::Task<Result<std::vector<TopicCut>>> take_snapshot(const std::vector<Table>* tables);
+    port::Task<Result<void>> copy_round(const std::vector<Table>* tables);
+
+    Link& link_;
+    port::Gate& copies_;
+    port::StopSignal& stopping_;
+    std::optional<Journal> journal_;  ///< Set if the source has snapshots.
+    /// Until then, a source without snapshots is not checked for an upgrade.
+    std::optional<Instant> next_check_;
+    /// The mirror topics that need no first copy.
+    std::set<TopicId> loaded_;
+    std::optional<Error> error_;
+    Instant failing_since_;
+};
+
+}  // namespace dlog::mirror
