@@ -55,6 +55,7 @@
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "protocol/messages/prove_leaves.h"
 #include "protocol/messages/prove_record.h"
+#include "protocol/messages/read_commit_index.h"
 #include "protocol/messages/rescue_partitions.h"
 #include "protocol/messages/rotate_log_key.h"
 #include "protocol/messages/sync_group.h"
@@ -296,6 +297,11 @@ const Case kCases[] = {
     {"ProveLeaves",
      [](Wire* wire) {
          return request_error(wire, protocol::ProveLeavesRequest{.topic = kTopic, .partition = 0});
+     },
+     kNoTopic},
+    {"ReadCommitIndex",
+     [](Wire* wire) {
+         return request_error(wire, protocol::ReadCommitIndexRequest{.topic = kTopic});
      },
      kNoTopic},
     {"ForgetKeys",

@@ -278,6 +278,12 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kDescribeTopicPartitions,
      .handler = handle_describe_topic_partitions,
      .on_topics = Operation::kDescribe},
+    {.key = ApiKey::kReadCommitIndex,
+     .handler = handle_read_commit_index,
+     .byte_quota = ByteQuota::kConsumer,
+     .on_topics = Operation::kRead,
+     .limits = "DLog extension, advertised only to DLog clients. Returns the commit timestamps of "
+               "a partition's batches and transactions."},
     {.key = ApiKey::kExportSecrets,
      .handler = handle_export_secrets,
      .is_always_audited = true,
@@ -306,8 +312,8 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kListRanges,
      .handler = handle_list_ranges,
      .on_topics = Operation::kRead,
-     .limits = "DLog extension, advertised only to DLog clients. Lists the offset ranges that one "
-               "SQL statement reads."},
+     .limits = "DLog extension, advertised only to DLog clients. Lists the offset ranges of "
+               "partitions, or their cuts at a snapshot."},
     {.key = ApiKey::kProveRecord,
      .handler = handle_prove_record,
      .byte_quota = ByteQuota::kConsumer,

@@ -24,6 +24,7 @@ port::Task<Response> handle_delete_records(Request request);
 port::Task<Response> handle_describe_log_dirs(Request request);
 port::Task<Response> handle_describe_producers(Request request);
 port::Task<Response> handle_list_ranges(Request request);
+port::Task<Response> handle_read_commit_index(Request request);
 port::Task<Response> handle_prove_record(Request request);
 port::Task<Response> handle_prove_leaves(Request request);
 port::Task<Response> handle_rotate_log_key(Request request);
