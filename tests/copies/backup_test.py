@@ -1,5 +1,6 @@
 """dlog backup, with real nodes and real kills."""
 
+import datetime
 import json
 import os
 import pathlib
@@ -63,6 +64,30 @@ def load(node, topic: str, megabytes: int, partitions: int = 2) -> None:
 def stored(node, topic: str, partition: int) -> list:
     with wire.Connection(node.port) as connection:
         return connection.read_all(topic, partition)
+
+
+def iso(ms: int) -> str:
+    return datetime.datetime.fromtimestamp(ms // 1000, datetime.UTC).strftime("%FT%T") + f".{ms % 1000:03}Z"
+
+
+def boundary() -> str:
+    """Returns a time that separates earlier commits from later ones."""
+    ms = time.time_ns() // 1_000_000 + 1
+    eventually(lambda: time.time_ns() // 1_000_000 > ms, "the millisecond has passed")
+    return iso(ms)
+
+
+def restore_notes(node, *words) -> str:
+    command = [BINARY, "backup", "restore", *words, "-b", node.bootstrap]
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stderr
+
+
+def transactional(node, name: str, topic: str) -> confluent_kafka.Producer:
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": name})
+    producer.init_transactions(PATIENCE_S)
+    producer.list_topics(topic, PATIENCE_S)
+    producer.begin_transaction()
+    return producer
 
 
 def write_transactions(node, topic: str, now_ms: int) -> None:
@@ -224,6 +249,7 @@ def test_a_log_with_very_high_offsets_is_restored(node, tmp_path):
     (partition,) = manifest["topics"][0]["partitions"]
     (segment,) = partition["segments"]
     file = tmp_path / segment["file"]["name"]
+    partition["commit_index"] = []
 
     def move_to(offset: int) -> None:
         file.write_bytes(offset.to_bytes(8) + file.read_bytes()[8:])
@@ -239,34 +265,156 @@ def test_a_log_with_very_high_offsets_is_restored(node, tmp_path):
     assert dlog(node, "consume", "higher", "--format", r"%o %v") == f"{300 << 30} old"
 
 
-def test_a_restore_to_a_time_has_the_rows_of_sql_at_that_time(node, tmp_path):
+def test_a_restore_to_a_time_goes_by_commit_timestamps(node, tmp_path):
+    def values(topic: str) -> list[str]:
+        return sorted(dlog(node, "consume", topic, "--isolation", "read_committed").split())
+
+    dlog(node, "topic", "create", "moved", "--partitions", 2)
+    now = int(time.time() * 1000)
+    producer = transactional(node, "mover", "moved")
+    producer.produce("moved", "future", partition=0, timestamp=now + 1_800_000)
+    producer.flush(PATIENCE_S)
+    dlog(node, "produce", "moved", "--partition", 0, text="plain\n")
+    during = boundary()
+    first = backup(node, "create", tmp_path, "moved")
+    assert first["snapshot"] >= during
+    producer.produce("moved", "old", partition=1, timestamp=now - 1_800_000)
+    producer.commit_transaction(PATIENCE_S)
+    after = boundary()
+    dlog(node, "produce", "moved", "--partition", 1, text="later\n")
+    second = backup(node, "create", tmp_path, "moved")
+    assert second["new_bytes"] < second["bytes"]
+    whole = ["future", "old", "plain"]
+    cases = [(first, [], ["plain"]), (second, ["--to", during], ["plain"]), (second, ["--to", after], whole),
+             (second, [], sorted([*whole, "later"]))]
+    for i, (made, words, expected) in enumerate(cases):
+        for _ in range(2):
+            assert restore_notes(node, tmp_path, "moved", "--backup", made["id"], *words, "--as", f"moved{i}") == ""
+        assert values(f"moved{i}") == expected
+    # The restored topic got its records after that time, so only their own timestamps describe its history.
+    backup(node, "create", tmp_path, "moved3")
+    assert "no commit timestamps" in restore_notes(node, tmp_path, "moved3", "--to", after, "--as", "moved4")
+    assert values("moved4") == ["old"]
+
+
+def test_a_commit_index_in_files_is_saved_and_a_corrupt_one_fails_no_backup(node, tmp_path):
+    dlog(node, "topic", "create", "sealed", "--partitions", 1)
+    long = transactional(node, "long", "sealed")
+    long.produce("sealed", "long")
+    long.flush(PATIENCE_S)
+    plain = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "linger.ms": 0})
+    times = {}
+    for count in range(1, 701):
+        plain.produce("sealed", "plain")
+        plain.flush(PATIENCE_S)
+        if count in (100, 690):
+            times[count] = boundary()
+    long.commit_transaction(PATIENCE_S)
+    times[701] = boundary()
+    (directory,) = node.data.glob("topics/sealed/0-*")
+    file = directory / f"{0:020}.commitindex"
+    eventually(file.exists, "the index is sealed")
+    backup(node, "create", tmp_path / "intact", "sealed")
+    for count, at in times.items():
+        backup(node, "restore", tmp_path / "intact", "--to", at, "sealed", "--as", f"at{count}")
+        assert len(records(node, f"at{count}")) == count
+    file.write_bytes(bytes(file.stat().st_size))
+    backup(node, "create", tmp_path / "lost", "sealed")
+    words = ["restore", tmp_path / "lost", "sealed", "--as", "unsealed", "--to"]
+    assert "nearest exact time" in dlog(node, "backup", *words, times[100], code=1)
+    backup(node, *words, times[690])
+    assert len(records(node, "unsealed")) == 690
+
+
+def test_a_restore_by_record_time_reports_divided_transactions(node, tmp_path):
     dlog(node, "topic", "create", "timed", "--partitions", 2)
     start = int(time.time() * 1000) - 60_000
     write_transactions(node, "timed", start)
     # Markers have the broker's time, so only the first transaction can be cut by the records' own times.
-    times = [start - 1, start + 4, start + 100, int(time.time() * 1000)]
+    times = [iso(start - 1), iso(start + 4), boundary()]
     backup(node, "create", tmp_path, "timed")
     counts = []
-    for i, ms in enumerate(times):
-        at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}Z"
+    for i, at in enumerate(times):
         for _ in range(2):
-            # The second time divides a transaction.
-            dlog(node, "backup", "restore", tmp_path, "timed", "--to", at, "--as", f"timed{i}", code=int(i == 1))
-        select = "SELECT _partition, _offset, _timestamp, _key, _value FROM {} ORDER BY 1, 2"
-        expected = rows(node, select.format(f"timed AT (TIMESTAMP => '{at}')"))
-        assert rows(node, select.format(f"timed{i}")) == expected
+            words = ["timed", "--to", at, "--record-time", "--as", f"timed{i}"]
+            dlog(node, "backup", "restore", tmp_path, *words, code=int(i == 1))
         counts.append(len(records(node, f"timed{i}")))
-    assert counts == [0, 5, 10, 40]
-    assert "exists" in dlog(node, "backup", "restore", tmp_path, "timed", "--to", "-1h", "--as", "timed3", code=1)
+    assert counts == [0, 5, 40]
+    assert "exists" in dlog(node, "backup", "restore", tmp_path, "timed", "--to", "-1h", "--as", "timed2", code=1)
+
+
+def test_a_restore_to_a_compacted_time_needs_a_backup_from_before_the_compaction(node, tmp_path):
+    settings = ["-c", "cleanup.policy=compact", "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0"]
+    dlog(node, "topic", "create", "cleaned", "--partitions", 1, *settings)
+    dlog(node, "produce", "cleaned", "-K", ":", text="ann:old\n")
+    then = boundary()
+    backup(node, "create", tmp_path / "early", "cleaned")
+
+    def is_compacted() -> bool:
+        dlog(node, "produce", "cleaned", "-K", ":", text="ann:new\n")
+        return "old" not in dlog(node, "consume", "cleaned")
+
+    eventually(is_compacted, "compaction removes the old value")
+    words = ["cleaned", "--to", then, "--as", "uncleaned"]
+    backup(node, "create", tmp_path / "late", "cleaned")
+    assert "compaction had removed" in dlog(node, "backup", "restore", tmp_path / "late", *words, code=1)
+    assert "uncleaned" not in dlog(node, "topic", "list")
+    # An incremental backup keeps the old files.
+    latest = backup(node, "create", tmp_path / "early", "cleaned")
+    backup(node, "restore", tmp_path / "early", *words, "--backup", latest["id"])
+    assert dlog(node, "consume", "uncleaned") == "old\n"
+
+
+def test_a_backup_without_a_snapshot_is_restored_by_record_time_and_can_be_continued(node, tmp_path):
+    dlog(node, "topic", "create", "legacy", "--partitions", 1)
+    dlog(node, "produce", "legacy", text="one\n")
+    then = boundary()
+    dlog(node, "produce", "legacy", text="two\n")
+    backup(node, "create", tmp_path, "legacy")
+    (path,) = tmp_path.glob("backups/*")
+    manifest = json.loads(path.read_text()) | {"dlog_backup": 1}
+    (partition,) = manifest["topics"][0]["partitions"]
+    del manifest["blake3"], manifest["snapshot"], partition["cut"], partition["commit_index"]
+    del partition["segments"][0]["compacted_end"]
+    path.write_bytes(with_checksum(json.dumps(manifest)[1:].encode()))
+    assert "no commit timestamps" in restore_notes(node, tmp_path, "legacy", "--to", then, "--as", "legacy1")
+    made = backup(node, "create", tmp_path, "legacy")
+    assert len(list(tmp_path.glob("data/*/legacy/0/*.log"))) == 1
+    assert restore_notes(node, tmp_path, "legacy", "--backup", made["id"], "--to", then, "--as", "legacy2") == ""
+    assert dlog(node, "consume", "legacy1") == dlog(node, "consume", "legacy2") == "one\n"
+
+
+def test_a_restore_does_not_guess_between_the_backups_of_two_clusters(node, tmp_path):
+    saved = tmp_path / "saved"
+    dlog(node, "topic", "create", "visits", "--partitions", 1)
+    lost = backup(node, "create", saved, "visits")
+    with Node(tmp_path / "new", {"cores": "1"}) as new:
+        backup(new, "create", saved)
+        assert lost["cluster"] in dlog(new, "backup", "restore", saved, code=1)
+        assert lost["cluster"] in dlog(None, "backup", "list", saved)
+        assert "no backup here" in dlog(new, "backup", "restore", saved, "--cluster", "other", code=1)
+        assert backup(new, "restore", saved, f"--cluster={lost['cluster']}")["backups"] == [lost["id"]]
+
+
+def test_a_foreign_key_of_a_restored_table_holds_or_is_reported(node, tmp_path):
+    rows(node, "CREATE TABLE payers (id INT PRIMARY KEY); INSERT INTO payers VALUES (1), (2)")
+    rows(node, "CREATE TABLE bills (id INT PRIMARY KEY, payer INT REFERENCES payers); INSERT INTO bills VALUES (1, 1)")
+    backup(node, "create", tmp_path / "narrow", "bills")
+    backup(node, "create", tmp_path / "wide", "bills", "payers")
+    rows(node, "DROP TABLE bills")
+    assert "ADD CONSTRAINT" in dlog(node, "backup", "restore", tmp_path / "narrow", "bills", code=1)
+    backup(node, "restore", tmp_path / "wide", "bills")
+    rows(node, "INSERT INTO bills VALUES (2, 2)")
+    assert "foreign key" in dlog(node, "sql", "-c", "DELETE FROM payers WHERE id = 1", code=1)
+    rows(node, "DROP TABLE bills")
+    rows(node, "DELETE FROM payers WHERE id = 1")
+    assert "(payer)=(1)" in dlog(node, "backup", "restore", tmp_path / "wide", "bills", code=1)
 
 
 def test_an_open_transaction_keeps_no_committed_record_out(node, tmp_path):
     dlog(node, "topic", "create", "held", "--partitions", 2)
-    early, late = (confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": i}) for i in "el")
+    early, late = (transactional(node, name, "held") for name in "el")
     for producer, value, partitions in (early, "committed", [0, 1]), (late, "open", [0]):
-        producer.init_transactions(PATIENCE_S)
-        producer.list_topics("held", PATIENCE_S)
-        producer.begin_transaction()
         for partition in partitions:
             producer.produce("held", value, partition=partition)
         producer.flush(PATIENCE_S)
@@ -280,24 +428,25 @@ def test_an_open_transaction_keeps_no_committed_record_out(node, tmp_path):
     assert records(node, "held2") == records(node, "held")
 
 
-def test_a_restore_to_a_time_repeats_no_refresh_and_names_what_it_cannot_undo(node, tmp_path):
+@pytest.mark.parametrize("options", [[], ["--record-time"]])
+def test_a_restore_to_a_time_repeats_no_refresh_and_names_what_it_cannot_undo(node, tmp_path, options):
     rows(node, "CREATE TABLE fed (n INT) WITH (partitions = 1); CREATE TABLE emptied AS SELECT 1 AS n")
     rows(node, "CREATE CONTINUOUS QUERY feed INTO feeds AS SELECT n FROM fed")
     backup(node, "create", tmp_path, "feed", "emptied", "--dependencies")
     # The row is older than the time of the restore, and the refresh that writes it is younger.
     rows(node, "INSERT INTO fed (n, _timestamp) VALUES (1, now() - INTERVAL 1 MINUTE)")
     rows(node, "REFRESH CONTINUOUS QUERY feed")
-    ms = int(rows(node, "SELECT epoch_ms(max(_timestamp)) - 1 FROM feed").splitlines()[1])
-    at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}Z"
+    at = iso(int(rows(node, "SELECT epoch_ms(max(_timestamp)) - 1 FROM feed").splitlines()[1]))
     rows(node, "TRUNCATE emptied")
     backup(node, "create", tmp_path, "feed", "emptied", "--dependencies")
     assert "each row" in dlog(owner(node), "backup", "restore", tmp_path, "feed", "--as", "feed2", code=1)
     dlog(node, "topic", "delete", "feed", "feeds", "fed", "emptied")
-    command = [BINARY, "backup", "restore", tmp_path, "--to", at, "-b", owner(node).bootstrap]
+    command = [BINARY, "backup", "restore", tmp_path, "--to", at, *options, "-b", owner(node).bootstrap]
     ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
     assert ran.returncode == 1 and "emptied lost records since backup" in ran.stderr, ran
     rows(node, "REFRESH CONTINUOUS QUERY feed")
     assert len(records(node, "feeds")) == 1
+    dlog(node, "topic", "delete", "feed", "feeds", "fed", "emptied")
 
 
 def test_other_programs_read_a_backup(node, tmp_path):
@@ -400,7 +549,7 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         return lambda data: data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
 
     def newer(data: bytes) -> bytes:
-        return with_checksum(data.split(b"\n", 2)[2].replace(b'"dlog_backup": 1', b'"dlog_backup": 2'))
+        return with_checksum(data.split(b"\n", 2)[2].replace(b'"dlog_backup": 2', b'"dlog_backup": 3'))
 
     cases = [
         (segment, flip(5000), "is corrupt: at byte 0"),
@@ -409,7 +558,7 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         (segment, lambda data: data[: len(data) // 2], "fewer than the expected"),
         (segment, lambda data: data + b"x", "more than the expected"),
         (manifest, flip(200), "checksum mismatch"),
-        (manifest, newer, "has format 2"),
+        (manifest, newer, "has format 3"),
         (segment, None, "is missing"),
     ]
     copy = tmp_path / "copy"

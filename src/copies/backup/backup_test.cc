@@ -5,9 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "backup/ending.h"
 #include "backup/incremental.h"
 #include "backup/manifest.h"
-#include "backup/point_in_time.h"
+#include "backup/record_time.h"
 #include "backup/selection.h"
 #include "backup/source.h"
 #include "record/builder.h"
@@ -37,10 +38,26 @@ FileSizes sizes_of(const SavedPartition& saved) {
     return sizes;
 }
 
+IndexFile index_of(std::int64_t first, std::int64_t end) {
+    return {.file = {"data/x/t/0/" + storage::commit_file_name(Offset(first)), 40},
+            .first = Offset(first),
+            .end = Offset(end),
+            .latest = HybridTime(end)};
+}
+
 Manifest example() {
     Manifest manifest{.id = make_id(kNow, 0xabcdef), .started_at = kNow, .written_at = kNow};
     manifest.topics.push_back({.definition = {.name = "t", .id = {1, 2}, .partition_count = 1},
                                .partitions = {partition_of({segment_of(0, 5), segment_of(5, 9)})}});
+    manifest.snapshot_time = last_hybrid_time_in(kNow);
+    SavedPartition& saved = manifest.topics[0].partitions[0];
+    saved.segments[0].compacted_end = Offset{4};
+    saved.index = {index_of(0, 6), index_of(6, 9)};
+    saved.cut = {.time = manifest.snapshot_time,
+                 .end = saved.end,
+                 .first_open = Offset{2},
+                 .excluded = {{Offset{2}, ProducerId{7}}},
+                 .committed = {{ProducerId{8}, Offset{3}, Offset{11}, HybridTime{5}}}};
     manifest.groups.push_back({"g \"1\"", {{"t", 0, Offset{7}, "note"}}});
     return manifest;
 }
@@ -70,7 +87,10 @@ TEST_CASE("a manifest is read as it was written, and not with any bit flipped") 
 }
 
 TEST_CASE("a manifest with a right checksum is still checked") {
-    CHECK(rejection_of("\"dlog_backup\": 1", "\"dlog_backup\": 2").starts_with("has format 2"));
+    CHECK(rejection_of("\"dlog_backup\": 2", "\"dlog_backup\": 3").starts_with("has format 3"));
+    CHECK(rejection_of("\"snapshot\"", "\"other\"").contains("\"snapshot\""));
+    CHECK(rejection_of("\"first\":6", "\"first\":7").contains("\"first\""));
+    CHECK(rejection_of("\"end\":9,\"latest\"", "\"end\":8,\"latest\"").contains("commit_index"));
     CHECK(rejection_of("data/x/t", "data/../..").contains("\"name\""));
     CHECK(rejection_of("data/x/t", "backups").contains("\"name\""));
     CHECK(rejection_of("\"first\":5,\"end\"", "\"first\":4,\"end\"").contains("\"first\""));
@@ -92,6 +112,28 @@ TEST_CASE("an increment drops segments that retention has passed, and those behi
     sizes[saved.segments[1].file.name] -= 1;
     CHECK(reusable_part(saved, Offset{0}, sizes, false).end == Offset{5});
     CHECK(reusable_part(saved, Offset{0}, sizes, /*is_compacted=*/true).end == Offset{0});
+}
+
+TEST_CASE("an increment reuses the index files of the reused offsets, and no cut") {
+    const SavedPartition saved = example().topics[0].partitions[0];
+    FileSizes sizes = sizes_of(saved);
+    CHECK(reusable_part(saved, Offset{5}, sizes, false).index == saved.index);
+    CHECK(!reusable_part(saved, Offset{5}, sizes, false).cut);
+    CHECK(reusable_part(saved, Offset{6}, sizes, false).index == std::vector{index_of(6, 9)});
+    sizes.erase(saved.index[0].file.name);
+    CHECK(reusable_part(saved, Offset{0}, sizes, false).index.empty());
+    sizes = sizes_of(saved);
+    sizes.erase(saved.segments[1].file.name);
+    CHECK(reusable_part(saved, Offset{0}, sizes, false).index.empty());
+}
+
+TEST_CASE("a cut may lack versions if its stable end is below a segment's GC threshold") {
+    SavedPartition saved = partition_of({segment_of(0, 5), segment_of(5, 9)});
+    saved.segments[1].compacted_end = Offset{8};
+    CHECK(!may_lack_versions(saved, {.end = Offset{5}}));
+    CHECK(may_lack_versions(saved, {.end = Offset{7}}));
+    CHECK(!may_lack_versions(saved, {.end = Offset{8}}));
+    CHECK(may_lack_versions(saved, {.end = Offset{9}, .excluded = {{Offset{7}, ProducerId{1}}}}));
 }
 
 TEST_CASE("many small segments at the end are fetched again") {
@@ -148,7 +190,7 @@ Buffer marker_at(std::int64_t offset, std::int64_t producer, bool is_commit) {
 
 Ending ending_at(std::int64_t time, const std::vector<Buffer>& log, std::int64_t start = 0) {
     const Offset end = record::read_batch_header(log.back().view())->next_offset();
-    CutFinder finder({.start = Offset(start), .end = end}, Timestamp{time});
+    RecordTimeFinder finder({.start = Offset(start), .end = end}, Timestamp{time});
     for (const Buffer& batch : log) REQUIRE(finder.take(batch.view()).has_value());
     return finder.finish();
 }
@@ -178,7 +220,24 @@ TEST_CASE("transactions that are open at the time end as they did later") {
     }
     CHECK(commits == std::vector{true, false, false});
     CHECK(ending.end == Offset{6});
-    CHECK(ending.divided_transactions == 1);
+    CHECK(ending.may_divide_transaction);
+}
+
+TEST_CASE("at a cut, excluded transactions are aborted and the other open ones are committed") {
+    const std::vector log = {data_at(0, {10}, 1),   data_at(1, {10}, 2), data_at(2, {10}, 3),
+                             marker_at(3, 3, true), data_at(4, {999}),   marker_at(5, 1, true),
+                             marker_at(6, 2, true), data_at(7, {10}, 4)};
+    EndingBuilder builder({.start = Offset{0}, .end = Offset{8}},
+                          {.end = Offset{5}, .excluded = {{Offset{0}, ProducerId{1}}}});
+    for (const Buffer& batch : log) REQUIRE(builder.take(batch.view()).has_value());
+    const Ending ending = builder.finish();
+    CHECK(ending.whole_end == Offset{5});
+    CHECK(ending.end == Offset{7});
+    REQUIRE(ending.tail.size() == 2);
+    CHECK(record::read_end_marker(ending.tail[0].view()) ==
+          record::EndMarker{.producer_id = ProducerId{1}});
+    CHECK(record::read_end_marker(ending.tail[1].view()) ==
+          record::EndMarker{.producer_id = ProducerId{2}, .is_commit = true});
 }
 
 TEST_CASE("a pattern chooses whole names, and has to find one") {

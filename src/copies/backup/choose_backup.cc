@@ -1,6 +1,7 @@
 #include "backup/choose_backup.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -45,6 +46,11 @@ Result<void> merge(Manifest& into, Manifest other) {
     into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
     into.unselected.merge(other.unselected);
     into.incomplete.merge(other.incomplete);
+    if (into.snapshot_time == HybridTime{} || other.snapshot_time == HybridTime{}) {
+        into.snapshot_time = {};
+        into.started_at = std::min(into.started_at, other.started_at);
+    }
+    into.snapshot_time = std::min(into.snapshot_time, other.snapshot_time);
     if (!into.state) into.state = std::move(other.state);
     return {};
 }
@@ -58,8 +64,14 @@ std::vector<std::string> unread_topics(const Manifest& manifest, const Selection
     return selection.among(std::move(names));
 }
 
+/// Returns the time up to which the backup has all writes.
+Timestamp covered_time(const Manifest& manifest) {
+    const bool has_snapshot = manifest.snapshot_time > HybridTime{};
+    return has_snapshot ? timestamp_of(manifest.snapshot_time) : manifest.started_at;
+}
+
 Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
-                                std::vector<std::string> ids) {
+                                std::vector<std::string> ids, bool has_time) {
     Chosen chosen;
     for (const std::string& id : ids) {
         DLOG_CO_TRY_ASSIGN(const Listed listed, find_backup(all, id));
@@ -70,6 +82,13 @@ Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
             DLOG_CO_TRY(merge(chosen.manifest, std::move(manifest)));
         }
         chosen.ids.push_back(listed.id);
+    }
+    if (ids.size() > 1 && !has_time) {
+        at.observer.noted(
+            "the backups are of different times, so a transaction may be restored in "
+            "only some partitions; --to " +
+            utc_text(Timestamp{covered_time(chosen.manifest).ms - 1}) +
+            " restores all partitions to one time");
     }
     co_return chosen;
 }
@@ -97,6 +116,7 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
                 manifest.error().hint = "--backup ID selects another backup";
             co_return unexpected(manifest.error());
         }
+        if (!manifest->cluster_id.starts_with(options->cluster)) continue;
         const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
         if (!names) {
             if (const auto unread = unread_topics(*manifest, options->selection); !unread.empty()) {
@@ -113,8 +133,33 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
         if (!narrower) narrower = std::move(chosen);
     }
     if (narrower) co_return *std::move(narrower);
+    if (!first_rejection) {
+        co_return failed("no backup here is of cluster " + printable(options->cluster),
+                         "`dlog backup list DESTINATION --json` shows the cluster ids");
+    }
     co_return failed(first_rejection->text + ", and no other backup here matches",
                      "`dlog backup list DESTINATION ID` shows the topics of a backup");
+}
+
+/// Fails if backups of several clusters match. The newest backup is then no safe default: it may be
+/// a scheduled one of the empty cluster that has replaced a lost one.
+Task<Result<void>> check_one_cluster(Destination at, std::vector<Listed> all,
+                                     const RestoreOptions* options) {
+    std::map<std::string, std::string> newest;
+    for (const Listed& listed : all) {
+        const auto manifest = co_await read_manifest(at, listed);
+        if (!manifest || !manifest->cluster_id.starts_with(options->cluster)) continue;
+        if (!options->selection.choose(topic_names(*manifest), "")) continue;
+        const std::size_t count = manifest->topics.size();
+        newest[manifest->cluster_id] =
+            listed.id + ", has " + std::to_string(count) + (count == 1 ? " topic" : " topics");
+    }
+    if (newest.size() < 2) co_return {};
+    std::string text = "nothing was restored, because there are backups of several clusters:";
+    for (const auto& [cluster, backup] : newest) {
+        text += "\n  cluster " + printable(cluster) + ": its newest backup, " + backup;
+    }
+    co_return failed(text, "select one with --cluster ID or --backup ID");
 }
 
 /// Describes a change to a topic between two backups that a point-in-time restore cannot undo.
@@ -169,8 +214,10 @@ std::vector<std::string> topic_names(const Manifest& manifest) {
 
 Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options) {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await list_finished(at));
-    auto read = options->backups.empty() ? read_best(at, all, options)
-                                         : read_named(at, all, options->backups);
+    if (options->backups.empty()) DLOG_CO_TRY(co_await check_one_cluster(at, all, options));
+    auto read = options->backups.empty()
+                    ? read_best(at, all, options)
+                    : read_named(at, all, options->backups, options->time.has_value());
     DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await std::move(read));
     if (options->selection.is_all() && chosen.manifest.scope.starts_with("cluster without ")) {
         at.observer.noted("backup " + chosen.manifest.id + " covers the " + chosen.manifest.scope +
@@ -184,9 +231,9 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
         chosen.manifest.incomplete.contains(kGroupOffsetsTopic)) {
         chosen.shortfalls.emplace_back("the backup could not read the consumer group offsets");
     }
-    if (options->time && *options->time > chosen.manifest.started_at) {
+    if (options->time && *options->time > covered_time(chosen.manifest)) {
         chosen.shortfalls.push_back(
-            "the backup started at " + utc_text(chosen.manifest.started_at) +
+            "the backup started at " + utc_text(covered_time(chosen.manifest)) +
             ", so it lacks the records that were written between then and " +
             utc_text(*options->time));
     } else if (options->time) {

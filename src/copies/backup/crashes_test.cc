@@ -12,14 +12,18 @@
 #include "backup/create.h"
 #include "backup/prune.h"
 #include "backup/restore.h"
+#include "backup/saved_index.h"
 #include "backup/source.h"
 #include "backup/verify.h"
+#include "backup/written_ranges.h"
+#include "base/time_text.h"
 #include "broker/testing_nodes.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
 #include "client/producer/producer.h"
 #include "client/producer/transactions.h"
 #include "objects/directory.h"
+#include "record/end_marker.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -91,7 +95,7 @@ Task<bool> write_records(Tool* tool, int transactions) {
 Task<std::string> describe(Tool* tool, std::string topic) {
     std::vector<backup::SavedTopic> asked(1);
     asked[0] = {{.name = topic}, {{.number = kPartitions - 1}}};
-    auto ranges = co_await backup::read_ranges(tool->cluster, &asked);
+    auto ranges = co_await backup::read_written_ranges(tool->cluster, &asked);
     if (!ranges) co_return ranges.error().text;
     std::string text;
     for (const auto& [partition, range] : ranges->of[topic]) {
@@ -110,6 +114,35 @@ Task<std::string> describe(Tool* tool, std::string topic) {
         co_await fetcher.close();
     }
     co_return text;
+}
+
+/// Returns the number of committed transactions of `write_records`, which must be complete in all
+/// partitions.
+Task<int> count_transactions(Tool* tool, std::string topic) {
+    std::set<int> counts;
+    for (std::int32_t partition = 0; partition < kPartitions; ++partition) {
+        const auto range = co_await backup::read_range(tool->cluster, topic, partition);
+        REQUIRE(range.has_value());
+        client::Fetcher fetcher(tool->cluster, backup::fetcher_config(1 << 20));
+        fetcher.assign(topic, partition, range->start);
+        int committed = 0;
+        int open = 0;
+        while (fetcher.position(topic, partition) < range->end) {
+            const auto fetched = co_await backup::fetch_next(tool->cluster, fetcher, topic);
+            REQUIRE((fetched && !fetched->error));
+            for (const ByteView batch : fetched->batches) {
+                const auto marker = record::read_end_marker(batch);
+                if (marker && marker->is_commit) committed += open;
+                open = marker ? 0 : open + record::read_batch_header(batch)->record_count;
+            }
+        }
+        co_await fetcher.close();
+        CHECK(open == 0);
+        counts.insert(committed);
+    }
+    CHECK(counts.size() == 1);
+    CHECK(*counts.begin() % 2 == 0);
+    co_return *counts.begin() / 2;
 }
 
 struct Site {
@@ -183,6 +216,17 @@ struct Site {
     Task<backup::Result<backup::Restored>> restore(backup::RestoreOptions options = {}) {
         return backup::restore(tool().at, tool().cluster, std::move(options));
     }
+    /// Restores the verified topic under a new name, and counts its transactions.
+    int count_restored(backup::RestoreOptions options) {
+        const std::string name = "copy" + std::to_string(++copies);
+        options.selection.topics = {"proven"};
+        options.new_name = name;
+        CHECK(succeed(restore(std::move(options))).shortfalls.empty());
+        const int count = ask(count_transactions(&user(), name));
+        REQUIRE(ask(client::delete_topics(user().cluster, {name}, user().deadline())));
+        return count;
+    }
+    Timestamp wall_now() { return host.ports().clock.wall_now(); }
     backup::Report verify() { return succeed(backup::verify(tool().at, {})); }
 
     /// Runs the task for `steps` simulator effects. If it has not finished by then, the tool is
@@ -215,6 +259,7 @@ struct Site {
 
     Nodes nodes;
     sim::Host& host;
+    int copies = 0;
 };
 
 /// DLOG_BACKUP_SEEDS=N runs more seeds. Each shifts the kills by one step.
@@ -312,6 +357,90 @@ TEST_CASE("nodes crash during a create and a restore, while a producer writes") 
         if (!has_ended_well(site.finish(restoring))) site.succeed(site.restore());
         CHECK(site.logs() == before);
     }
+}
+
+TEST_CASE("incremental backups at any moment of a transaction restore it whole or not at all") {
+    Site site(1);
+    bool has_late_marker = false;
+    int previous = 8;
+    const auto writing = site.start(site.nodes.client, write_records(&site.user(), 60));
+    std::vector<std::shared_ptr<std::optional<backup::Result<backup::Created>>>> backups;
+    while (!writing->has_value() && backups.size() < 16) {
+        backups.push_back(site.start(site.host, site.create()));
+        site.nodes.world.run_for(milliseconds(23));
+    }
+    site.finish(writing);
+    std::map<HybridTime, std::string> ids;
+    for (const auto& running : backups) {
+        const auto created = site.finish(running);
+        REQUIRE_MESSAGE(created.has_value(), (created ? "" : created.error().text));
+        ids[created->manifest.snapshot_time] = created->manifest.id;
+        for (const auto& saved : created->manifest.find("proven")->partitions) {
+            REQUIRE(saved.cut.has_value());
+            has_late_marker |= !saved.cut->committed.empty();
+        }
+    }
+    for (const auto& [time, id] : ids) {
+        const int count = site.count_restored({.backups = {id}});
+        CHECK(count >= std::exchange(previous, count));
+    }
+    CHECK(has_late_marker);
+    site.succeed(site.create());
+    CHECK(site.count_restored({}) == 48);
+    CHECK(site.verify().findings.empty());
+}
+
+TEST_CASE("a restore to any time has whole transactions, from any later backup") {
+    Site site(1);
+    const auto writing = site.start(site.nodes.client, write_records(&site.user(), 9));
+    const backup::Manifest early = site.succeed(site.create()).manifest;
+    site.finish(writing);
+    const backup::Manifest last = site.succeed(site.create()).manifest;
+    const std::string& late = last.id;
+    // A commit's own millisecond rarely includes its markers.
+    std::map<Timestamp, int> expected;
+    int committed = 0;
+    for (const backup::IndexFile& file : last.find("proven")->partitions[0].index) {
+        const auto page = site.succeed(backup::read_index_file(site.tool().at, file));
+        for (const storage::CommitTransaction& one : page.transactions) {
+            if (one.commit_time == HybridTime{}) continue;
+            const Timestamp time = backup::timestamp_of(one.commit_time);
+            expected.emplace(Timestamp{time.ms - 1}, committed);
+            expected[time] = ++committed;
+        }
+    }
+    CHECK(committed == 14);
+    for (const auto& [time, count] : expected) {
+        CHECK(site.count_restored({.backups = {late}, .time = time}) == count);
+    }
+    const Timestamp time{backup::timestamp_of(early.snapshot_time).ms - 1};
+    CHECK(site.count_restored({.backups = {early.id}, .time = time}) ==
+          site.count_restored({.backups = {late}, .time = time}));
+    CHECK(!site.tool().notes.contains("no commit timestamps"));
+}
+
+TEST_CASE("a restore into a gap writes nothing, and names the nearest times that work") {
+    Site site(1);
+    site.nodes.world.run_for(seconds(20));
+    const Timestamp lost{site.wall_now().ms + 100};
+    site.write(2);
+    for (const std::int32_t node : {1, 2, 3}) site.nodes.world.crash(site.nodes.host(node));
+    site.nodes.world.run_for(seconds(10));
+    for (const std::int32_t node : {1, 2, 3}) site.nodes.world.restart(site.nodes.host(node));
+    site.nodes.wait_for_all();
+    CHECK(site.succeed(site.create()).shortfalls.empty());
+    const backup::Selection proven{.topics = {"proven"}};
+    const auto rejected =
+        site.run(site.restore({.selection = proven, .time = lost, .new_name = "b"}));
+    REQUIRE(!rejected);
+    CHECK(site.ask(transfer::list_topics(site.user().cluster, site.user().deadline())) == kTopics);
+    const std::string& hint = rejected.error().hint;
+    std::vector<int> counts;
+    for (std::size_t at = 0; (at = hint.find("--to 2", at)) != std::string::npos; ++at) {
+        const Timestamp time{*parse_rfc3339(hint.substr(at + 5, utc_text(lost).size()))};
+        counts.push_back(site.count_restored({.time = time}));
+    }
+    CHECK(counts == std::vector{8, 10});
 }
 
 TEST_CASE("records go on moving after their leader has lost power for good") {
@@ -475,8 +604,11 @@ TEST_CASE("a flipped bit in any file is named, and nothing is restored") {
         CHECK(report.findings[0].file == file->name);
         const bool is_shared = file->name.starts_with(backup::dir_of(first.manifest.id));
         CHECK(report.findings[0].backups.size() == (is_shared ? 2 : 1));
-        const auto restored = site.run(site.restore());
-        CHECK((!restored && restored.error().text.contains(file->name)));
+        // Only a restore to an earlier time needs the commit index.
+        if (!file->name.ends_with(storage::kCommitFileSuffix)) {
+            const auto restored = site.run(site.restore());
+            CHECK((!restored && restored.error().text.contains(file->name)));
+        }
         REQUIRE(site.host.disk().flip_bit("saved/" + file->name, position, 3));
     }
     CHECK(site.ask(transfer::list_topics(site.user().cluster, site.user().deadline()))->empty());

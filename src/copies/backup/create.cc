@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "backup/background.h"
+#include "backup/ending.h"
 #include "backup/incremental.h"
 #include "backup/source.h"
+#include "backup/written_ranges.h"
 #include "base/joined.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
@@ -107,6 +109,7 @@ class Creator {
     Task<Result<void>> save_job(Job* job);
     void leave_out(const std::string& topic, const Error& error);
     Result<void> remove_failed();
+    void report_compacted();
     Task<Result<void>> choose_base(Job* job);
     Task<Result<void>> announce();
     Task<Result<void>> save_records();
@@ -149,6 +152,7 @@ Task<Result<Created>> Creator::run() {
     DLOG_CO_TRY(co_await announce());
     DLOG_CO_TRY(co_await save_records());
     DLOG_CO_TRY(remove_failed());
+    report_compacted();
     DLOG_CO_TRY(co_await finish());
     co_return Created{.manifest = std::move(manifest_),
                       .written_bytes = saving_.written_bytes,
@@ -288,8 +292,9 @@ Task<Result<void>> Creator::find_ends() {
     co_return {};
 }
 
-/// Reads all offset ranges in one request, so that no transaction is split. A single topic can fail
-/// that request, so it is retried without the topics that are deleted or also fail individually.
+/// Reads all offset ranges at one snapshot, so that no transaction is split. A single topic can
+/// fail that request, so it is retried without the topics that are deleted or also fail
+/// individually.
 Task<Result<void>> Creator::find_ranges() {
     std::vector<SavedTopic> topics = manifest_.topics;
     std::set<std::string> failing;
@@ -305,6 +310,7 @@ Task<Result<void>> Creator::find_ranges() {
         if (std::erase_if(topics, is_apart) == 0) co_return unexpected(ranges.error());
         ranges = co_await read_ranges(cluster_, &topics);
     }
+    manifest_.snapshot_time = ranges->snapshot_time;
     manifest_.has_whole_transactions = ranges->has_whole_transactions && failing.empty();
     std::vector<Job*> apart;
     for (Job& job : jobs_) {
@@ -365,7 +371,7 @@ Task<Result<void>> Creator::attempt_all(Step step) {
 }
 
 Task<Result<void>> Creator::save_job(Job* job) {
-    return save_partition(&saving_, job->topic, job->saved, job->range.end);
+    return save_partition(&saving_, job->topic, job->saved, job->range.end, job->range.cut);
 }
 
 void Creator::leave_out(const std::string& topic, const Error& error) {
@@ -404,8 +410,23 @@ Result<void> Creator::remove_failed() {
     return {};
 }
 
+/// A backup does not hold back the source's log cleaner.
+void Creator::report_compacted() {
+    for (const SavedTopic& topic : manifest_.topics) {
+        for (const SavedPartition& saved : topic.partitions) {
+            if (!saved.cut || !may_lack_versions(saved, *saved.cut)) continue;
+            manifest_.incomplete.insert(topic.definition.name);
+            shortfalls_.push_back(client::partition_text(topic.definition.name, saved.number) +
+                                  " was compacted during the backup, so keys that changed "
+                                  "meanwhile may be missing; " +
+                                  "run the command again, or raise min.compaction.lag.ms");
+        }
+    }
+}
+
 Task<Result<void>> Creator::choose_base(Job* job) {
-    const auto [start, end] = job->range;
+    const Offset start = job->range.start;
+    const Offset end = job->range.end;
     if (start < Offset{0}) co_return failed("the broker does not report its start offset");
     const std::int32_t number = job->saved->number;
     const std::string place = client::partition_text(job->topic->name, number);
@@ -417,6 +438,7 @@ Task<Result<void>> Creator::choose_base(Job* job) {
     for (const auto& [id, earlier] : candidates) {
         if (earlier.start > start || earlier.end > end) continue;
         SavedPartition kept = reusable_part(earlier, start, sizes_, compacts);
+        if (!job->range.cut) kept.index.clear();
         if (!kept.segments.empty()) {
             DLOG_CO_TRY_ASSIGN(
                 const bool is_same,

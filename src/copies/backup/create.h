@@ -30,13 +30,12 @@ struct CreateOptions {
 struct Created {
     Manifest manifest;
     std::uint64_t written_bytes = 0;
-    /// One message for each partition that could not be read. The backup contains the other
-    /// partitions.
+    /// One message for each partition that could not be saved completely.
     std::vector<std::string> shortfalls = {};
 };
 
-/// The cluster's client id must be `transfer::kCopyClientId`. The backup contains every record that
-/// was below its partition's high watermark at the time of the call. After an error or a crash, the
+/// The cluster's client id must be `transfer::kCopyClientId`. The backup contains every write that
+/// was acknowledged before the call. After an error or a crash, the
 /// next call reuses the completed files.
 [[nodiscard]] port::Task<Result<Created>> create(Destination at, client::Cluster& cluster,
                                                  CreateOptions options);

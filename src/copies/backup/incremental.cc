@@ -48,6 +48,13 @@ SavedPartition reusable_part(SavedPartition earlier, Offset start, const FileSiz
     earlier.start = start;
     earlier.end = segments.empty() ? start : segments.back().contents.end();
     earlier.tree.reset();
+    earlier.cut.reset();
+    auto& index = earlier.index;
+    std::erase_if(index, [&](const IndexFile& one) { return one.end <= start; });
+    const auto is_unusable = [&](const IndexFile& one) {
+        return one.end > earlier.end || !is_there(sizes, one.file);
+    };
+    index.erase(std::ranges::find_if(index, is_unusable), index.end());
     return earlier;
 }
 

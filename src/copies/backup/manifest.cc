@@ -13,9 +13,11 @@ namespace {
 
 /// In the pattern, 9 stands for a digit and f for a hexadecimal one.
 constexpr std::string_view kIdPattern = "99999999-999999-999-ffffff";
+constexpr std::int64_t kNsPerMs = 1'000'000;
 
-std::string number(Offset offset) {
-    return std::to_string(offset.value);
+template <class Tag>
+std::string number(StrongId<Tag, std::int64_t> id) {
+    return std::to_string(id.value);
 }
 
 /// Formats a JSON array with one item per line, so that grep and diff work on a manifest.
@@ -38,12 +40,37 @@ std::string leaves_json(const LeafFile& leaves) {
                         {"end", number(leaves.end)}});
 }
 
+std::string index_json(const IndexFile& index) {
+    return json_object({{"file", file_json(index.file)},
+                        {"first", number(index.first)},
+                        {"end", number(index.end)},
+                        {"latest", number(index.latest)}});
+}
+
+std::string cut_json(const std::optional<Cut>& cut) {
+    if (!cut) return "null";
+    const auto excluded_json = [](const storage::TransactionStart& one) {
+        return json_object(
+            {{"producer", number(one.producer_id)}, {"first", number(one.first_offset)}});
+    };
+    const auto committed_json = [](const storage::CommitTransaction& one) {
+        return json_object({{"producer", number(one.producer_id)},
+                            {"first", number(one.first_offset)},
+                            {"marker", number(one.marker_offset)},
+                            {"time", number(one.commit_time)}});
+    };
+    return json_object({{"first_open", number(cut->first_open)},
+                        {"excluded", json_array(cut->excluded, excluded_json)},
+                        {"committed", json_array(cut->committed, committed_json)}});
+}
+
 std::string segment_json(const Segment& segment) {
     const Contents& contents = segment.contents;
     const std::string last = json_object({{"first", number(contents.last.first)},
                                           {"crc", std::to_string(contents.last.crc)},
                                           {"records", std::to_string(contents.last.record_count)},
                                           {"epoch", std::to_string(contents.last.epoch.value)}});
+    const std::optional<Offset> compacted = segment.compacted_end;
     return json_object({{"file", file_json(segment.file)},
                         {"first", number(contents.first)},
                         {"end", number(contents.end())},
@@ -51,6 +78,7 @@ std::string segment_json(const Segment& segment) {
                         {"max_timestamp", std::to_string(contents.time_max.ms)},
                         {"transactions", json_bool(contents.has_transactions)},
                         {"last_batch", last},
+                        {"compacted_end", compacted ? number(*compacted) : "null"},
                         {"leaves", json_array(segment.leaves, leaves_json)}});
 }
 
@@ -66,6 +94,8 @@ std::string partition_json(const SavedPartition& partition) {
                         {"caught_up_at", json_string(utc_text(partition.caught_up_at))},
                         {"caught_up_end", number(partition.caught_up_end)},
                         {"tree", tree_json(partition.tree)},
+                        {"cut", cut_json(partition.cut)},
+                        {"commit_index", lines(partition.index, 6, index_json)},
                         {"early_leaves", lines(partition.early_leaves, 6, leaves_json)},
                         {"segments", lines(partition.segments, 6, segment_json)}});
 }
@@ -107,6 +137,7 @@ void Contents::add(const record::BatchHeader& header) {
 
 std::vector<const File*> SavedPartition::files() const {
     std::vector<const File*> all;
+    for (const IndexFile& one : index) all.push_back(&one.file);
     for (const LeafFile& leaves : early_leaves) all.push_back(&leaves.file);
     for (const Segment& segment : segments) {
         all.push_back(&segment.file);
@@ -133,6 +164,15 @@ const SavedTopic* Manifest::find(std::string_view topic) const {
     return nullptr;
 }
 
+Timestamp timestamp_of(HybridTime time) {
+    return Timestamp{time.value / kNsPerMs};
+}
+
+HybridTime last_hybrid_time_in(Timestamp time) {
+    if (time >= timestamp_of(kHybridTimeMax)) return kHybridTimeMax;
+    return HybridTime((time.ms + 1) * kNsPerMs - 1);
+}
+
 std::string make_id(Timestamp now, std::uint64_t random) {
     std::string id;
     for (const char c : utc_text(now)) {
@@ -155,10 +195,12 @@ std::string with_checksum(std::string_view body) {
 
 std::string manifest_text(const Manifest& manifest) {
     const std::pair<std::string_view, std::string> members[] = {
-        {"dlog_backup", std::to_string(kFormatVersion)},
+        {"dlog_backup",
+         std::to_string(manifest.snapshot_time == HybridTime{} ? 1 : kFormatVersion)},
         {"id", json_string(manifest.id)},
         {"started_at", json_string(utc_text(manifest.started_at))},
         {"written_at", json_string(utc_text(manifest.written_at))},
+        {"snapshot", number(manifest.snapshot_time)},
         {"cluster", json_string(manifest.cluster_id)},
         {"scope", json_string(manifest.scope)},
         {"full", json_bool(manifest.is_full)},

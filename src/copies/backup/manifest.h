@@ -10,17 +10,21 @@
 #include <vector>
 
 #include "backup/error.h"
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "proof/blake3.h"
 #include "record/batch.h"
+#include "storage/timestamps/cut.h"
 #include "transfer/group_offsets.h"
 #include "transfer/merkle_trees.h"
 #include "transfer/topics.h"
 
 namespace dlog::backup {
 
-inline constexpr std::int64_t kFormatVersion = 1;
+/// Version 2 adds the snapshot, which an older reader must not ignore. A backup without one keeps
+/// version 1, so that a cluster can still be downgraded.
+inline constexpr std::int64_t kFormatVersion = 2;
 inline constexpr std::size_t kManifestBytesMax = std::size_t{256} << 20;
 /// Every file in a manifest is under this directory, in the subdirectory of the backup that wrote
 /// it.
@@ -41,6 +45,29 @@ struct LeafFile {
     Offset first;
     Offset end;
     bool operator==(const LeafFile&) const = default;
+};
+
+/// A file with the commit index of the offsets in [first, end).
+struct IndexFile {
+    File file;
+    Offset first;
+    Offset end;
+    /// The timestamp of the last entry.
+    HybridTime latest;
+    bool operator==(const IndexFile&) const = default;
+};
+
+/// A partition at one timestamp. A transaction that is open at `end` had committed by then, unless
+/// it is excluded.
+struct Cut {
+    HybridTime time;
+    Offset end;
+    /// No transaction that is open at `end` begins before this offset.
+    Offset first_open = {};
+    std::vector<storage::TransactionStart> excluded = {};
+    /// In a backup's own cut: the commit timestamps of the other transactions that are open.
+    std::vector<storage::CommitTransaction> committed = {};
+    bool operator==(const Cut&) const = default;
 };
 
 /// Enough of a batch's header to recognise the batch in a log.
@@ -74,6 +101,9 @@ struct Segment {
     Contents contents;
     /// For a verified topic, the Merkle leaves of the offsets that have no record in this segment.
     std::vector<LeafFile> leaves = {};
+    /// Compaction may have removed records from this segment that records before this offset
+    /// supersede. It is unset until a backup with a snapshot has saved the whole partition.
+    std::optional<Offset> compacted_end = {};
     bool operator==(const Segment&) const = default;
 };
 
@@ -91,6 +121,10 @@ struct SavedPartition {
     /// For a verified topic, the Merkle leaves of all offsets before `start`.
     std::vector<LeafFile> early_leaves = {};
     std::optional<transfer::SignedTree> tree = {};
+    /// Set if the partition ends at the cut of a snapshot.
+    std::optional<Cut> cut = {};
+    /// Contiguous. With a cut, the files reach `end`, unless the source has lost all entries.
+    std::vector<IndexFile> index = {};
 
     [[nodiscard]] std::vector<const File*> files() const;
     bool operator==(const SavedPartition&) const = default;
@@ -110,6 +144,8 @@ struct Manifest {
     Timestamp started_at;
     /// The completion time of the backup, or the last heartbeat of an unfinished one.
     Timestamp written_at;
+    /// The timestamp of the partitions' cuts, or 0 if the source has no snapshots.
+    HybridTime snapshot_time = {};
     std::string cluster_id;
     /// The requested scope, such as "cluster", "node 2", "topics a,b" or "cluster without c".
     std::string scope;
@@ -125,13 +161,19 @@ struct Manifest {
     std::vector<transfer::GroupOffsets> groups = {};
     /// Topics that existed and that saved topics refer to, but that were not selected.
     std::set<std::string> unselected = {};
-    /// Selected topics that are missing or lack partitions, because they could not be read.
+    /// Selected topics that are missing or lack partitions, because they could not be read, or that
+    /// lack records, because they were compacted during the backup.
     /// Contains `kGroupOffsetsTopic` if the group offsets could not be read.
     std::set<std::string> incomplete = {};
 
     [[nodiscard]] std::vector<const File*> files() const;
     [[nodiscard]] const SavedTopic* find(std::string_view topic) const;
 };
+
+/// Returns the millisecond that contains `time`.
+[[nodiscard]] Timestamp timestamp_of(HybridTime time);
+/// Returns the last nanosecond of the millisecond, or kHybridTimeMax if that is earlier.
+[[nodiscard]] HybridTime last_hybrid_time_in(Timestamp time);
 
 [[nodiscard]] std::string make_id(Timestamp now, std::uint64_t random);
 [[nodiscard]] bool is_id(std::string_view text);

@@ -18,6 +18,7 @@ using nlohmann::json;
 /// These limits keep sums of offsets and lengths far from overflow.
 constexpr std::int64_t kOffsetMax = std::int64_t{1} << 62;
 constexpr std::int64_t kFileBytesMax = std::int64_t{1} << 36;
+constexpr std::int64_t kIndexFileBytesMax = 16 << 20;
 constexpr int kDepthMax = 32;
 
 /// The JSON library copies and prints values recursively, so nesting depth must be limited.
@@ -85,7 +86,14 @@ class Reader {
         const auto ms = parse_rfc3339(text(object, name));
         return Timestamp{require(ms && *ms >= 0, name) ? *ms : 0};
     }
-    /// Manifests of earlier versions lack these members.
+    HybridTime hybrid_time(const json& object, const char* name, HybridTime least = {}) {
+        return HybridTime(number(object, name, least.value, kHybridTimeMax.value - 1));
+    }
+    /// Manifests of earlier versions lack some members.
+    static bool has_value(const json& object, const char* name) {
+        const auto found = object.find(name);
+        return found != object.end() && !found->is_null();
+    }
     std::set<std::string> optional_names(const json& object, const char* name) {
         std::set<std::string> names;
         if (!object.contains(name)) return names;
@@ -98,12 +106,15 @@ class Reader {
     File file(const json& value);
     std::vector<LeafFile> leaves(const json& object, const char* name);
     Segment segment(const json& value, Offset least);
+    Cut cut(const json& value, Offset end);
+    std::vector<IndexFile> index(const json& partition, Offset end);
     SavedPartition partition(const json& value, std::int32_t least);
     SavedTopic topic(const json& value);
     transfer::GroupOffsets group(const json& value);
 
     const json null_;
     std::string fault_;
+    HybridTime snapshot_time_;
 };
 
 File Reader::file(const json& value) {
@@ -145,6 +156,39 @@ Segment Reader::segment(const json& value, Offset least) {
     contents.last.record_count = small(last, "records", 0);
     contents.last.epoch = LeaderEpoch(small(last, "epoch", INT32_MIN));
     contents.record_count = number(value, "records", 0, contents.end().since(contents.first));
+    if (has_value(value, "compacted_end")) read.compacted_end = offset(value, "compacted_end");
+    return read;
+}
+
+Cut Reader::cut(const json& value, Offset end) {
+    require(snapshot_time_ > HybridTime{}, "snapshot");
+    Cut read{.time = snapshot_time_, .end = end, .first_open = offset(value, "first_open")};
+    const auto producer = [&](const json& one) {
+        return ProducerId(number(one, "producer", 0, INT64_MAX));
+    };
+    for (const json& one : array(value, "excluded")) {
+        read.excluded.push_back({offset(one, "first"), producer(one)});
+    }
+    for (const json& one : array(value, "committed")) {
+        read.committed.push_back({.producer_id = producer(one),
+                                  .first_offset = offset(one, "first"),
+                                  .marker_offset = offset(one, "marker", end),
+                                  .commit_time = hybrid_time(one, "time")});
+    }
+    return read;
+}
+
+std::vector<IndexFile> Reader::index(const json& partition, Offset end) {
+    std::vector<IndexFile> read;
+    for (const json& value : array(partition, "commit_index")) {
+        if (!fault_.empty()) break;
+        IndexFile one{.file = file(member(value, "file")), .first = offset(value, "first")};
+        one.end = Offset(number(value, "end", one.first.value + 1, end.value));
+        one.latest = hybrid_time(value, "latest");
+        require(read.empty() || one.first == read.back().end, "first");
+        require(one.file.size_bytes <= kIndexFileBytesMax, "bytes");
+        read.push_back(std::move(one));
+    }
     return read;
 }
 
@@ -161,6 +205,11 @@ SavedPartition Reader::partition(const json& value, std::int32_t least) {
         reached = read.segments.back().contents.end();
     }
     read.end = offset(value, "end", std::max(read.start, reached));
+    if (has_value(value, "commit_index")) read.index = index(value, read.end);
+    if (has_value(value, "cut")) {
+        read.cut = cut(member(value, "cut"), read.end);
+        require(read.index.empty() || read.index.back().end == read.end, "commit_index");
+    }
     if (const json& tree = member(value, "tree"); !tree.is_null()) {
         read.tree = {.keys = text(tree, "keys"), .growth = text(tree, "growth")};
     }
@@ -194,10 +243,12 @@ transfer::GroupOffsets Reader::group(const json& value) {
 }
 
 Manifest Reader::manifest(const json& value) {
-    number(value, "dlog_backup", kFormatVersion, kFormatVersion);
+    number(value, "dlog_backup", 1, kFormatVersion);
+    if (has_value(value, "snapshot")) snapshot_time_ = hybrid_time(value, "snapshot");
     Manifest read{.id = text(value, "id"),
                   .started_at = time(value, "started_at"),
                   .written_at = time(value, "written_at"),
+                  .snapshot_time = snapshot_time_,
                   .cluster_id = text(value, "cluster"),
                   .scope = text(value, "scope"),
                   .is_full = flag(value, "full"),

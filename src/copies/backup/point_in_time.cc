@@ -1,108 +1,206 @@
 #include "backup/point_in_time.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
-#include "base/assert.h"
-#include "record/builder.h"
+#include "backup/background.h"
+#include "backup/record_time.h"
+#include "backup/saved_index.h"
+#include "base/joined.h"
+#include "base/time_text.h"
+#include "client/partition_text.h"
+#include "transfer/referenced_topics.h"
 
 namespace dlog::backup {
 
-Ending whole_ending(const SavedPartition& saved) {
-    Ending ending{.whole_end = saved.end, .end = saved.end};
-    if (!saved.segments.empty()) ending.last = saved.segments.back().contents.last;
-    return ending;
+using port::Task;
+
+namespace {
+
+/// Bounds the search for the nearest time that is outside the gaps of all partitions.
+constexpr int kAdjacentGapsMax = 64;
+
+template <class Finder>
+Task<Result<void>> give_batches(Finder* finder, Buffer batches) {
+    const auto taken = finder->take(batches.view());
+    if (!taken) co_return failed(std::string(record::error_text(taken.error())));
+    co_return {};
 }
 
-CutFinder::CutFinder(const SavedPartition& saved, Timestamp time)
-    : start_(saved.start), time_(time), ending_{.whole_end = saved.end, .end = saved.end} {}
-
-bool CutFinder::skip(const Contents& segment) {
-    if (is_cut_) {
-        const auto has_ended = [](const auto& one) { return one.second.has_ended; };
-        return !segment.has_transactions || std::ranges::all_of(open_, has_ended);
+/// Passes the partition's segments to `finder`: those that it needs, or all of them.
+template <class Finder>
+Task<Result<void>> scan_segments(Destination at, const SavedPartition* saved, Finder* finder,
+                                 bool may_skip = true) {
+    const BatchSink sink = [finder](Buffer batches, Offset /*end*/) {
+        return give_batches(finder, std::move(batches));
+    };
+    for (const Segment& segment : saved->segments) {
+        if (may_skip && finder->skip(segment.contents)) continue;
+        DLOG_CO_TRY(co_await read_segment(at, &segment, sink));
     }
-    if (segment.has_transactions || segment.time_max > time_) return false;
-    ending_.last = segment.last;
-    return true;
+    co_return {};
 }
 
-record::Result<void> CutFinder::take(ByteView batches) {
-    for (record::BatchSplitter splitter(batches);;) {
-        DLOG_TRY_ASSIGN(const auto batch, splitter.next());
-        if (!batch) return {};
-        if (batch->header.next_offset() <= start_) continue;
-        if (!is_cut_) DLOG_TRY(take_early(batch->bytes, batch->header));
-        if (is_cut_) take_late(batch->bytes, batch->header);
-    }
-}
+/// The cuts of all partitions at one time.
+struct CutsAtTime {
+    std::vector<FoundCut> cuts;
+    /// The union of the gaps that contain the time, and one partition with such a gap.
+    std::optional<storage::CommitGap> gap = {};
+    const RestoredPartition* with_gap = nullptr;
+    /// A partition in which compaction has removed records that were visible at the time.
+    const RestoredPartition* compacted = nullptr;
+};
 
-record::Result<void> CutFinder::take_early(ByteView batch, record::BatchHeader header) {
-    std::vector<record::Record> kept;
-    if (header.max_timestamp > time_) {
-        DLOG_TRY_ASSIGN(auto reader, record::BatchReader::open(batch, scratch_));
-        for (record::Record record; !is_cut_;) {
-            DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
-            if (!has_record) break;
-            is_cut_ = record.timestamp > time_ && record.offset >= start_;
-            if (is_cut_) ending_.end = record.offset;
-            if (!is_cut_) kept.push_back(record);
+class EndingSearch {
+  public:
+    EndingSearch(Destination at, std::vector<RestoredPartition> partitions, RestorePoint point)
+        : at_(at),
+          partitions_(std::move(partitions)),
+          point_(point),
+          endings_(partitions_.size()) {}
+
+    Task<Result<std::vector<Ending>>> run() {
+        cuts_.resize(partitions_.size());
+        if (!point_.uses_record_time) {
+            DLOG_CO_TRY_ASSIGN(CutsAtTime found, co_await find_cuts(point_.time));
+            if (found.gap) co_return co_await reject_gap(std::move(found));
+            if (found.compacted != nullptr) co_return reject_compacted(*found.compacted);
+            cuts_ = std::move(found.cuts);
         }
+        DLOG_CO_TRY(co_await find_later_refreshes());
+        DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
+                                      [this](std::size_t i) { return find_ending(i); }));
+        co_return std::move(endings_);
     }
-    if (!is_cut_) {
-        keep(header);
-        return {};
-    }
-    ending_.whole_end = header.base_offset;
-    if (kept.empty()) return {};
-    header.last_offset_delta = static_cast<std::int32_t>(ending_.end.since(header.base_offset) - 1);
-    DLOG_TRY_ASSIGN(Buffer shorter, record::rebuild(header, kept, std::nullopt));
-    keep(*record::read_batch_header(shorter.view()));
-    ending_.tail.push_back(std::move(shorter));
-    return {};
-}
 
-void CutFinder::keep(const record::BatchHeader& header) {
-    ending_.last = BatchMark::of(header);
-    if (header.is_control()) {
-        open_.erase(header.producer_id);
-    } else if (header.is_transactional()) {
-        // The transaction is aborted unless the backup contains its marker.
-        open_[header.producer_id] = {
-            .marker = {.producer_id = header.producer_id, .producer_epoch = header.producer_epoch},
-            .epoch = header.producer_epoch};
+  private:
+    Task<Result<CutsAtTime>> find_cuts(std::optional<Timestamp> time) {
+        CutsAtTime all{.cuts = std::vector<FoundCut>(partitions_.size())};
+        const HybridTime last = time ? last_hybrid_time_in(*time) : kHybridTimeMax;
+        DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
+                                      [&](std::size_t i) { return add_cut(i, last, &all); }));
+        co_return all;
     }
-}
 
-void CutFinder::take_late(ByteView batch, const record::BatchHeader& header) {
-    if (header.is_transactional() && !header.is_control()) {
-        later_.emplace(header.producer_id, header.producer_epoch);
+    Task<Result<void>> add_cut(std::size_t i, HybridTime time, CutsAtTime* all) {
+        const SavedPartition& saved = *partitions_[i].saved;
+        DLOG_CO_TRY_ASSIGN(CutSearch found, co_await find_saved_cut(at_, &saved, time));
+        if (!found) {
+            const storage::CommitGap known = all->gap.value_or(found.error());
+            all->gap = {.earliest = std::min(known.earliest, found.error().earliest),
+                        .latest = std::max(known.latest, found.error().latest)};
+            all->with_gap = &partitions_[i];
+            co_return {};
+        }
+        // A backup's own snapshot is restored in any case, because it may be the only copy.
+        const bool is_earlier = found->history != History::kUnknown && time < saved.cut->time;
+        if (is_earlier && may_lack_versions(saved, found->cut)) all->compacted = &partitions_[i];
+        all->cuts[i] = *std::move(found);
+        co_return {};
     }
-    const auto found = open_.find(header.producer_id);
-    if (found == open_.end() || found->second.has_ended) return;
-    Transaction& transaction = found->second;
-    if (!header.is_control()) {
-        transaction.has_later_records = true;
-        return;
-    }
-    transaction.has_ended = true;
-    // Compaction empties a marker once no record of its transaction is left.
-    if (const auto marker = record::read_end_marker(batch)) transaction.marker = *marker;
-}
 
-Ending CutFinder::finish(const TransactionSet& undone) {
-    DLOG_ASSERT(ending_.end >= start_, ending_.end, start_);
-    for (auto& [producer, transaction] : open_) {
-        if (undone.contains({producer, transaction.epoch})) transaction.marker.is_commit = false;
-        Buffer marker = record::build_end_marker(transaction.marker, time_);
-        record::set_base_offset(marker.mutable_view(), ending_.end);
-        ending_.last = BatchMark::of(*record::read_batch_header(marker.view()));
-        ending_.tail.push_back(std::move(marker));
-        ++ending_.end;
-        ending_.divided_transactions +=
-            transaction.marker.is_commit && transaction.has_later_records;
+    /// Returns the nearest time before or after `gap` to which all partitions can be restored.
+    Task<std::optional<Timestamp>> find_nearest(storage::CommitGap gap, bool is_later) {
+        for (int i = 0; i < kAdjacentGapsMax; ++i) {
+            const Timestamp time{is_later ? timestamp_of(gap.latest).ms
+                                          : timestamp_of(gap.earliest).ms - 1};
+            if (time.ms < 0) break;
+            const auto found = co_await find_cuts(time);
+            if (!found || found->compacted != nullptr) break;
+            if (!found->gap) co_return time;
+            gap = *found->gap;
+        }
+        co_return std::nullopt;
     }
-    return std::move(ending_);
+
+    Task<std::unexpected<Error>> reject_gap(CutsAtTime found) {
+        std::vector<std::string> options;
+        for (const bool is_later : {false, true}) {
+            const auto time = co_await find_nearest(*found.gap, is_later);
+            if (time) options.push_back("--to " + utc_text(*time));
+        }
+        const std::string nearest = options.empty()
+                                        ? "omit --to"
+                                        : "use the nearest exact time, " + joined(options, " or ");
+        co_return failed(
+            unknown_state(*found.with_gap) + "its commit timestamps were lost, as in a crash",
+            nearest + "; --record-time restores an approximate state");
+    }
+
+    [[nodiscard]] std::unexpected<Error> reject_compacted(const RestoredPartition& one) const {
+        return failed(unknown_state(one) + "compaction had removed its records before the backup",
+                      "use a later time, or --exclude " + one.topic->definition.name +
+                          "; --record-time restores the records that remain");
+    }
+
+    [[nodiscard]] std::string unknown_state(const RestoredPartition& one) const {
+        return "nothing was restored, because the state of " +
+               client::partition_text(one.topic->definition.name, one.saved->number) + " at " +
+               utc_text(*point_.time) + " is unknown: ";
+    }
+
+    [[nodiscard]] bool needs_record_time(std::size_t i) const {
+        if (!point_.time || cuts_[i].history == History::kExact) return false;
+        if (cuts_[i].history == History::kUnknown) return true;
+        return std::ranges::any_of(partitions_[i].saved->segments, [&](const Segment& segment) {
+            const Contents& contents = segment.contents;
+            return contents.first < cuts_[i].cut.end && contents.time_max > *point_.time;
+        });
+    }
+
+    /// Finds the transactions in which a continuous query recorded progress after the time. Their
+    /// output rows carry the timestamps of their inputs, and so may precede a cutoff by record
+    /// time. The restored query writes these rows again.
+    Task<Result<void>> find_later_refreshes() {
+        bool is_needed = false;
+        for (std::size_t i = 0; i < partitions_.size(); ++i) is_needed |= needs_record_time(i);
+        if (!is_needed) co_return {};
+        for (const auto& [topic, saved] : partitions_) {
+            if (transfer::target_of(topic->definition).empty()) continue;
+            RecordTimeFinder finder(*saved, *point_.time);
+            DLOG_CO_TRY(co_await scan_segments(at_, saved, &finder, /*may_skip=*/false));
+            undone_.insert(finder.later().begin(), finder.later().end());
+        }
+        co_return {};
+    }
+
+    Task<Result<void>> find_ending(std::size_t i) {
+        const SavedPartition& saved = *partitions_[i].saved;
+        const auto& [history, cut] = cuts_[i];
+        endings_[i] = whole_ending(saved);
+        if (needs_record_time(i)) {
+            RecordTimeFinder finder(saved, *point_.time);
+            DLOG_CO_TRY(co_await scan_segments(at_, &saved, &finder));
+            endings_[i] = finder.finish(undone_);
+            // Unstamped records that all precede the time belong to the exact cut.
+            if (history == History::kUnstamped && endings_[i].whole_end < cut.end) co_return {};
+            if (history == History::kUnknown && finder.is_cut()) co_return {};
+        }
+        if (!saved.cut) co_return {};
+        EndingBuilder builder(saved, history == History::kUnknown ? *saved.cut : cut);
+        DLOG_CO_TRY(co_await scan_segments(at_, &saved, &builder));
+        endings_[i] = builder.finish();
+        endings_[i].is_by_record_time = history == History::kUnknown;
+        co_return {};
+    }
+
+    const Destination at_;
+    const std::vector<RestoredPartition> partitions_;
+    const RestorePoint point_;
+    std::vector<FoundCut> cuts_;
+    TransactionSet undone_;
+    std::vector<Ending> endings_;
+};
+
+}  // namespace
+
+Task<Result<std::vector<Ending>>> find_endings(Destination at,
+                                               std::vector<RestoredPartition> partitions,
+                                               RestorePoint point) {
+    point.uses_record_time = point.uses_record_time && point.time;
+    EndingSearch search(at, std::move(partitions), point);
+    co_return co_await search.run();
 }
 
 }  // namespace dlog::backup

@@ -7,9 +7,12 @@
 
 #include "backup/background.h"
 #include "backup/choose_backup.h"
+#include "backup/foreign_keys.h"
+#include "backup/point_in_time.h"
 #include "backup/restore_partition.h"
 #include "backup/source.h"
 #include "backup/verify.h"
+#include "backup/written_ranges.h"
 #include "base/joined.h"
 #include "base/time_text.h"
 #include "client/admin/access.h"
@@ -106,8 +109,7 @@ class Restorer {
     Task<Result<void>> look_at(Plan* plan);
     void find_missing_dependencies(const std::vector<std::string>& present);
     Result<void> reject_existing(Plan& plan, const std::string& why);
-    Task<Result<TransactionSet>> find_later_refreshes();
-    Task<Result<void>> find_endings();
+    Task<Result<void>> plan_endings();
     Task<Result<bool>> has_ending(const Plan* plan);
     Task<Result<void>> check_privileges();
     Task<Result<void>> check_view_owners();
@@ -116,7 +118,10 @@ class Restorer {
     Task<Result<void>> apply_state();
     Task<Result<void>> make_copy(Plan* plan);
     Task<Result<void>> commit_groups();
+    Task<Result<void>> check_foreign_keys();
     void note_surprises(const Plan& plan);
+    void note_inexact_endings(const Plan& plan);
+    void note_record_time();
     void note(const transfer::Notes& notes);
     [[nodiscard]] std::vector<Part> parts_of(bool (*is_wanted)(const Plan&));
     [[nodiscard]] bool wants_all_state() const;
@@ -137,7 +142,7 @@ Task<Result<Restored>> Restorer::run() {
     restored_.shortfalls = std::move(chosen.shortfalls);
     DLOG_CO_TRY(plan_topics());
     DLOG_CO_TRY(co_await look_at_cluster());
-    DLOG_CO_TRY(co_await find_endings());
+    DLOG_CO_TRY(co_await plan_endings());
     DLOG_CO_TRY(co_await check_privileges());
     DLOG_CO_TRY(co_await check_view_owners());
     DLOG_CO_TRY(co_await check());
@@ -152,6 +157,7 @@ Task<Result<Restored>> Restorer::run() {
         // Warn about topics that an earlier run restored too, so that a repeated restore has the
         // same exit code.
         note_surprises(plan);
+        note_inexact_endings(plan);
         RestoredTopic topic{.name = plan.copy.definition.name,
                             .partition_count = plan.copy.definition.partition_count,
                             .was_there = plan.stage == Stage::kFinished};
@@ -160,6 +166,7 @@ Task<Result<Restored>> Restorer::run() {
         }
         restored_.topics.push_back(std::move(topic));
     }
+    note_record_time();
     co_return std::move(restored_);
 }
 
@@ -172,6 +179,7 @@ Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
     }
     plan.copy.source = saved.definition.name + " in backup " + joined(restored_.backups, " and ");
     if (options_.time) plan.copy.source += " at " + utc_text(*options_.time);
+    if (options_.uses_record_time) plan.copy.source += " by record time";
     return plan;
 }
 
@@ -317,43 +325,16 @@ std::vector<Part> Restorer::parts_of(bool (*is_wanted)(const Plan&)) {
     return parts;
 }
 
-Task<Result<void>> find_ending_of(Destination at, Part part, std::optional<Timestamp> time,
-                                  const TransactionSet* undone) {
-    const SavedPartition& saved = part.first->saved->partitions[part.second];
-    Ending& ending = part.first->endings[part.second];
-    ending = whole_ending(saved);
-    if (time) {
-        DLOG_CO_TRY_ASSIGN(ending, co_await find_ending(at, &saved, *time, undone));
-    }
-    co_return {};
-}
-
-/// Returns the transactions in which a continuous query recorded progress after the point-in-time
-/// cutoff. Their output rows carry the timestamps of their inputs, and so may precede the cutoff.
-/// The restored query writes these rows again.
-Task<Result<TransactionSet>> Restorer::find_later_refreshes() {
-    TransactionSet all;
-    if (!options_.time) co_return all;
-    for (const Plan& plan : plans_) {
-        if (plan.stage == Stage::kSkipped) continue;
-        if (transfer::target_of(plan.copy.definition).empty()) continue;
-        for (const SavedPartition& saved : plan.saved->partitions) {
-            DLOG_CO_TRY_ASSIGN(TransactionSet later,
-                               co_await find_later_transactions(at_, &saved, *options_.time));
-            all.merge(later);
-        }
-    }
-    co_return all;
-}
-
-Task<Result<void>> Restorer::find_endings() {
-    for (Plan& plan : plans_) plan.endings.resize(plan.saved->partitions.size());
+Task<Result<void>> Restorer::plan_endings() {
     const auto parts = parts_of([](const Plan& plan) { return plan.stage != Stage::kSkipped; });
+    std::vector<RestoredPartition> partitions;
+    for (const auto& [plan, i] : parts)
+        partitions.push_back({plan->saved, &plan->saved->partitions[i]});
     if (options_.time) at_.observer.began("searching", 0);
-    DLOG_CO_TRY_ASSIGN(const TransactionSet undone, co_await find_later_refreshes());
-    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, parts.size(), [&](std::size_t i) {
-        return find_ending_of(at_, parts[i], options_.time, &undone);
-    }));
+    const RestorePoint point{.time = options_.time, .uses_record_time = options_.uses_record_time};
+    DLOG_CO_TRY_ASSIGN(auto endings, co_await find_endings(at_, std::move(partitions), point));
+    for (std::size_t i = 0; i < parts.size(); ++i)
+        parts[i].first->endings.push_back(std::move(endings[i]));
     for (Plan& plan : plans_) {
         if (plan.stage != Stage::kExisting) continue;
         DLOG_CO_TRY_ASSIGN(const bool is_finished, co_await has_ending(&plan));
@@ -369,7 +350,7 @@ Task<Result<bool>> Restorer::has_ending(const Plan* plan) {
     const TopicDefinition& topic = plan->copy.definition;
     if (plan->endings.empty()) co_return false;
     const std::vector<SavedTopic> asked(1, {topic, plan->saved->partitions});
-    DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_ranges(cluster_, &asked));
+    DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_written_ranges(cluster_, &asked));
     bool has_same_batch = false;
     bool has_more = false;
     for (std::size_t i = 0; i < plan->endings.size(); ++i) {
@@ -438,6 +419,8 @@ Task<Result<void>> Restorer::check() {
     for (const Plan& plan : plans_) {
         if (!plan.takes_records()) continue;
         SavedTopic& topic = needed.front().topics.emplace_back(*plan.saved);
+        // The commit index has been read by now, as far as it is needed.
+        for (SavedPartition& saved : topic.partitions) saved.index.clear();
         // Segments after the cutoff need no check, except in a verified topic, whose signature
         // covers the whole tree.
         if (topic.definition.is_verified()) continue;
@@ -483,6 +466,18 @@ Task<Result<void>> Restorer::write() {
                                                       cluster_.default_deadline()));
         note(promoted.notes);
     }
+    co_return co_await check_foreign_keys();
+}
+
+Task<Result<void>> Restorer::check_foreign_keys() {
+    std::vector<RestoredTable> tables;
+    for (const Plan& plan : plans_) {
+        if (plan.stage == Stage::kSkipped) continue;
+        tables.push_back({&plan.saved->definition, plan.copy.definition.name});
+    }
+    DLOG_CO_TRY_ASSIGN(const auto broken,
+                       co_await restore_foreign_keys(at_, cluster_, &manifest_, std::move(tables)));
+    restored_.shortfalls.insert(restored_.shortfalls.end(), broken.begin(), broken.end());
     co_return {};
 }
 
@@ -563,16 +558,10 @@ void Restorer::note_surprises(const Plan& plan) {
         retention_ms >= 0 && transfer::setting_of(topic, "cleanup.policy") != "compact";
     bool has_expired = false;
     bool lacks_time = false;
-    bool has_gaps = false;
-    std::int64_t divided = 0;
     for (std::size_t i = 0; i < plan.endings.size(); ++i) {
         const SavedPartition& saved = plan.saved->partitions[i];
-        divided += plan.endings[i].divided_transactions;
         lacks_time = lacks_time || (options_.time && saved.start > Offset{0} &&
                                     plan.endings[i].end == saved.start);
-        std::int64_t record_count = 0;
-        for (const Segment& one : saved.segments) record_count += one.contents.record_count;
-        has_gaps = has_gaps || record_count < saved.end.since(saved.start);
         if (saved.segments.empty()) continue;
         const Timestamp newest = saved.segments.front().contents.time_max;
         has_expired = has_expired || (expires && newest != kNoTimestamp &&
@@ -587,19 +576,50 @@ void Restorer::note_surprises(const Plan& plan) {
         restored_.shortfalls.push_back(topic.name +
                                        ": the records of that time were deleted before the backup");
     }
-    const std::int64_t lag_ms =
-        transfer::number_of(plan.saved->definition, "min.compaction.lag.ms").value_or(0);
-    if (options_.time && has_gaps && is_compacted(plan.saved->definition) &&
-        manifest_.started_at.ms - options_.time->ms > lag_ms) {
+}
+
+void Restorer::note_inexact_endings(const Plan& plan) {
+    const TopicDefinition& topic = plan.saved->definition;
+    // Without commit timestamps, only the compaction lag tells whether records may be missing.
+    const bool is_past_lag = options_.time && is_compacted(topic) &&
+                             manifest_.started_at.ms - options_.time->ms >
+                                 transfer::number_of(topic, "min.compaction.lag.ms").value_or(0);
+    bool lacks_versions = false;
+    for (std::size_t i = 0; i < plan.endings.size(); ++i) {
+        const SavedPartition& saved = plan.saved->partitions[i];
+        const Ending& ending = plan.endings[i];
+        std::int64_t record_count = 0;
+        for (const Segment& one : saved.segments) record_count += one.contents.record_count;
+        const bool has_gaps = record_count < saved.end.since(saved.start);
+        lacks_versions |= ending.is_by_record_time && is_past_lag && has_gaps;
+        lacks_versions |=
+            saved.cut && ending.whole_end == saved.end && may_lack_versions(saved, *saved.cut);
+    }
+    const std::string& name = plan.copy.definition.name;
+    if (lacks_versions) {
         restored_.shortfalls.push_back(
-            topic.name + " was compacted between that time and the backup, so keys " +
+            name + " was compacted between the restored time and the end of the backup, so keys " +
             "that changed in between may be missing or have older values");
     }
-    if (divided > 0) {
+    if (std::ranges::any_of(plan.endings, &Ending::may_divide_transaction)) {
         restored_.shortfalls.push_back(
-            topic.name + ": the target time falls within committed transactions, of which " +
-            "only the earlier records are restored");
+            name + ": the target time falls within committed transactions, of which only the " +
+            "earlier records are restored");
     }
+}
+
+void Restorer::note_record_time() {
+    if (options_.uses_record_time) return;
+    std::vector<std::string> names;
+    for (const Plan& plan : plans_) {
+        if (std::ranges::none_of(plan.endings, &Ending::is_by_record_time)) continue;
+        names.push_back(names.size() < kFindingsShownMax ? plan.copy.definition.name
+                                                         : "and others");
+        if (names.size() > kFindingsShownMax) break;
+    }
+    if (names.empty()) return;
+    at_.observer.noted("the backup has no commit timestamps of that time for " + joined(names) +
+                       ", so each partition ends before its first record with a later timestamp");
 }
 
 void Restorer::note(const transfer::Notes& notes) {

@@ -21,9 +21,14 @@ struct RestoreOptions {
     /// it. If empty, the restore uses the newest backup that contains the topics, or the first one
     /// after `time`.
     std::vector<std::string> backups = {};
+    /// Limits that default to the backups of the cluster whose id has this prefix. It is required
+    /// if backups of several clusters contain the topics.
+    std::string cluster = {};
     Selection selection = {};
     /// Restores the topics as of this time.
     std::optional<Timestamp> time = {};
+    /// Compares `time` with record timestamps instead of commit timestamps.
+    bool uses_record_time = false;
     /// Restores the only selected topic under this name.
     std::string new_name = {};
     /// Overrides for the saved settings of every restored topic.

@@ -7,18 +7,13 @@
 #include "backup/source.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
+#include "record/reader.h"
 
 namespace dlog::backup {
 
 using port::Task;
 
 namespace {
-
-Task<Result<void>> give(CutFinder* finder, Buffer batches) {
-    const auto taken = finder->take(batches.view());
-    if (!taken) co_return failed(std::string(record::error_text(taken.error())));
-    co_return {};
-}
 
 Task<client::Result<Buffer>> piece_at(Destination at, const SavedPartition* saved, Offset first) {
     auto piece = co_await read_leaves_at(at, saved, first);
@@ -39,6 +34,7 @@ class PartitionRestorer {
         };
         for (const Segment& segment : saved_.segments) {
             if (segment.contents.first >= ending->whole_end) break;
+            compacted_end_ = std::min(segment.compacted_end.value_or(Offset{0}), ending->whole_end);
             if (segment.contents.end() <= position_) {
                 at_.observer.advanced(segment.contents.record_count, 0);
             } else {
@@ -89,6 +85,7 @@ class PartitionRestorer {
         append.topic = copy_.definition.name;
         append.partition = saved_.number;
         append.source = copy_.source;
+        append.compacted_end = compacted_end_;
         if (append.to != kNoOffset) append.from = position_;
         const bool must_move = append.to > position_;
         DLOG_CO_TRY_ASSIGN(
@@ -110,33 +107,11 @@ class PartitionRestorer {
     /// The start and end offsets of the restored partition.
     Offset start_;
     Offset position_;
+    /// The GC threshold of the segment that is being restored.
+    Offset compacted_end_;
 };
 
 }  // namespace
-
-Task<Result<Ending>> find_ending(Destination at, const SavedPartition* saved, Timestamp time,
-                                 const TransactionSet* undone) {
-    CutFinder finder(*saved, time);
-    const BatchSink sink = [&](Buffer batches, Offset /*end*/) {
-        return give(&finder, std::move(batches));
-    };
-    for (const Segment& segment : saved->segments) {
-        if (!finder.skip(segment.contents)) DLOG_CO_TRY(co_await read_segment(at, &segment, sink));
-    }
-    co_return finder.finish(*undone);
-}
-
-Task<Result<TransactionSet>> find_later_transactions(Destination at, const SavedPartition* saved,
-                                                     Timestamp time) {
-    CutFinder finder(*saved, time);
-    const BatchSink sink = [&](Buffer batches, Offset /*end*/) {
-        return give(&finder, std::move(batches));
-    };
-    for (const Segment& segment : saved->segments) {
-        DLOG_CO_TRY(co_await read_segment(at, &segment, sink));
-    }
-    co_return finder.later();
-}
 
 Task<Result<void>> restore_partition(Destination at, client::Cluster& cluster, const Copy* copy,
                                      const SavedPartition* saved, const Ending* ending) {

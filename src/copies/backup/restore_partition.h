@@ -4,22 +4,13 @@
 #include <string>
 
 #include "backup/destination.h"
+#include "backup/ending.h"
 #include "backup/error.h"
 #include "backup/manifest.h"
-#include "backup/point_in_time.h"
-#include "base/time.h"
 #include "client/cluster.h"
 #include "port/task.h"
 
 namespace dlog::backup {
-
-/// Reads the segments needed to find where a restore to `time` cuts off the partition.
-[[nodiscard]] port::Task<Result<Ending>> find_ending(Destination at, const SavedPartition* saved,
-                                                     Timestamp time, const TransactionSet* undone);
-
-/// Returns the transactions that have records after the partition's cutoff at `time`.
-[[nodiscard]] port::Task<Result<TransactionSet>> find_later_transactions(
-    Destination at, const SavedPartition* saved, Timestamp time);
 
 /// The topic that a restore writes to.
 struct Copy {

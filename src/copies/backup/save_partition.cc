@@ -7,6 +7,7 @@
 
 #include "backup/background.h"
 #include "backup/incremental.h"
+#include "backup/saved_index.h"
 #include "backup/source.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
@@ -58,7 +59,7 @@ class PartitionSaver {
           end_(end),
           place_(client::partition_text(topic->name, saved->number)) {}
 
-    Task<Result<void>> run();
+    Task<Result<void>> run(std::optional<Cut> cut);
 
   private:
     Task<Result<void>> copy();
@@ -71,8 +72,8 @@ class PartitionSaver {
     Task<Result<void>> save_tree();
     Task<Result<void>> follow_start();
     void begin_again(Offset start);
+    [[nodiscard]] std::string directory() const;
     [[nodiscard]] std::string name_of(Offset first, std::string_view ending) const;
-    void count_written(const File& file);
 
     Saving& saving_;
     const Destination at_;
@@ -88,7 +89,7 @@ class PartitionSaver {
     Background committing_;
 };
 
-Task<Result<void>> PartitionSaver::run() {
+Task<Result<void>> PartitionSaver::run(std::optional<Cut> cut) {
     if (saved_.segments.empty()) saved_.caught_up_at = saving_.manifest.started_at;
     const bool is_continued = !saved_.segments.empty();
     DLOG_CO_TRY(co_await copy());
@@ -102,6 +103,7 @@ Task<Result<void>> PartitionSaver::run() {
         DLOG_CO_TRY(co_await copy());
     }
     if (saving_.has_failed) co_return {};
+    if (cut) DLOG_CO_TRY(co_await save_index(&saving_, &topic_, &saved_, *cut, directory()));
     saved_.caught_up_at = saving_.manifest.started_at;
     saved_.caught_up_end = end_;
     if (topic_.is_verified()) DLOG_CO_TRY(co_await save_tree());
@@ -240,7 +242,7 @@ Task<Result<void>> PartitionSaver::commit(std::unique_ptr<OpenSegment> open) {
     DLOG_ASSERT(segment.contents.end() > saved_.end, segment.contents.end(), saved_.end);
     saved_.end = segment.contents.end();
     saved_.segments.push_back(std::move(segment));
-    count_written(saved_.segments.back().file);
+    saving_.count_written(saved_.segments.back().file);
     co_return {};
 }
 
@@ -250,7 +252,7 @@ Task<Result<LeafFile>> PartitionSaver::save_leaves(transfer::Gaps* gaps) {
                                                       cluster_.default_deadline()));
     DLOG_CO_TRY_ASSIGN(File file,
                        co_await write_small(at_, name_of(piece.first, ".leaves"), piece.bytes));
-    count_written(file);
+    saving_.count_written(file);
     co_return LeafFile{std::move(file), piece.first, piece.end};
 }
 
@@ -296,25 +298,29 @@ void PartitionSaver::begin_again(Offset start) {
 
 /// File names are never reused after a restart, because another backup may already reference the
 /// earlier file.
-std::string PartitionSaver::name_of(Offset first, std::string_view ending) const {
+std::string PartitionSaver::directory() const {
     const std::string again = restarts_ == 0 ? "" : '.' + std::to_string(restarts_);
     return dir_of(saving_.manifest.id) + topic_.name + '/' + std::to_string(saved_.number) + again +
-           '/' + offset_name(first) + std::string(ending);
+           '/';
 }
 
-void PartitionSaver::count_written(const File& file) {
-    saving_.written_bytes += file.size_bytes;
-    saving_.has_changed = true;
-    saving_.changed.notify_all();
+std::string PartitionSaver::name_of(Offset first, std::string_view ending) const {
+    return directory() + offset_name(first) + std::string(ending);
 }
 
 }  // namespace
 
+void Saving::count_written(const File& file) {
+    written_bytes += file.size_bytes;
+    has_changed = true;
+    changed.notify_all();
+}
+
 Task<Result<void>> save_partition(Saving* saving, const transfer::TopicDefinition* topic,
-                                  SavedPartition* saved, Offset end) {
+                                  SavedPartition* saved, Offset end, std::optional<Cut> cut) {
     DLOG_ASSERT(saved->end <= end, saved->end, end);
     PartitionSaver saver(saving, topic, saved, end);
-    co_return co_await saver.run();
+    co_return co_await saver.run(std::move(cut));
 }
 
 }  // namespace dlog::backup

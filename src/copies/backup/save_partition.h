@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "backup/destination.h"
@@ -32,11 +33,15 @@ struct Saving {
     bool has_changed = false;
     /// Set when the backup has failed. All partitions then close their segments and stop.
     bool has_failed = false;
+
+    void count_written(const File& file);
 };
 
-/// Extends `saved`, which is part of the manifest, up to the offset `end`.
+/// Extends `saved`, which is part of the manifest, up to the offset `end`. If the backup has a
+/// snapshot, `cut` is the partition's cut, which ends there.
 [[nodiscard]] port::Task<Result<void>> save_partition(Saving* saving,
                                                       const transfer::TopicDefinition* topic,
-                                                      SavedPartition* saved, Offset end);
+                                                      SavedPartition* saved, Offset end,
+                                                      std::optional<Cut> cut);
 
 }  // namespace dlog::backup

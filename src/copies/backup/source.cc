@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/admin.h"
-#include "client/ranges.h"
+#include "backup/written_ranges.h"
+#include "client/copies.h"
+#include "client/partition_text.h"
+#include "client/snapshot.h"
 #include "port/clock.h"
-#include "transfer/referenced_topics.h"
+#include "protocol/messages/read_commit_index.h"
+#include "transfer/describe_configs.h"
 
 namespace dlog::backup {
 
@@ -15,53 +18,66 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Uses ListOffsets, which every Kafka broker supports. The end offsets are read at different
-/// times, so a transaction may have ended in only some of the partitions.
-Task<Result<void>> add_listed_ranges(client::Cluster& cluster, const SavedTopic* topic,
-                                     Ranges* ranges) {
-    const std::string& name = topic->definition.name;
-    std::vector<std::int32_t> numbers;
-    for (const SavedPartition& partition : topic->partitions) numbers.push_back(partition.number);
-    DLOG_CO_TRY_ASSIGN(const auto starts, co_await client::list_offsets(
-                                              cluster, name, numbers, client::kEarliestOffset,
-                                              cluster.default_deadline()));
-    DLOG_CO_TRY_ASSIGN(const auto ends,
-                       co_await client::list_offsets(cluster, name, numbers, client::kLatestOffset,
-                                                     cluster.default_deadline(),
-                                                     client::Isolation::kReadUncommitted));
-    for (const auto& one : starts) ranges->of[name][one.partition].start = one.offset;
-    for (const auto& one : ends) ranges->of[name][one.partition].end = one.offset;
+Range range_at(HybridTime time, const client::RangeResponse& response) {
+    // Retention may have deleted the records of the cut since the snapshot.
+    const Offset end(std::max(response.first, response.end));
+    Cut cut{.time = time, .end = end};
+    for (const auto& excluded : response.excluded) {
+        cut.excluded.push_back({Offset(excluded.first_offset), ProducerId(excluded.producer_id)});
+    }
+    return {.start = Offset(response.first), .end = end, .cut = std::move(cut)};
+}
+
+/// A mirror copies a transaction to each partition separately, so a snapshot of its target can
+/// divide it. This replaces the cuts of mirror topics with ranges that do not.
+Task<Result<void>> replace_mirror_ranges(client::Cluster& cluster,
+                                         const std::vector<SavedTopic>* topics, Ranges* ranges) {
+    std::vector<std::string> names;
+    for (const SavedTopic& topic : *topics) names.push_back(topic.definition.name);
+    DLOG_CO_TRY_ASSIGN(const auto described, co_await transfer::describe_all(
+                                                 cluster, client::ConfigTarget::Kind::kTopic,
+                                                 std::move(names), cluster.default_deadline()));
+    std::vector<SavedTopic> mirrors;
+    for (const SavedTopic& topic : *topics) {
+        const auto found = described.find(topic.definition.name);
+        if (found != described.end() && found->second.own.contains(client::kMirrorSourceSetting)) {
+            mirrors.push_back(topic);
+        }
+    }
+    if (mirrors.empty()) co_return {};
+    DLOG_CO_TRY_ASSIGN(Ranges written, co_await read_written_ranges(cluster, &mirrors));
+    for (auto& [name, partitions] : written.of) ranges->of[name] = std::move(partitions);
+    ranges->has_whole_transactions = written.has_whole_transactions;
     co_return {};
 }
 
-Task<Result<void>> add_ranges(client::Cluster& cluster, std::vector<const SavedTopic*> topics,
-                              Ranges* ranges) {
-    client::TopicSizes sizes;
-    for (const SavedTopic* const topic : topics) {
-        sizes[topic->definition.name] = topic->partitions.back().number + 1;
+Task<client::Result<IndexPage>> request_index_page(client::Cluster& cluster,
+                                                   client::TopicInfoPtr topic,
+                                                   std::int32_t partition, Offset from) {
+    const std::string place = client::partition_text(topic->name, partition);
+    const auto index = static_cast<std::size_t>(partition);
+    if (index >= topic->partitions.size() || topic->partitions[index].leader.value < 0) {
+        co_return unexpected(client::broker_error(ErrorCode::kLeaderNotAvailable, place));
     }
-    const auto found =
-        co_await client::list_written_ranges(cluster, sizes, cluster.default_deadline());
-    if (found) {
-        for (const auto& [name, partitions] : *found) {
-            for (std::size_t i = 0; i < partitions.size(); ++i) {
-                ranges->of[name][static_cast<std::int32_t>(i)] = {Offset(partitions[i].first),
-                                                                  Offset(partitions[i].end)};
-            }
-        }
-        co_return {};
+    DLOG_CO_TRY_ASSIGN(const auto connection,
+                       co_await cluster.connection_to(topic->partitions[index].leader));
+    protocol::ReadCommitIndexRequest request{
+        .topic = topic->name, .partition = partition, .from = from.value};
+    DLOG_CO_TRY_ASSIGN(
+        const auto response,
+        co_await connection->call(std::move(request), {.deadline = cluster.default_deadline()}));
+    if (response->error_code != ErrorCode::kNone) {
+        co_return unexpected(client::broker_error(response->error_code, place));
     }
-    // Fall back to ListOffsets if the broker lacks this request (Apache Kafka), or if transactions
-    // overlap continuously.
-    if (found.error().kind != client::ErrorKind::kUnsupported &&
-        found.error().code != ErrorCode::kConcurrentTransactions) {
-        co_return unexpected(found.error());
+    ByteView bytes = response->page;
+    auto page = storage::take_page(bytes);
+    if (!page || response->compacted_end < 0) {
+        co_return unexpected(
+            client::Error{.kind = client::ErrorKind::kBadResponse, .detail = "ReadCommitIndex"});
     }
-    ranges->has_whole_transactions = false;
-    for (const SavedTopic* const topic : topics) {
-        DLOG_CO_TRY(co_await add_listed_ranges(cluster, topic, ranges));
-    }
-    co_return {};
+    co_return IndexPage{.page = *std::move(page),
+                        .high_watermark = Offset(response->high_watermark),
+                        .compacted_end = Offset(response->compacted_end)};
 }
 
 Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, client::Fetcher& fetcher,
@@ -79,36 +95,44 @@ Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, clien
 }  // namespace
 
 Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<SavedTopic>* topics) {
-    Ranges ranges;
-    // A continuous query writes its rows and its progress in one transaction. Its range is
-    // therefore requested together with those of its target and of the other queries that write
-    // there.
-    const auto output_of = [](const SavedTopic& topic) {
-        const std::string target = transfer::target_of(topic.definition);
-        return target.empty() ? topic.definition.name : target;
-    };
-    std::map<std::string, std::vector<const SavedTopic*>> unasked;
-    for (const SavedTopic& topic : *topics) unasked[output_of(topic)].push_back(&topic);
-    // Read a live view's range before those of its inputs, so that the view is not ahead of them.
-    for (auto topic = topics->rbegin(); topic != topics->rend(); ++topic) {
-        if (!topic->definition.is_live()) continue;
-        auto together = std::exchange(unasked[output_of(*topic)], {});
-        if (together.empty()) continue;
-        DLOG_CO_TRY(co_await add_ranges(cluster, std::move(together), &ranges));
+    if (topics->empty()) co_return Ranges{};
+    // Without timestamps, the cuts would end at the last stable offsets. So test for them first.
+    client::TopicSizes sizes;
+    DLOG_CO_TRY_ASSIGN(client::Cuts cuts, co_await client::list_cuts(cluster, sizes, std::nullopt,
+                                                                     cluster.default_deadline()));
+    if (cuts.snapshot.time > HybridTime{}) {
+        for (const SavedTopic& topic : *topics) {
+            sizes[topic.definition.name] = topic.partitions.back().number + 1;
+        }
+        DLOG_CO_TRY_ASSIGN(cuts, co_await client::list_cuts(cluster, sizes, std::nullopt,
+                                                            cluster.default_deadline()));
     }
-    std::vector<const SavedTopic*> others;
-    for (const auto& [name, left] : unasked) others.insert(others.end(), left.begin(), left.end());
-    DLOG_CO_TRY(co_await add_ranges(cluster, std::move(others), &ranges));
+    if (cuts.snapshot.time == HybridTime{}) co_return co_await read_written_ranges(cluster, topics);
+    Ranges ranges{.snapshot_time = cuts.snapshot.time};
+    for (const auto& [name, partitions] : cuts.ranges) {
+        for (std::size_t i = 0; i < partitions.size(); ++i) {
+            ranges.of[name][static_cast<std::int32_t>(i)] =
+                range_at(ranges.snapshot_time, partitions[i]);
+        }
+    }
+    DLOG_CO_TRY(co_await replace_mirror_ranges(cluster, topics, &ranges));
     co_return ranges;
 }
 
-Task<Result<Range>> read_range(client::Cluster& cluster, std::string topic,
-                               std::int32_t partition) {
-    SavedTopic wanted{.definition = {.name = topic}};
-    wanted.partitions.push_back({.number = partition});
-    Ranges ranges;
-    DLOG_CO_TRY(co_await add_listed_ranges(cluster, &wanted, &ranges));
-    co_return ranges.of[topic][partition];
+Task<Result<IndexPage>> read_index_page(client::Cluster& cluster,
+                                        const transfer::TopicDefinition* topic,
+                                        std::int32_t partition, Offset from) {
+    const Instant deadline = failover_deadline(cluster);
+    for (client::Backoff backoff(cluster.config(), cluster.random());;) {
+        DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster.shape_of(topic->name, deadline));
+        if (shape->id != topic->id) co_return failed("topic " + topic->name + " was deleted");
+        auto page = co_await request_index_page(cluster, shape, partition, from);
+        if (page) co_return *std::move(page);
+        cluster.forget_topic(topic->name);
+        if (!page.error().is_retriable() || !co_await cluster.wait(backoff.next(), deadline)) {
+            co_return unexpected(page.error());
+        }
+    }
 }
 
 client::FetcherConfig fetcher_config(std::int32_t bytes_max) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,24 +20,32 @@ namespace dlog::backup {
 struct Range {
     Offset start;
     Offset end;
+    /// Set if the range ends at a snapshot.
+    std::optional<Cut> cut = {};
 };
 
 struct Ranges {
     /// Keyed by topic, then by partition number.
     std::map<std::string, std::map<std::int32_t, Range>> of;
+    HybridTime snapshot_time = {};
     bool has_whole_transactions = true;
 };
 
-/// Returns the offset range of each partition, up to its high watermark. The last stable offset
-/// would omit committed records that follow an open transaction. `topics` must be in dependency
-/// order.
+/// Returns the cut of each partition at a new snapshot. If the cluster has no snapshots, the ranges
+/// end at the high watermarks. `topics` must be in dependency order.
 [[nodiscard]] port::Task<Result<Ranges>> read_ranges(client::Cluster& cluster,
                                                      const std::vector<SavedTopic>* topics);
 
-/// Returns the range of one partition, regardless of transactions and of the topic's other
-/// partitions.
-[[nodiscard]] port::Task<Result<Range>> read_range(client::Cluster& cluster, std::string topic,
-                                                   std::int32_t partition);
+struct IndexPage {
+    storage::CommitPage page;
+    Offset high_watermark;
+    Offset compacted_end;
+};
+
+/// Reads a page of the partition's commit index. It starts after `from` if entries are lost.
+[[nodiscard]] port::Task<Result<IndexPage>> read_index_page(client::Cluster& cluster,
+                                                            const transfer::TopicDefinition* topic,
+                                                            std::int32_t partition, Offset from);
 
 /// Configures a fetcher to read every batch as stored, up to the high watermark.
 [[nodiscard]] client::FetcherConfig fetcher_config(std::int32_t bytes_max);

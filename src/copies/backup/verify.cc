@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "backup/background.h"
+#include "backup/saved_index.h"
 #include "client/partition_text.h"
 #include "transfer/cluster_state.h"
 
@@ -22,6 +23,8 @@ struct SharedFile {
     /// Null for other kinds of files.
     const Segment* segment = nullptr;
     std::string topic;
+    /// Null for other kinds of files.
+    const IndexFile* index = nullptr;
     std::set<std::string> backups = {};
 };
 
@@ -92,6 +95,9 @@ class Checker {
                 for (const Segment& segment : saved.segments) {
                     add(manifest.id, {&segment.file, &segment, definition.name});
                 }
+                for (const IndexFile& index : saved.index) {
+                    add(manifest.id, {&index.file, {}, definition.name, &index});
+                }
                 for (const File* file : saved.files())
                     add(manifest.id, {file, {}, definition.name});
                 if (!definition.is_verified() || saved.end == Offset{0}) continue;
@@ -119,6 +125,10 @@ class Checker {
     }
 
     Task<Result<void>> check_small(const SharedFile* shared) {
+        if (shared->index != nullptr) {
+            DLOG_CO_TRY(co_await read_index_file(at_, *shared->index));
+            co_return {};
+        }
         DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await read_small(at_, *shared->file));
         if (!shared->topic.empty()) co_return {};
         const auto state = transfer::parse_cluster_state(as_text(bytes.view()));

@@ -147,10 +147,14 @@ BackupTotals totals_of(const backup::Manifest& manifest) {
 std::string summary_json(const backup::Manifest& manifest, bool is_finished) {
     const BackupTotals totals = totals_of(manifest);
     const auto name_of = [](const auto& topic) { return json_string(topic.definition.name); };
+    const bool has_snapshot = manifest.snapshot_time > HybridTime{};
     return json_object(
         {{"id", json_string(manifest.id)},
          {"started_at", json_string(utc_text(manifest.started_at))},
          {"finished_at", is_finished ? json_string(utc_text(manifest.written_at)) : "null"},
+         {"snapshot", has_snapshot
+                          ? json_string(utc_text(backup::timestamp_of(manifest.snapshot_time)))
+                          : "null"},
          {"cluster", json_string(manifest.cluster_id)},
          {"scope", json_string(manifest.scope)},
          {"topics", json_array(manifest.topics, name_of)},

@@ -83,7 +83,9 @@ Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
 std::expected<backup::RestoreOptions, std::string> parse_restore_options(
     const Invocation& invocation, Timestamp now) {
     backup::RestoreOptions options{.backups = invocation.all("backup"),
+                                   .cluster = invocation.option("cluster"),
                                    .selection = selection_of(invocation),
+                                   .uses_record_time = invocation.is_on("record-time"),
                                    .new_name = invocation.option("as"),
                                    .skips_existing = invocation.is_on("skip-existing"),
                                    .allows_partial = invocation.is_on("partial"),
@@ -95,6 +97,12 @@ std::expected<backup::RestoreOptions, std::string> parse_restore_options(
         return unexpected(
             "--as needs one topic, as in `dlog backup restore DESTINATION orders "
             "--as orders_before`");
+    }
+    if (options.uses_record_time && !invocation.is_given("to")) {
+        return unexpected("--record-time needs --to");
+    }
+    if (invocation.is_given("cluster") && invocation.is_given("backup")) {
+        return unexpected("--cluster and --backup both select the backup: use one of them");
     }
     if (invocation.is_given("to")) {
         DLOG_TRY_ASSIGN(options.time, parse_time(invocation.option("to"), now));

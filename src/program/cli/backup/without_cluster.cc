@@ -1,6 +1,7 @@
 // `dlog backup list`, `dlog backup verify` and `dlog backup prune`.
 #include <algorithm>
 #include <cstdio>
+#include <set>
 #include <utility>
 
 #include "backup/prune.h"
@@ -59,7 +60,9 @@ Task<BackupResult> list_all(Destination at) {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await backup::list_backups(at));
     if (all.empty()) DLOG_CO_TRY(co_await backup::list_finished(at));
     BackupOutput output;
-    std::vector<std::vector<std::string>> rows = {{"id", "topics", "records", "size", "new", "of"}};
+    std::vector<std::vector<std::string>> rows = {
+        {"id", "topics", "records", "size", "new", "of", "cluster"}};
+    std::set<std::string> clusters;
     std::vector<std::string> values;
     for (const Listed& listed : all) {
         const auto manifest = co_await backup::read_manifest(at, listed);
@@ -73,8 +76,13 @@ Task<BackupResult> list_all(Destination at) {
                         std::to_string(totals.record_count), size_text(totals.size_bytes),
                         size_text(totals.own_bytes),
                         manifest->scope + users + (listed.is_finished ? "" : " (unfinished)") +
-                            (manifest->incomplete.empty() ? "" : " (incomplete)")});
+                            (manifest->incomplete.empty() ? "" : " (incomplete)"),
+                        printable(manifest->cluster_id)});
+        clusters.insert(manifest->cluster_id);
         values.push_back(summary_json(*manifest, listed.is_finished));
+    }
+    if (clusters.size() < 2) {
+        for (auto& row : rows) row.pop_back();
     }
     output.text = table_text(std::move(rows));
     output.json = json_array(values);

@@ -119,10 +119,17 @@ std::vector<Option> restore_options() {
              "A backup id or id prefix. Default: the newest backup with the topics, or the first "
              "after --to. Repeat it to combine the backups of several nodes.",
          .is_repeated = true},
+        {.name = "cluster",
+         .value_name = "ID",
+         .documentation = "Choose among the backups of this cluster. Required if several clusters "
+                          "have backups of the topics."},
         {.name = "to",
          .value_name = "TIME",
          .documentation = "Restore to a point in time, like SQL's AT (TIMESTAMP => TIME): "
                           "2026-11-22T20:00:00Z, 2026-11-22, or a relative time (-1h)."},
+        {.name = "record-time",
+         .documentation = "Compare --to with record timestamps instead of commit timestamps. This "
+                          "can divide a transaction."},
         {.name = "as", .value_name = "NAME", .documentation = "Restore the topic under this name."},
         {.name = "config",
          .letter = 'c',

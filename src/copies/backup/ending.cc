@@ -1,0 +1,76 @@
+#include "backup/ending.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/assert.h"
+#include "record/builder.h"
+#include "record/reader.h"
+
+namespace dlog::backup {
+
+void Ending::append_marker(const record::EndMarker& marker, Timestamp time) {
+    Buffer batch = record::build_end_marker(marker, time);
+    record::set_base_offset(batch.mutable_view(), end);
+    last = BatchMark::of(*record::read_batch_header(batch.view()));
+    tail.push_back(std::move(batch));
+    ++end;
+}
+
+Ending whole_ending(const SavedPartition& saved) {
+    Ending ending{.whole_end = saved.end, .end = saved.end};
+    if (!saved.segments.empty()) ending.last = saved.segments.back().contents.last;
+    return ending;
+}
+
+bool may_lack_versions(const SavedPartition& saved, const Cut& cut) {
+    if (cut.end <= saved.start) return false;
+    Offset stable = cut.end;
+    for (const auto& excluded : cut.excluded) stable = std::min(stable, excluded.first_offset);
+    return std::ranges::any_of(saved.segments, [&](const Segment& segment) {
+        return segment.contents.first < cut.end && segment.compacted_end > stable;
+    });
+}
+
+EndingBuilder::EndingBuilder(const SavedPartition& saved, Cut cut)
+    : start_(saved.start), cut_(std::move(cut)), ending_{.whole_end = cut_.end, .end = cut_.end} {
+    DLOG_ASSERT(cut_.end >= saved.start && cut_.end <= saved.end, cut_.end, saved.start, saved.end);
+}
+
+bool EndingBuilder::skip(const Contents& segment) {
+    if (segment.first >= cut_.end) return true;
+    if (segment.end() > cut_.end) return false;
+    if (segment.has_transactions && segment.end() > cut_.first_open) return false;
+    ending_.last = segment.last;
+    return true;
+}
+
+record::Result<void> EndingBuilder::take(ByteView batches) {
+    for (record::BatchSplitter splitter(batches);;) {
+        DLOG_TRY_ASSIGN(const auto batch, splitter.next());
+        if (!batch || batch->header.next_offset() > cut_.end) return {};
+        const record::BatchHeader& header = batch->header;
+        if (header.next_offset() <= start_) continue;
+        ending_.last = BatchMark::of(header);
+        if (header.is_control()) {
+            open_.erase(header.producer_id);
+        } else if (header.is_transactional()) {
+            open_[header.producer_id] = header.producer_epoch;
+        }
+    }
+}
+
+Ending EndingBuilder::finish() {
+    std::set<ProducerId> excluded;
+    for (const auto& transaction : cut_.excluded) excluded.insert(transaction.producer_id);
+    for (const auto& [producer, epoch] : open_) {
+        ending_.append_marker({.producer_id = producer,
+                               .producer_epoch = epoch,
+                               .is_commit = !excluded.contains(producer)},
+                              timestamp_of(cut_.time));
+    }
+    return std::move(ending_);
+}
+
+}  // namespace dlog::backup
