@@ -34,22 +34,6 @@ Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
     return fail(sqlstate::kFeatureNotSupported, "this log cannot detect concurrent writes");
 }
 
-Result<std::vector<std::vector<OffsetRange>>> Log::ranges_after(std::span<const TopicPtr> topics,
-                                                                std::span<const TopicPtr> earlier) {
-    // One call of `ranges` shows a transaction in all of its topics or in none.
-    std::vector<TopicPtr> all(topics.begin(), topics.end());
-    all.insert(all.end(), earlier.begin(), earlier.end());
-    DLOG_TRY_ASSIGN(auto found, ranges(all));
-    found.resize(topics.size());
-    return found;
-}
-
-Result<SnapshotRanges> Log::ranges_at(std::span<const TopicPtr> topics,
-                                      const std::optional<Snapshot>& /*snapshot*/) {
-    DLOG_TRY_ASSIGN(auto found, ranges(topics));
-    return SnapshotRanges{.snapshot = {}, .ranges = std::move(found)};
-}
-
 Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {
     DLOG_TRY_ASSIGN(const auto all, ranges({&topic, 1}));
     return all.at(0).at(static_cast<std::size_t>(partition));
@@ -60,11 +44,28 @@ Result<bool> Log::is_granted(std::string_view /*user*/, Privilege /*privilege*/,
     return true;
 }
 
+Result<void> Log::check_truncation(Log& log, const TopicPtr& topic,
+                                   std::span<const OffsetRange> cuts) {
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
+        const OffsetRange& cut = cuts[i];
+        if (cut.excluded.empty()) continue;
+        const auto cursor = log.read({.topic = topic,
+                                      .partition = static_cast<std::int32_t>(i),
+                                      .range = cut.part(cut.stable_end(), cut.end)});
+        DLOG_TRY_ASSIGN(const RecordsPtr records, cursor->next());
+        if (records)
+            return fail(sqlstate::kSerializationFailure,
+                        "could not truncate \"" + topic->name +
+                            "\": a concurrent transaction has written between its rows",
+                        "Retry when that transaction has ended. dlog txn list shows it.");
+    }
+    return {};
+}
+
 Result<void> Log::truncate(const TopicPtr& topic) {
-    DLOG_TRY_ASSIGN(const auto seen, ranges({&topic, 1}));
-    TopicEnds all{.topic = topic, .ends = {}};
-    for (const OffsetRange& range : seen.at(0)) all.ends.push_back(range.end);
-    return delete_before(all);
+    DLOG_TRY_ASSIGN(const TopicCuts seen, ranges({&topic, 1}));
+    DLOG_TRY(check_truncation(*this, topic, seen.at(0)));
+    return delete_before({.topic = topic, .ends = stable_ends(seen.at(0))});
 }
 
 Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {

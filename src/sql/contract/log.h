@@ -62,10 +62,12 @@ struct Snapshot {
     std::vector<std::int32_t> unpolled_nodes = {};
 };
 
-/// A snapshot, and its cut of each partition of each requested topic.
+/// The cut of each partition of each requested topic.
+using TopicCuts = std::vector<std::vector<OffsetRange>>;
+
 struct SnapshotRanges {
     Snapshot snapshot;
-    std::vector<std::vector<OffsetRange>> ranges;
+    TopicCuts ranges;
 };
 
 struct Scan {
@@ -123,7 +125,8 @@ class Writer {
     [[nodiscard]] virtual Result<void> commit() = 0;
     /// Like `commit`, but fails with 40001 if other writers have appended records, committed or
     /// not, past these end offsets. The check runs after this writer's records are in the log, so
-    /// at least one of two concurrent commits detects the other.
+    /// at least one of two concurrent commits detects the other. Pass a snapshot's stable ends, so
+    /// that its excluded transactions count as changes.
     [[nodiscard]] virtual Result<void> commit_if_unchanged(std::span<const TopicEnds> read);
     /// Returns where a successful commit put the records. A topic is omitted unless the offsets
     /// are known in all its partitions, and the caller must then read the records back.
@@ -166,16 +169,12 @@ class Log {
     /// Returns the cut of each partition of each topic, in a new snapshot that includes every write
     /// that was acknowledged before the call. It is cheaper than `ranges_at`, but has no timestamp,
     /// so no other topic can be added to it.
-    [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges(
-        std::span<const TopicPtr> topics) = 0;
+    [[nodiscard]] virtual Result<TopicCuts> ranges(std::span<const TopicPtr> topics) = 0;
     /// Returns the cuts at `snapshot`, or else at a new one, as `ranges` does. A timestamp in the
     /// future is lowered to that of a new snapshot. Errors: 72000 if a crash has lost the
     /// timestamps around that time, 40001 if the snapshot cannot cover a partition.
-    [[nodiscard]] virtual Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
-                                                           const std::optional<Snapshot>& snapshot);
-    /// Like `ranges`, and includes each transaction that earlier reads of `earlier` have seen.
-    [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges_after(
-        std::span<const TopicPtr> topics, std::span<const TopicPtr> earlier);
+    [[nodiscard]] virtual Result<SnapshotRanges> ranges_at(
+        std::span<const TopicPtr> topics, const std::optional<Snapshot>& snapshot) = 0;
     /// Like `ranges`, for one partition. The other partitions need not have a leader.
     [[nodiscard]] virtual Result<OffsetRange> range_of(const TopicPtr& topic,
                                                        std::int32_t partition);
@@ -208,7 +207,8 @@ class Log {
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;
     [[nodiscard]] virtual Result<void> drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> alter(const TopicPtr& topic, TopicChange change) = 0;
-    /// Deletes the records within the current `ranges` of a topic that has no key.
+    /// Deletes the records within the current `ranges` of a topic that has no key. Fails with 40001
+    /// if one of them follows a record of an excluded transaction, which must not be divided.
     [[nodiscard]] virtual Result<void> truncate(const TopicPtr& topic);
     [[nodiscard]] virtual Result<void> delete_before(const TopicEnds& ends) = 0;
     // The check functions are dry runs: they return the error that the change would cause now.
@@ -230,6 +230,11 @@ class Log {
                                                   std::string_view topic);
     /// Null if this log is not backed by a node.
     [[nodiscard]] virtual Node* node() { return nullptr; }
+
+  protected:
+    /// Fails as `truncate` does.
+    [[nodiscard]] static Result<void> check_truncation(Log& log, const TopicPtr& topic,
+                                                       std::span<const OffsetRange> cuts);
 };
 
 }  // namespace dlog::contract

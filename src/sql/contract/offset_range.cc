@@ -36,6 +36,19 @@ OffsetRange OffsetRange::part(std::int64_t from, std::int64_t to) const {
     return range;
 }
 
+std::vector<std::int64_t> stable_ends(std::span<const OffsetRange> ranges) {
+    std::vector<std::int64_t> ends;
+    ends.reserve(ranges.size());
+    for (const OffsetRange& range : ranges) ends.push_back(range.stable_end());
+    return ends;
+}
+
+bool are_same_cuts(std::span<const OffsetRange> one, std::span<const OffsetRange> other) {
+    return std::ranges::equal(one, other, [](const OffsetRange& first, const OffsetRange& second) {
+        return first.end == second.end && first.excluded == second.excluded;
+    });
+}
+
 std::int64_t sum_of_ends(std::span<const OffsetRange> ranges) {
     std::int64_t sum = 0;
     for (const OffsetRange& range : ranges) sum += std::min(range.end, INT64_MAX - sum);

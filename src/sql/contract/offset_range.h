@@ -56,6 +56,12 @@ struct OffsetRange {
     [[nodiscard]] OffsetRange part(std::int64_t from, std::int64_t to) const;
 };
 
+/// Returns the stable end of each range.
+[[nodiscard]] std::vector<std::int64_t> stable_ends(std::span<const OffsetRange> ranges);
+/// Whether no record has become visible between two cuts of a topic. Equal ends are not enough,
+/// because an excluded transaction may have committed.
+[[nodiscard]] bool are_same_cuts(std::span<const OffsetRange> one,
+                                 std::span<const OffsetRange> other);
 /// Returns the saturating sum of the end offsets, which grows with each record in any partition.
 [[nodiscard]] std::int64_t sum_of_ends(std::span<const OffsetRange> ranges);
 

@@ -251,6 +251,7 @@ Result<void> StagedLog::truncate(const TopicPtr& topic) {
     // No record precedes offset 0, so this only checks privileges and the topic's settings.
     if (staged.committed) DLOG_TRY(log_->delete_before({.topic = topic, .ends = {0}}));
     DLOG_TRY(fix_ranges({&topic, 1}));
+    DLOG_TRY(check_truncation(*log_, topic, snapshots_.at(topic->id).committed));
     staged.is_truncated = true;
     staged.first_batch = batch_count_;
     put(std::move(staged));
@@ -272,8 +273,7 @@ std::vector<TopicPtr> StagedLog::dropped() {
 
 // ---- Reading
 
-Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics,
-                                   std::span<const TopicPtr> earlier) {
+Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics) {
     std::vector<TopicPtr> asked;
     for (const TopicPtr& topic : topics) {
         if (snapshots_.contains(topic->id)) continue;
@@ -284,8 +284,7 @@ Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics,
             asked.push_back(topic);
     }
     if (asked.empty()) return {};
-    DLOG_TRY_ASSIGN(auto answers,
-                    earlier.empty() ? log_->ranges(asked) : log_->ranges_after(asked, earlier));
+    DLOG_TRY_ASSIGN(auto answers, cut_source_ ? cut_source_(asked) : log_->ranges(asked));
     DLOG_ASSERT(answers.size() == asked.size(), answers.size(), asked.size());
     for (std::size_t i = 0; i < asked.size(); ++i) {
         snapshots_[asked[i]->id].committed = std::move(answers[i]);
@@ -296,10 +295,9 @@ Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics,
     return {};
 }
 
-Result<void> StagedLog::take_snapshot(std::span<const TopicPtr> topics,
-                                      std::span<const TopicPtr> earlier) {
+Result<void> StagedLog::take_snapshot(std::span<const TopicPtr> topics) {
     const std::lock_guard lock(mutex_);
-    return fix_ranges(topics, earlier);
+    return fix_ranges(topics);
 }
 
 void StagedLog::drop_snapshots() {
@@ -340,7 +338,7 @@ std::uint64_t StagedLog::first_batch(const Topic& topic) const {
 
 Result<const std::vector<OffsetRange>*> StagedLog::shown_ranges(const TopicPtr& topic) {
     DLOG_TRY(fix_ranges({&topic, 1}));
-    Snapshot& snapshot = snapshots_.at(topic->id);
+    TopicSnapshot& snapshot = snapshots_.at(topic->id);
     const StagedTopic* const staged = staged_.find(topic->id);
     const bool is_truncated = staged != nullptr && staged->is_truncated;
     const OwnRecords* const own = readable_records(*topic);
@@ -355,6 +353,7 @@ Result<const std::vector<OffsetRange>*> StagedLog::shown_ranges(const TopicPtr& 
         if (is_truncated) {
             range.first = range.end;
             range.record_count = 0;
+            range.excluded.clear();
         }
         range.end += counts[i];
         if (range.record_count) *range.record_count += counts[i];
@@ -368,10 +367,10 @@ Result<const std::vector<OffsetRange>*> StagedLog::ranges_of(const TopicPtr& top
     return shown_ranges(topic);
 }
 
-Result<std::vector<std::vector<OffsetRange>>> StagedLog::ranges(std::span<const TopicPtr> topics) {
+Result<TopicCuts> StagedLog::ranges(std::span<const TopicPtr> topics) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY(fix_ranges(topics));
-    std::vector<std::vector<OffsetRange>> all;
+    TopicCuts all;
     for (const TopicPtr& topic : topics) {
         DLOG_TRY_ASSIGN(const auto* const shown, shown_ranges(topic));
         all.push_back(*shown);
@@ -380,17 +379,12 @@ Result<std::vector<std::vector<OffsetRange>>> StagedLog::ranges(std::span<const 
 }
 
 TopicEnds StagedLog::ends_of(const TopicPtr& topic) const {
-    TopicEnds all{.topic = topic, .ends = {}};
-    for (const OffsetRange& range : snapshots_.at(topic->id).committed)
-        all.ends.push_back(range.end);
-    return all;
+    return {.topic = topic, .ends = stable_ends(snapshots_.at(topic->id).committed)};
 }
 
-std::vector<std::int64_t> StagedLog::committed_ends(const Topic& topic) {
+std::vector<std::int64_t> StagedLog::stable_ends_of(const Topic& topic) {
     const std::lock_guard lock(mutex_);
-    std::vector<std::int64_t> ends;
-    for (const OffsetRange& range : snapshots_.at(topic.id).committed) ends.push_back(range.end);
-    return ends;
+    return stable_ends(snapshots_.at(topic.id).committed);
 }
 
 std::vector<std::int64_t> StagedLog::first_ends(const Topic& topic) {
@@ -414,13 +408,13 @@ Result<std::vector<std::int64_t>> StagedLog::first_at(const TopicPtr& topic,
     const OwnRecords* const own = readable_records(*topic);
     if (own == nullptr) return offsets;
     DLOG_TRY(fix_ranges({&topic, 1}));
-    const std::vector<std::int64_t> ends = ends_of(topic).ends;
-    for (std::size_t i = 0; i < std::min(offsets.size(), ends.size()); ++i) {
+    const std::vector<OffsetRange>& cuts = snapshots_.at(topic->id).committed;
+    for (std::size_t i = 0; i < std::min(offsets.size(), cuts.size()); ++i) {
         // Past the snapshot, the log's offsets refer to records that this transaction cannot see.
-        if (offsets[i] < ends[i]) continue;
-        offsets[i] = ends[i];
+        if (offsets[i] < cuts[i].end) continue;
+        offsets[i] = cuts[i].end;
         const RecordsPtr records = own->held.read(first_batch(*topic), static_cast<std::int32_t>(i),
-                                                  ends[i], {.end = kNoOffset});
+                                                  cuts[i].end, {.end = kNoOffset});
         if (!records) continue;
         const auto is_late = [&](const Record& one) { return one.timestamp_ms >= timestamp_ms; };
         offsets[i] += std::ranges::find_if(records->all(), is_late) - records->all().begin();

@@ -47,12 +47,24 @@ class StagedLog final : public Log {
   public:
     static constexpr std::size_t kHeldBytesMax = std::size_t{32} << 20;
 
-    explicit StagedLog(std::shared_ptr<Log> log, std::size_t held_bytes_max = kHeldBytesMax)
-        : log_(std::move(log)), held_bytes_max_(held_bytes_max) {}
+    /// Returns the cuts of topics that join the transaction's snapshot.
+    using CutSource = std::function<Result<TopicCuts>(std::span<const TopicPtr>)>;
+
+    /// Without `cut_source`, each topic is cut at its latest state.
+    explicit StagedLog(std::shared_ptr<Log> log, std::size_t held_bytes_max = kHeldBytesMax,
+                       CutSource cut_source = {})
+        : log_(std::move(log)),
+          held_bytes_max_(held_bytes_max),
+          cut_source_(std::move(cut_source)) {}
 
     Result<std::vector<TopicPtr>> topics() override;
     Result<TopicPtr> find(std::string_view name) override;
-    Result<std::vector<std::vector<OffsetRange>>> ranges(std::span<const TopicPtr> topics) override;
+    Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override;
+    /// Bypasses the transaction: the cuts do not show its changes, and do not join its snapshot.
+    Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
+                                     const std::optional<Snapshot>& snapshot) override {
+        return log_->ranges_at(topics, snapshot);
+    }
     Result<std::vector<std::int64_t>> first_at(const TopicPtr& topic,
                                                std::int64_t timestamp_ms) override;
     std::unique_ptr<Cursor> read(Scan scan) override;
@@ -89,10 +101,8 @@ class StagedLog final : public Log {
     /// The topic without this transaction's changes; null if the transaction creates it.
     [[nodiscard]] TopicPtr committed(const TopicPtr& topic);
 
-    /// Fixes the offset ranges of the topics that have no snapshot yet, at one point in time.
-    /// For `earlier`, see `Log::ranges_after`.
-    [[nodiscard]] Result<void> take_snapshot(std::span<const TopicPtr> topics,
-                                             std::span<const TopicPtr> earlier = {});
+    /// Fixes the cuts of the topics that have none yet, with one request.
+    [[nodiscard]] Result<void> take_snapshot(std::span<const TopicPtr> topics);
     /// Lets the next read of each topic take a new snapshot. A truncated topic keeps its snapshot,
     /// which says which records the commit deletes.
     void drop_snapshots();
@@ -103,9 +113,10 @@ class StagedLog final : public Log {
     [[nodiscard]] bool has_any_snapshot();
     /// Like `ranges`. The result is valid until the transaction's next change.
     [[nodiscard]] Result<const std::vector<OffsetRange>*> ranges_of(const TopicPtr& topic);
-    /// The offsets at which the transaction's own records begin. Needs a snapshot of the topic.
-    [[nodiscard]] std::vector<std::int64_t> committed_ends(const Topic& topic);
-    /// The end offsets of the topic's first snapshot. Empty if it has had none.
+    /// The stable ends of the topic's snapshot, which must exist. The transaction's own records
+    /// are never before them.
+    [[nodiscard]] std::vector<std::int64_t> stable_ends_of(const Topic& topic);
+    /// The stable ends of the topic's first snapshot. Empty if it has had none.
     [[nodiscard]] std::vector<std::int64_t> first_ends(const Topic& topic);
     /// A counter that changes whenever the set of visible records may have changed.
     [[nodiscard]] std::uint64_t version();
@@ -142,7 +153,7 @@ class StagedLog final : public Log {
         TopicPtr topic;
         bool has_expired = false;
     };
-    struct Snapshot {
+    struct TopicSnapshot {
         std::vector<OffsetRange> committed;
         /// The ranges including the transaction's changes. Valid only if `version` is current.
         std::vector<OffsetRange> shown = {};
@@ -179,12 +190,12 @@ class StagedLog final : public Log {
     [[nodiscard]] TopicPtr in_log(const StagedTopic& topic) const;
     [[nodiscard]] Result<void> check_new(const StagedTopic& topic);
     [[nodiscard]] Result<void> check_right(const TopicPtr& topic);
-    [[nodiscard]] Result<void> fix_ranges(std::span<const TopicPtr> topics,
-                                          std::span<const TopicPtr> earlier = {});
+    [[nodiscard]] Result<void> fix_ranges(std::span<const TopicPtr> topics);
     [[nodiscard]] Result<const std::vector<OffsetRange>*> shown_ranges(const TopicPtr& topic);
     /// Returns null if none of the transaction's own records in the topic are visible.
     [[nodiscard]] const OwnRecords* readable_records(const Topic& topic) const;
     [[nodiscard]] std::uint64_t first_batch(const Topic& topic) const;
+    /// Returns the stable ends.
     [[nodiscard]] TopicEnds ends_of(const TopicPtr& topic) const;
     [[nodiscard]] Result<void> hold(std::vector<NewRecord> records, bool may_be_read);
     [[nodiscard]] Result<void> make_room();
@@ -197,11 +208,12 @@ class StagedLog final : public Log {
 
     const std::shared_ptr<Log> log_;
     const std::size_t held_bytes_max_;
+    const CutSource cut_source_;
     std::mutex mutex_;
     std::map<std::string, FoundTopic, std::less<>> found_;  ///< keyed by the requested name
     StagedTopics staged_;
     // Keyed by topic id.
-    std::map<std::string, Snapshot> snapshots_;
+    std::map<std::string, TopicSnapshot> snapshots_;
     std::map<std::string, FirstEnds> first_ends_;
     std::map<std::string, OwnRecords> own_;
     std::map<std::string, Step> writable_;  ///< the step of the first write or locking read

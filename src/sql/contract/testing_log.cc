@@ -1,9 +1,11 @@
 #include "contract/testing_log.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/key_partition.h"
+#include "base/result.h"
 #include "contract/topic_name.h"
 
 namespace dlog::contract {
@@ -121,19 +123,86 @@ void TestingLog::add_topic(Topic topic) {
 }
 
 void TestingLog::append(std::string_view topic, std::int32_t partition,
-                        std::vector<NewRecord> records) {
+                        std::vector<NewRecord> records, std::int64_t producer) {
     std::lock_guard lock(mutex_);
     for (NewRecord& record : records) {
         record.topic = topics_.find(topic)->second.topic;
         record.partition = partition;
     }
-    append_locked(std::move(records));
+    if (producer != kNoTransaction && !open_.contains(producer))
+        open_[producer] = std::make_shared<Transaction>(Transaction{.producer = producer});
+    append_locked(std::move(records), producer == kNoTransaction ? nullptr : open_.at(producer));
 }
 
-void TestingLog::append(std::string_view topic, std::int32_t partition, std::string value) {
+void TestingLog::append(std::string_view topic, std::int32_t partition, std::string value,
+                        std::int64_t producer) {
     std::vector<NewRecord> records(1);
     records.front().value = std::move(value);
-    append(topic, partition, std::move(records));
+    append(topic, partition, std::move(records), producer);
+}
+
+void TestingLog::commit(std::int64_t producer, bool has_markers) {
+    end_transaction(producer, false, has_markers);
+}
+
+void TestingLog::abort(std::int64_t producer) {
+    end_transaction(producer, true, true);
+}
+
+void TestingLog::end_transaction(std::int64_t producer, bool is_aborted, bool has_markers) {
+    std::lock_guard lock(mutex_);
+    const TransactionPtr transaction = open_.at(producer);
+    open_.erase(producer);
+    transaction->is_aborted = is_aborted;
+    transaction->end_ns = tick_locked();
+    if (!has_markers) return;
+    for (auto& [name, state] : topics_)
+        for (Partition& partition : state.partitions)
+            for (const auto& [first, one] : partition.transactions)
+                if (one == transaction) partition.ends[tick_locked()] = ++partition.end;
+}
+
+std::int64_t TestingLog::tick_locked() {
+    const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
+    return clock_ns_ = std::max<std::int64_t>(clock_ns_ + 1, now.count());
+}
+
+std::int64_t TestingLog::now_ns() {
+    std::lock_guard lock(mutex_);
+    // SQL's timestamps have microseconds, so this one has a microsecond to itself.
+    const std::int64_t now = (tick_locked() / 1000 + 1) * 1000;
+    while (tick_locked() < now + 1000) {
+    }
+    return now;
+}
+
+void TestingLog::compact(std::string_view topic, std::int32_t partition, std::int64_t end) {
+    std::lock_guard lock(mutex_);
+    auto& cleaned = topics_.find(topic)->second.partitions[static_cast<std::size_t>(partition)];
+    std::map<std::optional<std::string>, std::int64_t> latest;
+    for (const StoredPtr& record : cleaned.records)
+        if (record->view.offset < end && record->is_committed())
+            latest[record->source.key] = record->view.offset;
+    std::erase_if(cleaned.records, [&](const StoredPtr& record) {
+        const auto found = latest.find(record->source.key);
+        return found != latest.end() && record->view.offset < found->second;
+    });
+    cleaned.compacted_end = std::max(cleaned.compacted_end, end);
+}
+
+void TestingLog::lose_timestamps(std::int64_t from_ns, std::int64_t to_ns) {
+    std::lock_guard lock(mutex_);
+    gap_ns_ = {from_ns, to_ns};
+}
+
+void TestingLog::mark_copied(std::string_view topic) {
+    std::lock_guard lock(mutex_);
+    topics_.find(topic)->second.is_copied = true;
+}
+
+void TestingLog::set_available(std::string_view topic, bool is_available) {
+    std::lock_guard lock(mutex_);
+    topics_.find(topic)->second.is_available = is_available;
 }
 
 void TestingLog::erase(std::string_view topic, std::int32_t partition, std::int64_t offset) {
@@ -149,6 +218,8 @@ void TestingLog::lose_end(std::string_view topic, std::int32_t partition, std::i
     std::erase_if(lost.records,
                   [&](const StoredPtr& record) { return record->view.offset >= end; });
     lost.end = end;
+    for (auto& [time, then] : lost.ends) then = std::min(then, end);
+    lost.transactions.erase(lost.transactions.lower_bound(end), lost.transactions.end());
     ++epoch_;
 }
 
@@ -175,7 +246,9 @@ std::map<std::string, std::string> TestingLog::settings(std::string_view topic) 
     return topics_.find(topic)->second.settings;
 }
 
-std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewRecord> records) {
+std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewRecord> records,
+                                                             const TransactionPtr& transaction) {
+    const std::int64_t time_ns = tick_locked();
     std::vector<StoredPtr> appended;
     for (NewRecord& record : records) {
         const auto found = topics_.find(record.topic->name);
@@ -195,6 +268,14 @@ std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewReco
             stored->headers.push_back(
                 {name, value ? std::optional<std::string_view>(*value) : std::nullopt});
         stored->view.offset = partition.end++;
+        partition.ends[time_ns] = partition.end;
+        if (transaction) {
+            stored->transaction = transaction;
+            stored->view.producer = transaction->producer;
+            const auto is_own = [&](const auto& one) { return one.second == transaction; };
+            if (std::ranges::none_of(partition.transactions, is_own))
+                partition.transactions.emplace(stored->view.offset, transaction);
+        }
         stored->view.timestamp_ms = *stored->source.timestamp_ms;
         if (stored->source.key) stored->view.key = *stored->source.key;
         if (stored->source.value) stored->view.value = *stored->source.value;
@@ -218,7 +299,7 @@ Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
         auto& keys = known->second;
         if (is_new) {
             for (const auto& stored : partitions.at(static_cast<std::size_t>(number)).records)
-                if (stored->source.key)
+                if (stored->source.key && !stored->is_aborted())
                     keys[*stored->source.key] =
                         stored->source.value ? stored->view.offset : kNoRecord;
         }
@@ -243,7 +324,7 @@ Result<std::vector<std::int64_t>> TestingLog::find_latest(const Topic& topic,
         for (const auto& stored : partition.records) {
             const NewRecord& record = stored->source;
             const auto found = record.key ? latest.find(*record.key) : latest.end();
-            if (found != latest.end() &&
+            if (found != latest.end() && stored->is_committed() &&
                 partition_for_key(as_bytes(*record.key), count) == record.partition)
                 found->second = record.value ? stored->view.offset : kNoRecord;
         }
@@ -276,23 +357,53 @@ Result<TopicPtr> TestingLog::find(std::string_view name) {
     return found == topics_.end() ? TopicPtr() : found->second.topic;
 }
 
-Result<std::vector<std::vector<OffsetRange>>> TestingLog::ranges(std::span<const TopicPtr> topics) {
+OffsetRange TestingLog::cut_of(const Partition& partition, std::int64_t time_ns) const {
+    const auto later = partition.ends.upper_bound(time_ns);
+    const std::int64_t end = later == partition.ends.begin() ? 0 : std::prev(later)->second;
+    OffsetRange cut{.first = partition.first,
+                    .end = std::max(partition.first, end),
+                    .compacted_end = partition.compacted_end};
+    for (const auto& [first, transaction] : partition.transactions)
+        if (first < cut.end && transaction->end_ns > time_ns)
+            cut.excluded.push_back({.first = first, .producer = transaction->producer});
+    if (!has_timestamps_) cut = cut.stable();
+    const auto after = std::ranges::lower_bound(
+        partition.records, cut.end, {}, [](const StoredPtr& one) { return one->view.offset; });
+    if (partition.transactions.empty()) cut.record_count = after - partition.records.begin();
+    if (after != partition.records.begin()) cut.epoch = (*std::prev(after))->epoch;
+    return cut;
+}
+
+Result<TopicCuts> TestingLog::cuts_locked(std::span<const TopicPtr> topics, std::int64_t time_ns) {
     ++calls_of_ranges_;
-    std::lock_guard lock(mutex_);
-    std::vector<std::vector<OffsetRange>> all;
+    TopicCuts all;
     for (const TopicPtr& topic : topics) {
-        const auto state = state_locked(topic->name);
-        if (!state) return std::unexpected(state.error());
-        auto& ranges = all.emplace_back();
-        for (const Partition& partition : (*state)->partitions) {
-            const auto count = static_cast<std::int64_t>(partition.records.size());
-            ranges.push_back({.first = partition.first,
-                              .end = partition.end,
-                              .record_count = count,
-                              .epoch = count == 0 ? kNoEpoch : partition.records.back()->epoch});
-        }
+        DLOG_TRY_ASSIGN(const State* const state, state_locked(topic->name));
+        if (!state->is_available) return fail("57P03", '"' + topic->name + "\" has no leader");
+        auto& cuts = all.emplace_back();
+        for (const Partition& partition : state->partitions)
+            cuts.emplace_back(cut_of(partition, time_ns)).has_commit_times =
+                has_timestamps_ && !state->is_copied;
     }
     return all;
+}
+
+Result<TopicCuts> TestingLog::ranges(std::span<const TopicPtr> topics) {
+    std::lock_guard lock(mutex_);
+    return cuts_locked(topics, tick_locked());
+}
+
+Result<SnapshotRanges> TestingLog::ranges_at(std::span<const TopicPtr> topics,
+                                             const std::optional<Snapshot>& snapshot) {
+    ++calls_of_ranges_at_;
+    std::lock_guard lock(mutex_);
+    std::int64_t time_ns = tick_locked();
+    if (snapshot && has_timestamps_) time_ns = std::min(time_ns, snapshot->time_ns);
+    if (gap_ns_.first <= time_ns && time_ns < gap_ns_.second)
+        return fail(sqlstate::kSnapshotTooOld, "the timestamps around that time are lost");
+    DLOG_TRY_ASSIGN(TopicCuts cuts, cuts_locked(topics, time_ns));
+    return SnapshotRanges{.snapshot = {.time_ns = has_timestamps_ ? time_ns : 0},
+                          .ranges = std::move(cuts)};
 }
 
 Result<std::vector<std::int64_t>> TestingLog::first_at(const TopicPtr& topic,
@@ -313,11 +424,18 @@ Result<std::vector<std::int64_t>> TestingLog::first_at(const TopicPtr& topic,
 std::unique_ptr<Cursor> TestingLog::read(Scan scan) {
     std::lock_guard lock(mutex_);
     std::vector<StoredPtr> chosen;
-    if (const auto found = topics_.find(scan.topic->name); found != topics_.end())
+    if (const auto found = topics_.find(scan.topic->name); found != topics_.end()) {
         for (const auto& record :
-             found->second.partitions[static_cast<std::size_t>(scan.partition)].records)
-            if (scan.range.first <= record->view.offset && record->view.offset < scan.range.end)
+             found->second.partitions[static_cast<std::size_t>(scan.partition)].records) {
+            if (record->view.offset >= scan.range.end) break;
+            // Like a node, this stops at an open transaction unless the range excludes some.
+            const bool is_shown = scan.range.shows(record->view.offset, record->view.producer);
+            const bool is_open = !record->is_committed() && !record->is_aborted();
+            if (is_open && scan.range.excluded.empty()) break;
+            if (scan.range.first <= record->view.offset && is_shown && record->is_committed())
                 chosen.push_back(record);
+        }
+    }
     return std::make_unique<TestingCursor>(*this, std::move(chosen));
 }
 

@@ -19,17 +19,38 @@
 
 namespace dlog::contract {
 
-/// Thread-safe. Offsets are dense until `erase` makes gaps, as compaction does.
+/// Thread-safe. Offsets are dense until `erase` or a transaction makes gaps. Commit timestamps come
+/// from the wall clock, and are unrelated to the records' timestamps.
 class TestingLog : public Log {
   public:
     /// Records without a timestamp start at 2020-01-01T00:00:00Z and are one second apart.
     static constexpr std::int64_t kStartMs = 1577836800000;
 
     void add_topic(Topic topic);
-    /// Appends to one partition. The records are visible immediately.
-    void append(std::string_view topic, std::int32_t partition, std::vector<NewRecord> records);
+    /// Appends to one partition. With a `producer`, the records join its open transaction, or begin
+    /// one. Otherwise they are visible immediately.
+    void append(std::string_view topic, std::int32_t partition, std::vector<NewRecord> records,
+                std::int64_t producer = kNoTransaction);
     /// Appends a record that has only a value.
-    void append(std::string_view topic, std::int32_t partition, std::string value);
+    void append(std::string_view topic, std::int32_t partition, std::string value,
+                std::int64_t producer = kNoTransaction);
+    /// These end the producer's open transaction. Its marker takes an offset in each partition.
+    /// Without markers, the next cut has the same end, like one between a decision and its markers.
+    void commit(std::int64_t producer, bool has_markers = true);
+    void abort(std::int64_t producer);
+    /// Returns a commit timestamp that is after all earlier changes and before all later ones.
+    [[nodiscard]] std::int64_t now_ns();
+    /// Removes the records that records before `end` supersede, and sets `compacted_end`.
+    void compact(std::string_view topic, std::int32_t partition, std::int64_t end);
+    /// Cuts in this interval fail with 72000, as in a gap that a crash has left.
+    void lose_timestamps(std::int64_t from_ns, std::int64_t to_ns);
+    /// The topic's cuts have no `has_commit_times`, like those of a restored topic.
+    void mark_copied(std::string_view topic);
+    /// Behaves like a cluster below feature level 14: snapshots have the time 0, and ranges end at
+    /// the first open transaction.
+    void disable_timestamps() { has_timestamps_ = false; }
+    /// Requests for the topic's cuts fail with 57P03, as if a partition had no leader.
+    void set_available(std::string_view topic, bool is_available);
     /// Removes one record, as compaction does.
     void erase(std::string_view topic, std::int32_t partition, std::int64_t offset);
     /// Simulates a restore from an old copy: truncates the partition at `end` and starts a new
@@ -44,7 +65,9 @@ class TestingLog : public Log {
 
     /// The number of records that cursors have returned.
     [[nodiscard]] std::int64_t records_read() const { return records_read_; }
+    /// The number of calls of `ranges` and `ranges_at`, and of the latter alone.
     [[nodiscard]] std::int64_t calls_of_ranges() const { return calls_of_ranges_; }
+    [[nodiscard]] std::int64_t calls_of_ranges_at() const { return calls_of_ranges_at_; }
     /// The largest batch passed to a writer in one call.
     [[nodiscard]] std::size_t greatest_write() const { return greatest_write_; }
     /// The records of all partitions, in the order of partitions.
@@ -53,7 +76,9 @@ class TestingLog : public Log {
 
     Result<std::vector<TopicPtr>> topics() override;
     Result<TopicPtr> find(std::string_view name) override;
-    Result<std::vector<std::vector<OffsetRange>>> ranges(std::span<const TopicPtr> topics) override;
+    Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override;
+    Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
+                                     const std::optional<Snapshot>& snapshot) override;
     Result<std::vector<std::int64_t>> first_at(const TopicPtr& topic,
                                                std::int64_t timestamp_ms) override;
     std::unique_ptr<Cursor> read(Scan scan) override;
@@ -73,8 +98,21 @@ class TestingLog : public Log {
     friend class TestingWriter;
     friend class TestingCursor;
 
+    struct Transaction {
+        static constexpr std::int64_t kOpen = INT64_MAX;
+        std::int64_t producer = 0;
+        std::int64_t end_ns = kOpen;
+        bool is_aborted = false;
+    };
+    using TransactionPtr = std::shared_ptr<Transaction>;
     /// A record that owns its memory.
     struct Stored {
+        [[nodiscard]] bool is_aborted() const { return transaction && transaction->is_aborted; }
+        [[nodiscard]] bool is_committed() const {
+            return !transaction || (transaction->end_ns != Transaction::kOpen && !is_aborted());
+        }
+
+        TransactionPtr transaction;
         std::int32_t epoch = 0;
         NewRecord source;
         std::vector<Header> headers;
@@ -85,14 +123,26 @@ class TestingLog : public Log {
         std::vector<StoredPtr> records;
         std::int64_t first = 0;
         std::int64_t end = 0;
+        std::int64_t compacted_end = 0;
+        /// The end offset after each append, keyed by timestamp.
+        std::map<std::int64_t, std::int64_t> ends;
+        /// Keyed by first offset.
+        std::map<std::int64_t, TransactionPtr> transactions;
     };
     struct State {
         TopicPtr topic;
         std::map<std::string, std::string> settings;
         std::vector<Partition> partitions;
+        bool is_copied = false;
+        bool is_available = true;
     };
 
-    std::vector<StoredPtr> append_locked(std::vector<NewRecord> records);
+    std::vector<StoredPtr> append_locked(std::vector<NewRecord> records,
+                                         const TransactionPtr& transaction = nullptr);
+    void end_transaction(std::int64_t producer, bool is_aborted, bool has_markers);
+    std::int64_t tick_locked();
+    [[nodiscard]] OffsetRange cut_of(const Partition& partition, std::int64_t time_ns) const;
+    Result<TopicCuts> cuts_locked(std::span<const TopicPtr> topics, std::int64_t time_ns);
     /// Checks each record's expected offset against the latest record of its key.
     Result<void> check_locked(const std::vector<NewRecord>& records);
     Result<State*> state_locked(std::string_view topic);
@@ -102,13 +152,19 @@ class TestingLog : public Log {
     const std::shared_ptr<TestingLockTable> locks_ =
         std::make_shared<TestingLockTable>(std::bind_front(&TestingLog::find_latest, this));
     std::atomic<bool> has_locks_ = true;
+    std::atomic<bool> has_timestamps_ = true;
     std::mutex mutex_;
+    std::int64_t clock_ns_ = 0;
+    std::pair<std::int64_t, std::int64_t> gap_ns_ = {0, 0};
+    /// Keyed by producer.
+    std::map<std::int64_t, TransactionPtr> open_;
     std::map<std::string, State, std::less<>> topics_;
     std::set<std::string, std::less<>> forbidden_;
     std::int64_t next_partition_ = 0;
     std::int32_t epoch_ = 0;
     std::atomic<std::int64_t> records_read_ = 0;
     std::atomic<std::int64_t> calls_of_ranges_ = 0;
+    std::atomic<std::int64_t> calls_of_ranges_at_ = 0;
     std::atomic<std::size_t> greatest_write_ = 0;
 };
 

@@ -1,0 +1,99 @@
+#include "contract/transaction_snapshot.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+
+namespace dlog::contract {
+
+Result<TopicCuts> TransactionSnapshot::cut(std::span<const TopicPtr> topics, SnapshotKind kind) {
+    const std::lock_guard lock(mutex_);
+    if (kind == SnapshotKind::kLatest) return untimed_.latest(topics);
+    if (has_timestamp()) {
+        DLOG_TRY_ASSIGN(SnapshotRanges found, log_.ranges_at(topics, snapshot_));
+        return std::move(found.ranges);
+    }
+    const bool is_first = early_topics_.empty();
+    if (is_first && kind == SnapshotKind::kLasting) {
+        if (!snapshot_) {
+            DLOG_TRY_ASSIGN(TopicCuts cuts, take(topics));
+            if (has_timestamp()) return cuts;
+        }
+        return untimed_.lasting(topics);
+    }
+    DLOG_TRY_ASSIGN(TopicCuts cuts, is_first ? untimed_.latest(topics) : take(topics));
+    remember(topics, cuts);
+    return cuts;
+}
+
+void TransactionSnapshot::remember(std::span<const TopicPtr> topics, const TopicCuts& cuts) {
+    DLOG_ASSERT(cuts.size() == topics.size(), cuts.size(), topics.size());
+    early_topics_.insert(early_topics_.end(), topics.begin(), topics.end());
+    early_cuts_.insert(early_cuts_.end(), cuts.begin(), cuts.end());
+}
+
+Result<TopicCuts> TransactionSnapshot::take(std::span<const TopicPtr> topics) {
+    DLOG_ASSERT(!has_timestamp());
+    std::vector<TopicPtr> all(topics.begin(), topics.end());
+    all.insert(all.end(), early_topics_.begin(), early_topics_.end());
+    DLOG_TRY_ASSIGN(SnapshotRanges found, log_.ranges_at(all, std::nullopt));
+    DLOG_ASSERT(found.ranges.size() == all.size(), found.ranges.size(), all.size());
+    for (std::size_t i = 0; i < early_topics_.size(); ++i) {
+        if (are_same_cuts(early_cuts_[i], found.ranges[topics.size() + i])) continue;
+        is_stale_ = true;
+        return fail(sqlstate::kSerializationFailure,
+                    "could not serialize access: \"" + early_topics_[i]->name +
+                        "\" has changed since the statement began to read it",
+                    "Run the statement again.");
+    }
+    snapshot_ = std::move(found.snapshot);
+    found.ranges.resize(topics.size());
+    return std::move(found.ranges);
+}
+
+Result<void> TransactionSnapshot::fix() {
+    const std::lock_guard lock(mutex_);
+    if (!snapshot_) DLOG_TRY(take({}));
+    return {};
+}
+
+Result<OffsetRange> TransactionSnapshot::cut_partition(const TopicPtr& topic,
+                                                       std::int32_t partition) {
+    DLOG_TRY_ASSIGN(OffsetRange range, log_.range_of(topic, partition));
+    const std::lock_guard lock(mutex_);
+    untimed_.note_read(topic, {&range, 1});
+    return range;
+}
+
+Result<std::optional<std::vector<OffsetRange>>> TransactionSnapshot::cut_at(const TopicPtr& topic,
+                                                                            std::int64_t time_ns) {
+    DLOG_TRY(fix());
+    const std::lock_guard lock(mutex_);
+    if (!has_timestamp()) return std::nullopt;
+    // The timestamp 0 would request no cut.
+    const Snapshot past{.time_ns = std::max<std::int64_t>(time_ns, 1)};
+    DLOG_TRY_ASSIGN(SnapshotRanges found,
+                    log_.ranges_at({&topic, 1}, time_ns < snapshot_->time_ns ? past : *snapshot_));
+    std::vector<OffsetRange>& cuts = found.ranges.at(0);
+    if (!std::ranges::all_of(cuts, &OffsetRange::has_commit_times)) return std::nullopt;
+    return std::move(cuts);
+}
+
+void TransactionSnapshot::renew() {
+    const std::lock_guard lock(mutex_);
+    untimed_.renew();
+    snapshot_.reset();
+    early_cuts_.clear();
+    early_topics_.clear();
+    is_stale_ = false;
+}
+
+bool TransactionSnapshot::is_stale() {
+    const std::lock_guard lock(mutex_);
+    return is_stale_;
+}
+
+}  // namespace dlog::contract

@@ -1,0 +1,91 @@
+#include "contract/transaction_snapshot.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "contract/testing_log.h"
+
+namespace dlog::contract {
+namespace {
+
+struct ThreeTables {
+    static constexpr std::int64_t kProducer = 7;
+
+    ThreeTables() {
+        for (const char* const name : {"a", "b", "c"})
+            log.add_topic({.name = name, .fields = {{.name = "id", .is_key = true}}});
+    }
+
+    /// Returns the topic's stable end, or the SQLSTATE.
+    std::string cut(const char* name, SnapshotKind kind) {
+        const TopicPtr topic = *log.find(name);
+        const auto cuts = snapshot.cut({&topic, 1}, kind);
+        return cuts ? std::to_string(cuts->at(0).at(0).stable_end()) : cuts.error().sqlstate;
+    }
+
+    TestingLog log;
+    TransactionSnapshot snapshot{log};
+};
+
+TEST_CASE_FIXTURE(ThreeTables, "a lasting snapshot cuts each table on first use, and no other") {
+    log.set_available("c", false);
+    CHECK(cut("a", SnapshotKind::kLasting) == "0");
+    log.append("b", 0, "later");
+    CHECK(cut("b", SnapshotKind::kLasting) == "0");
+    CHECK(log.calls_of_ranges() == 2);
+    snapshot.renew();
+    CHECK(cut("b", SnapshotKind::kLasting) == "1");
+}
+
+TEST_CASE_FIXTURE(ThreeTables, "a statement needs a timestamp only for a late table") {
+    CHECK(cut("a", SnapshotKind::kStatement) == "0");
+    CHECK(log.calls_of_ranges_at() == 0);
+    log.append("b", 0, "before the timestamp");
+    CHECK(cut("b", SnapshotKind::kStatement) == "1");
+    log.append("c", 0, "after the timestamp");
+    CHECK(cut("c", SnapshotKind::kStatement) == "0");
+    CHECK(cut("c", SnapshotKind::kLatest) == "1");
+}
+
+TEST_CASE_FIXTURE(ThreeTables, "a late table makes a snapshot stale if an early cut has changed") {
+    log.append("a", 0, "debit", kProducer);
+    log.append("b", 0, "credit", kProducer);
+    CHECK(cut("a", SnapshotKind::kStatement) == "0");
+    log.commit(kProducer, /*has_markers=*/false);
+    CHECK(cut("b", SnapshotKind::kStatement) == "40001");
+    CHECK(snapshot.is_stale());
+    snapshot.renew();
+    CHECK(!snapshot.is_stale());
+}
+
+TEST_CASE_FIXTURE(ThreeTables, "time travel never goes beyond the snapshot") {
+    const TopicPtr topic = *log.find("a");
+    log.append("a", 0, "first");
+    const std::int64_t then = log.now_ns();
+    log.append("a", 0, "second");
+    REQUIRE(snapshot.fix());
+    log.append("a", 0, "third");
+    CHECK(snapshot.cut_at(topic, -5)->value().at(0).end == 0);
+    CHECK(snapshot.cut_at(topic, then)->value().at(0).end == 1);
+    CHECK(snapshot.cut_at(topic, INT64_MAX)->value().at(0).end == 2);
+    log.mark_copied("a");
+    CHECK(!*snapshot.cut_at(topic, then));
+}
+
+TEST_CASE_FIXTURE(ThreeTables, "without timestamps, a lasting snapshot covers all keyed tables") {
+    log.disable_timestamps();
+    bool is_complete = true;
+    SUBCASE("all tables are available") {}
+    SUBCASE("one is not") {
+        log.set_available("c", is_complete = false);
+    }
+    REQUIRE(snapshot.fix());
+    CHECK(cut("a", SnapshotKind::kLasting) == "0");
+    log.append("b", 0, "later");
+    CHECK(cut("b", SnapshotKind::kLasting) == (is_complete ? "0" : "40001"));
+    CHECK(!*snapshot.cut_at(*log.find("a"), log.now_ns()));
+}
+
+}  // namespace
+}  // namespace dlog::contract
