@@ -211,7 +211,9 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
 std::string KeyReader::select(std::string_view condition, std::optional<Timestamp> as_of) const {
     std::string from = " FROM " + in_quotes(topic_, '"') + " AS _dlog_table";
     if (as_of) {
-        from += " AT (TIMESTAMP => make_timestamptz(" + std::to_string(as_of->ms * 1000) + "))";
+        // The whole millisecond counts, so a time that was taken after a commit includes it.
+        from +=
+            " AT (TIMESTAMP => make_timestamptz(" + std::to_string(as_of->ms * 1000 + 999) + "))";
     }
     from.append(" WHERE ").append(condition);
     const std::string place = "_offset AS o, epoch_ms(_timestamp) AS ms";

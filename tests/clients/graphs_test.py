@@ -97,10 +97,12 @@ def everything(node, moment):
     """All elements as they are now, and what the hub had at that moment."""
     query = "MATCH (h:Hub) RETURN toInteger(h.items) AS items"
     then = f"SELECT items FROM cypher('social', '{query}', at => TIMESTAMPTZ '{moment}')"
+    # The crash has lost the commit timestamps around that moment.
+    by_record_time = ("-c", "SET time_travel_by = record_time")
     return [
         ask(node, "MATCH (n) RETURN n ORDER BY n"),
         ask(node, "MATCH ()-[r]->() RETURN r ORDER BY r"),
-        json.loads(dlog(node, "sql", "-c", then, "--format", "json")),
+        json.loads(dlog(node, "sql", *by_record_time, "-c", then, "--format", "json").splitlines()[-1]),
     ]
 
 

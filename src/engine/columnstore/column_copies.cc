@@ -54,7 +54,7 @@ bool fits_log(const Target& target, const FileName& name) {
     // The file may be newer than the maintainer's cached end offset.
     if (name.offsets.end > log.end) {
         const auto ranges = value_or_raise(target.log.ranges({&target.topic, 1}));
-        log.end = ranges.at(0).at(static_cast<std::size_t>(target.partition)).end;
+        log.end = ranges.at(0).at(static_cast<std::size_t>(target.partition)).stable_end();
     }
     return name.offsets.within(log) == name.offsets &&
            value_or_raise(target.log.still_has(target.topic, target.partition,

@@ -28,7 +28,8 @@ class ShrinkingLog : public TestingLog {
         if (!all) return all;
         for (auto& partitions : *all) {
             OffsetRange& range = partitions.front();
-            range = {.first = std::min(first, range.end), .end = range.end, .epoch = range.epoch};
+            range.first = std::min(first, range.end);
+            range.record_count.reset();
         }
         return all;
     }
@@ -71,6 +72,8 @@ class Lake {
                               .column_group_rows = kRowGroup})
                      .value();
         session = std::make_unique<TestingSession>(log, *engine);
+        for (TestingSession* const sql : {session.get(), &plain})
+            REQUIRE((*sql)("SET time_travel_by = record_time") == "");
     }
     /// Advances the clock by this many milliseconds, and runs the maintainer once.
     Result<bool> turn(
@@ -595,6 +598,28 @@ class RandomLake {
 std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise) {
     const char* const text = std::getenv(name);
     return text == nullptr ? otherwise : std::stoull(text);
+}
+
+TEST_CASE("column files never show a transaction that the snapshot excludes") {
+    constexpr std::int64_t kProducer = 7;
+    Lake lake({{.name = "id", .type = "BIGINT"}, {.name = "word", .type = "VARCHAR"}});
+    const std::string open_rows = "SELECT count(*) FROM t WHERE word = 'open'";
+    lake.add_numbers(kRowGroup);
+    lake.log->append("t", 0, R"({"word":"open"})", kProducer);
+    lake.add_numbers(2 * kRowGroup);
+    lake.keep();
+    CHECK(lake.stretches() == "0-" + std::to_string(kRowGroup));
+    TestingSession old(lake.log, *lake.engine);
+    REQUIRE(old(kBeginRepeatableRead) == "");
+    CHECK(old(open_rows) == "0\n");
+    const std::string then = std::to_string(lake.log->now_ns() / 1000);
+    lake.log->commit(kProducer);
+    lake.keep();
+    CHECK((*lake.session)(open_rows) == "1\n");
+    CHECK(old(open_rows) == "0\n");
+    REQUIRE(old("COMMIT") == "");
+    CHECK(old("SELECT count(*) FROM t AT (TIMESTAMP => make_timestamptz(" + then +
+              ")) WHERE word = 'open'") == "0\n");
 }
 
 TEST_CASE("random questions have the same answers with files that are made, cut and damaged") {

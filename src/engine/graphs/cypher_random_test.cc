@@ -457,6 +457,7 @@ class GraphComparison {
 
     GraphComparison(unsigned seed, Engine& engine) : sql_(log_, engine), queries_(seed) {
         REQUIRE(sql_("CREATE GRAPH g WITH (\"min.compaction.lag.ms\" = 3153600000000)") == "");
+        REQUIRE(sql_("SET time_travel_by = record_time") == "");
         interpret(queries_.graph(), now_);
         std::vector<NewRecord> records;
         for (const auto& node : now_.nodes)

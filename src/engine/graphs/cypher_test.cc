@@ -182,6 +182,7 @@ TEST_CASE("the past of a graph can be asked") {
     CHECK(graph("MATCH (u {name: 'Ada'}) SET u.age = 37 RETURN u.age") == "37\n");
     CHECK(graph("MATCH (u {name: 'Cid'}) DETACH DELETE u") == "");
     CHECK(graph("MATCH (u) RETURN count(*)") == "2\n");
+    graph.log->disable_timestamps();
     // The testing log's records are a second apart; six were there before the changes.
     CHECK(graph
               .sql("SELECT * FROM cypher('social', 'MATCH (u:User) RETURN u.age ORDER BY u.age', "
@@ -409,7 +410,8 @@ TEST_CASE("what was read of a large graph is forgotten when its log loses its en
 }
 
 TEST_CASE("a query that looks at few nodes of a large graph gives the columns and rows of SQL") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    const auto log = std::make_shared<TestingLog>();
+    TestingSession sql(log);
     make_large_graph(sql);
     const auto compare = [&](const std::string& query, const std::string& parameters = "{}") {
         const std::string called = call("large", query, parameters);
@@ -437,6 +439,7 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
     // These queries exceed the interpreter's limits, or fail.
     CHECK(compare("MATCH (a:N {i: 5}), (b:N) RETURN count(b)") == "10000\n");
     CHECK(sql(call("large", "MATCH (a:N {i: 5}) RETURN a.i[0]")).starts_with("42804 "));
+    log->disable_timestamps();
     CHECK(sql("CALL cypher('large', 'MATCH (a:N {i: 5}) RETURN a', "
               "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')")
               .starts_with("72000 "));

@@ -301,6 +301,7 @@ TEST_CASE("random patterns about one entity hold now, in the past, and in an old
     Patterns patterns(11);
     std::set<sparql::Fact> facts;
     std::vector<std::set<sparql::Fact>> past;  // after each record
+    std::vector<std::int64_t> past_us;
     std::set<sparql::Fact> at_begin;
     for (int step = 0; step < 100; ++step) {
         const sparql::Fact fact{patterns.term(), "<p" + std::to_string(patterns.pick(2)) + ">",
@@ -310,6 +311,7 @@ TEST_CASE("random patterns about one entity hold now, in the past, and in an old
         REQUIRE(sql(std::string("CALL sparql('f', '") + (is_new ? "INSERT" : "DELETE") +
                     " DATA { " + fact.subject + fact.predicate + fact.object + " }')") == "");
         past.push_back(facts);
+        past_us.push_back(log->now_ns() / 1000);
         if (step % 20 == 0) {
             REQUIRE(old("COMMIT") == "");
             REQUIRE(old(kBeginRepeatableRead) == "");
@@ -317,12 +319,9 @@ TEST_CASE("random patterns about one entity hold now, in the past, and in an old
         }
         compare_one(sql, patterns.about_one(), "", facts);
         compare_one(old, patterns.about_one(), "", at_begin);
-        // The records of the testing log are a second apart.
-        const int then = patterns.pick(step + 1);
+        const auto then = static_cast<std::size_t>(patterns.pick(step + 1));
         compare_one(sql, patterns.about_one(),
-                    ", at => TIMESTAMPTZ '2020-01-01 00:00:00.5Z' + INTERVAL " +
-                        std::to_string(then) + " SECOND",
-                    past[static_cast<std::size_t>(then)]);
+                    ", at => make_timestamptz(" + std::to_string(past_us[then]) + ')', past[then]);
     }
 }
 

@@ -209,6 +209,8 @@ class Refresher final : public contract::ColumnMaintainer {
         if (visits.ranges.empty()) {
             visits.read_count = read_count;
             visits.ranges = value_or_raise(turn.log.ranges({&visits.topic, 1})).at(0);
+            // A file serves later snapshots, which may show a transaction that this one excludes.
+            for (contract::OffsetRange& range : visits.ranges) range = range.stable();
             visits.partitions_left = visits.ranges.size();
             visits.has_worked = false;
             visits.due_ms = turn.now_ms;

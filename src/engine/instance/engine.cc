@@ -138,6 +138,7 @@ class DuckEngine : public contract::Engine {
             const duckdb::Connection connection(*database);
             return views->fold({.context = *connection.context,
                                 .log = log,
+                                .shared_log = log,
                                 .topic = topic,
                                 .is_unwanted = is_unwanted});
         } catch (const std::exception& thrown) {
@@ -260,7 +261,7 @@ class DuckEngine : public contract::Engine {
         duckdb::DBConfig::GetConfig(*database->instance)
             .AddExtensionOption("default_transaction_read_only", "as in PostgreSQL",
                                 duckdb::LogicalType::BOOLEAN, duckdb::Value::BOOLEAN(false));
-        add_as_of_setting(duckdb::DBConfig::GetConfig(*database->instance));
+        add_time_travel_settings(duckdb::DBConfig::GetConfig(*database->instance));
         for (const std::string& dir : {options.tables_dir, options.columns_dir})
             if (!dir.empty())
                 duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(dir);

@@ -101,6 +101,7 @@ contract::Result<void> IcebergTables::publish(const Turn& turn) {
 
 void IcebergTables::visit(const Turn& turn, Table& table) {
     Visit visit{turn, table, value_or_raise(turn.log.ranges({&table.topic, 1})).at(0)};
+    for (OffsetRange& range : visit.ranges) range = range.stable();
     if (!table.topic->is_keyed()) return show(visit, find_records(visit));
     try {
         write_rows_if_due(visit);

@@ -23,7 +23,8 @@ std::int32_t newest_epoch(std::span<const contract::OffsetRange> ranges) {
     return std::ranges::max(ranges, {}, &contract::OffsetRange::epoch).epoch;
 }
 
-/// Pins the transaction's snapshot of the table and returns its offset ranges.
+/// Pins the transaction's snapshot of the table and returns its stable ranges. The rows may reflect
+/// later records too, so that they divide no transaction. Replaying those again changes nothing.
 std::vector<contract::OffsetRange> pin_table(duckdb::ClientContext& context,
                                              const contract::Topic& topic) {
     KeyedTable* const table = find_keyed_table(context, "", topic.name);
@@ -32,7 +33,8 @@ std::vector<contract::OffsetRange> pin_table(duckdb::ClientContext& context,
         now->columns != topic.columns)
         raise(sqlstate::kSerializationFailure,
               "the table was altered or dropped before its rows could be exported");
-    const auto& ranges = LogTransaction::of(context, table->ParentCatalog()).ranges(table->topic());
+    auto ranges = LogTransaction::of(context, table->ParentCatalog()).ranges(table->topic());
+    for (contract::OffsetRange& range : ranges) range = range.stable();
     const auto lacks_epoch = [](const contract::OffsetRange& range) {
         return range.first < range.end && range.epoch == contract::kNoEpoch;
     };

@@ -89,6 +89,7 @@ TEST_CASE("a statement about one entity begins no query of DuckDB's") {
     const EntityFixture facts;
     TestingSession sql(facts.log, *engine);
     REQUIRE(sql("SELECT count(*) FROM f") == "5\n");
+    REQUIRE(sql("SET time_travel_by = record_time") == "");
     const auto query_number = [&] { return std::stoll(sql("SELECT current_query_id()")); };
     const auto number = query_number();
     CHECK(sql("FROM sparql('f', 'SELECT ?o { <b> ?p ?o }', terms => true, at => now())") ==

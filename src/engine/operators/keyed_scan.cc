@@ -441,8 +441,9 @@ duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::
 RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
                     std::span<const std::int32_t> partitions,
                     const std::optional<PointInTime>& at = {}) {
-    return {context, table, snapshot_stores(context, table, at ? at : as_of(context), partitions),
-            std::move(columns)};
+    const std::optional<PointInTime> point = at ? at : as_of(context);
+    if (point) LogTransaction::of(context, table.catalog).will_travel(*point);
+    return {context, table, snapshot_stores(context, table, point, partitions), std::move(columns)};
 }
 
 }  // namespace
@@ -501,7 +502,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
     }
     // The key's partition is enough for an autocommit statement, and for a row whose lock will
     // reveal a newer version, unless constraint checks will read other rows.
-    const bool is_pinned = topic->constraints.empty() &&
+    const bool is_pinned = topic->constraints.empty() && !as_of(context) &&
                            (is_autocommit ? topic->partition_count > 1 : will_lock && can_renew);
     if (is_pinned) transaction.pin_partition(topic, home);
     std::vector<duckdb::idx_t> places(columns.size());

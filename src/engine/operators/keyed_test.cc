@@ -280,11 +280,13 @@ TEST_CASE("AT shows the rows as they were, as far back as the topic keeps them")
     CHECK(sql("SELECT * FROM users AT (VERSION => 3) ORDER BY id") == "1|Ann\n2|bob\n");
     CHECK(sql("SELECT count(*) FROM users AT (VERSION => 99)") == "1\n");
     // Records of the testing log are a second apart.
+    REQUIRE(sql("SET time_travel_by = record_time") == "");
     CHECK(sql("SELECT * FROM users AT (TIMESTAMP => TIMESTAMPTZ '2020-01-01 00:00:01.5+00') "
               "ORDER BY id") == "1|ann\n2|bob\n");
     CHECK(sql("CREATE TABLE brief (id BIGINT PRIMARY KEY) "
               "WITH (\"min.compaction.lag.ms\" = 1000)") == "");
     CHECK(sql("INSERT INTO brief VALUES (1), (2)") == "");
+    log->disable_timestamps();  // The history then starts by the records' old timestamps.
     const auto early = sql.run("SELECT * FROM brief AT (VERSION => 1)");
     REQUIRE(early.error);
     CHECK(early.error->sqlstate == "72000");

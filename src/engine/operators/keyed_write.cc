@@ -466,9 +466,10 @@ RowChange deletion_at(LogTransaction& transaction, const contract::TopicPtr& top
     RowChange old{std::move(key), offset};
     // If the key's text form has escapes, the original bytes must be read from the log.
     if (offset >= 0 && old.key.contains("\\x")) {
-        const auto cursor = transaction.log().read({.topic = topic,
-                                                    .partition = partition,
-                                                    .range = {.first = offset, .end = offset + 1}});
+        const auto cursor = transaction.log().read(
+            {.topic = topic,
+             .partition = partition,
+             .range = transaction.range_of(topic, partition).part(offset, offset + 1)});
         const contract::RecordsPtr records = value_or_raise(cursor->next());
         if (records) old.key = records->all().front().key;
     }

@@ -216,6 +216,7 @@ TEST_CASE("all tables of a statement are read as of one moment, beside a writer"
 TEST_CASE("AT reads a topic as it was") {
     TestingSession sql(long_log());
     CHECK(sql("SELECT count(*) FROM events AT (VERSION => 10)") == "30\n");
+    REQUIRE(sql("SET time_travel_by = record_time") == "");
     CHECK(sql("SELECT max(n) FROM events AT (TIMESTAMP => TIMESTAMPTZ '2020-01-01 00:00:04+00')") ==
           "4\n");
     CHECK(sql("SELECT count(*) FROM events AT (TIMESTAMP => now() - INTERVAL 1 DAY)") == "60000\n");

@@ -518,7 +518,8 @@ class ChunkLocker {
             if (!skips()) locks.request_row(topic_, kind_, stored->key, {stored->offset});
         }
         const bool is_shared = kind_.mode == contract::LockMode::kShared;
-        transaction_.checks().lock_rows(topic_, places, transaction_.staged().step(), is_shared);
+        transaction_.checks().lock_rows(topic_, places, ranges_, transaction_.staged().step(),
+                                        is_shared);
     }
 
   private:

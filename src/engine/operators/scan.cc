@@ -147,7 +147,8 @@ duckdb::TableFunction LogTable::GetScanFunction(
     ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
     LogTransaction::of(context, catalog).will_read(topic_);
     bind_data = duckdb::make_uniq<ScanData>(*this);
-    bind_data->Cast<ScanData>().at = as_of(context);
+    if (const auto& at = bind_data->Cast<ScanData>().at = as_of(context))
+        LogTransaction::of(context, catalog).will_travel(*at);
     return make_scan_function();
 }
 
@@ -156,7 +157,8 @@ duckdb::TableFunction LogTable::GetScanFunction(ClientContext& context,
                                                 const duckdb::EntryLookupInfo& lookup) {
     auto function = GetScanFunction(context, bind_data);
     if (const auto at = lookup.GetAtClause())
-        bind_data->Cast<ScanData>().at = point_of(context, *at);
+        LogTransaction::of(context, catalog)
+            .will_travel(bind_data->Cast<ScanData>().at.emplace(point_of(context, *at)));
     return function;
 }
 

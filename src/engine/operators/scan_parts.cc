@@ -71,9 +71,9 @@ ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
       // The log also checks the user's read privilege here.
       ranges_(LogTransaction::of(context, request_.data.table.ParentCatalog())
                   .ranges(request_.data.table.topic())),
-      committed_ends_(LogTransaction::of(context, request_.data.table.ParentCatalog())
-                          .staged()
-                          .committed_ends(*request_.data.table.topic())) {
+      stable_ends_(LogTransaction::of(context, request_.data.table.ParentCatalog())
+                       .staged()
+                       .stable_ends_of(*request_.data.table.topic())) {
     const contract::Topic& topic = *request_.data.table.topic();
     if (may_have_files(topic) && !contract::StagedTopic::is_new(topic) && !request_.data.ends &&
         request_.benefits_from_files())
@@ -97,14 +97,16 @@ void ScanParts::add_partition(const Piece& partition) {
     OffsetSpan left{partition.range.first, partition.range.end};
     if (!store_ || needs_no_records(request_.data, partition, needs_))
         return add_part(partition, left);
-    const OffsetSpan committed{0,
-                               committed_ends_.at(static_cast<std::size_t>(partition.partition))};
+    // Time travel may exclude transactions that the snapshot shows.
+    const OffsetSpan stable{
+        0, std::min(partition.range.stable_end(),
+                    stable_ends_.at(static_cast<std::size_t>(partition.partition)))};
     const auto files = store_->files(request_.data.table.topic()->id, partition.partition);
     for (auto file = files.begin(); file != files.end();) {
         const auto next = std::find_if_not(std::next(file), files.end(),
                                            [](const auto& each) { return each->is_sorted_copy(); });
         const OffsetSpan in_file = (*file)->name().offsets;
-        const OffsetSpan covered = left.within(in_file).within(committed);
+        const OffsetSpan covered = left.within(in_file).within(stable);
         if (covered == in_file || covered.size() >= kCutMin) {
             add_part(partition, {left.first, covered.first});
             add_part(partition, covered, {file, next});
@@ -143,7 +145,7 @@ std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, c
 }
 
 void ScanParts::note_read(std::int32_t partition, OffsetSpan offsets) {
-    offsets = offsets.within({0, committed_ends_.at(static_cast<std::size_t>(partition))});
+    offsets = offsets.within({0, stable_ends_.at(static_cast<std::size_t>(partition))});
     if (store_ && !offsets.is_empty())
         store_->note_read(request_.data.table.topic()->id, partition, offsets);
 }
@@ -199,7 +201,7 @@ void ScanParts::Worker::open_found(std::vector<std::int64_t> offsets) {
     const ScanData& data = parts_.request_.data;
     const contract::Scan wanted{.topic = data.table.topic(),
                                 .partition = parts_.parts_[part_].piece.partition,
-                                .range = {},
+                                .range = parts_.parts_[part_].piece.range,
                                 .needs_headers = parts_.needs_ == Needs::kHeaders};
     records_.open(wanted.partition, read_found(parts_.log_, wanted, std::move(offsets)),
                   data.timestamps);

@@ -96,8 +96,9 @@ class ScanParts {
     contract::Log& log_;
     /// The topic's offset ranges in the statement's snapshot.
     const std::vector<contract::OffsetRange> ranges_;
-    /// By partition: records from this offset on are the transaction's own, and are in no file.
-    const std::vector<std::int64_t> committed_ends_;
+    /// By partition: from this offset on, a file may have records that the snapshot excludes, and
+    /// lacks the transaction's own.
+    const std::vector<std::int64_t> stable_ends_;
     /// Null if the scan cannot use column files.
     std::shared_ptr<ColumnStore> store_;
     std::deque<Part> parts_;

@@ -46,6 +46,7 @@ class StatementScope {
         statement.can_restart = is_alone_ || session.block().is_read_committed();
         statement.is_rerun = false;
         statement.kind = kind;
+        statement.needs_timestamp = false;
         statement.undo_actions.clear();
     }
     StatementScope(const StatementScope&) = delete;
@@ -53,6 +54,7 @@ class StatementScope {
     ~StatementScope() {
         state_.statement.is_running = false;
         state_.statement.kind = StatementKind::kQuery;
+        state_.statement.needs_timestamp = false;
         if (is_alone_) state_.locks.release();
     }
 

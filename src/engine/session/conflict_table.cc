@@ -139,7 +139,7 @@ class EntryWriter {
     }
 
     void write(const Entries& entries) {
-        if (transaction_.can_renew_snapshot()) transaction_.renew_snapshot();
+        if (transaction_.can_renew_snapshot()) transaction_.read_latest();
         std::vector<std::string_view> keys;
         for (const auto& [entry, is_there] : entries) keys.push_back(entry);
         std::map<std::string, std::int64_t, std::less<>> offsets;

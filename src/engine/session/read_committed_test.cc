@@ -67,11 +67,15 @@ struct SnapshotRecordingLog : TestingLog {
         calls += ' ';
         return TestingLog::ranges(topics);
     }
+    Result<OffsetRange> range_of(const TopicPtr& topic, std::int32_t partition) override {
+        return TestingLog::ranges({&topic, 1})->at(0).at(static_cast<std::size_t>(partition));
+    }
     std::string calls;
 };
 
-TEST_CASE("a snapshot covers the statement's tables, and follows those read earlier") {
+TEST_CASE("below feature level 14, a snapshot also covers the tables read earlier") {
     const auto log = std::make_shared<SnapshotRecordingLog>();
+    log->disable_timestamps();
     TestingSession sql(log);
     for (const std::string name : {"a", "b", "c", "unused"})
         run_all(sql, {"CREATE TABLE " + name + " (id INT PRIMARY KEY, n INT)",
@@ -79,10 +83,10 @@ TEST_CASE("a snapshot covers the statement's tables, and follows those read earl
     log->calls.clear();
     run_all(sql,
             {"BEGIN", "FROM a", "UPDATE b SET n = 1 WHERE id = 1", "SELECT n FROM b WHERE id = 1"});
-    CHECK(std::exchange(log->calls, "") == "a b ");
+    CHECK(std::exchange(log->calls, "") == "a ");
     // No lock confirms that the row is absent.
     run_all(sql, {"DELETE FROM b WHERE id = 2"});
-    CHECK(std::exchange(log->calls, "") == "b ba ");
+    CHECK(std::exchange(log->calls, "") == "ba ");
     run_all(sql, {"FROM c"});
     CHECK((log->calls == "cab " || log->calls == "cba "));
     REQUIRE(log->drop(*log->find("a")));

@@ -70,7 +70,7 @@ SequenceValue parse_sequence_value(std::string_view json, const contract::Topic&
 /// yet.
 struct Reservation {
     std::mutex mutex;
-    std::int64_t end = 0;  ///< the end offset of the records read so far
+    std::int64_t end = 0;  ///< the stable end of the records read so far
     std::int64_t offset = contract::kNoRecord;
     std::string record;  ///< the value at `offset`
 
@@ -82,6 +82,7 @@ struct Reservation {
     /// Reads the newest record, so a statement sees every `setval` that completed before it began.
     void catch_up(contract::Log& log, const TopicPtr& topic) {
         const contract::OffsetRange range = value_or_raise(log.ranges({&topic, 1})).at(0).at(0);
+        // `end` is a stable end, so the records after an open transaction are read again.
         if (range.end == end) return;
         if (range.end < end) {
             end = 0;
@@ -96,7 +97,7 @@ struct Reservation {
             reservations = read(*log.read({topic, 0, range.part(first, range.end), true}));
         }
         if (reservations != range.end - end) values = {};
-        end = range.end;
+        end = range.stable_end();
     }
 
     /// Returns the number of reservations among the records.

@@ -391,7 +391,13 @@ Result<std::unique_ptr<contract::Rows>> DuckStatement::guarded(const Start& star
 
 Result<std::unique_ptr<contract::Rows>> DuckStatement::run(
     std::span<const std::optional<std::string>> values) {
-    return guarded([&] { return start(values); });
+    return guarded([&] {
+        auto rows = start(values);
+        if (parsed_->type != StatementType::TRANSACTION_STATEMENT &&
+            parsed_->type != StatementType::SET_STATEMENT)
+            session_.block().end_query();
+        return rows;
+    });
 }
 
 Result<std::unique_ptr<contract::Rows>> DuckStatement::run_as_file(

@@ -214,7 +214,7 @@ void TransactionBlock::commit() {
     // Ends a query whose rows were not all read.
     context.CancelTransaction();
     // Deferred checks see the latest commits, as a statement would.
-    if (!parts_.empty() && is_read_committed()) LogTransaction::of(context).renew_snapshot();
+    if (!parts_.empty() && is_read_committed()) LogTransaction::of(context).read_latest();
     // Use an index: `before_commit` may run statements that add more parts.
     for (std::size_t i = 0; i < parts_.size(); ++i) {
         const std::shared_ptr<TransactionPart> part = parts_[i];
@@ -318,6 +318,10 @@ void TransactionBlock::expire_definitions() {
     if (transaction != nullptr && is_read_committed()) transaction->staged().expire_topics();
 }
 
+void TransactionBlock::end_query() {
+    if (is_open_ && !is_read_committed()) LogTransaction::of(session_.context()).fix_snapshot();
+}
+
 void TransactionBlock::run_statement(const std::function<void()>& body) {
     duckdb::ClientContext& context = session_.context();
     SessionState& state = session_.state();
@@ -389,8 +393,9 @@ void check_dump(contract::Client* client, const contract::Topic& table) {
 
 }  // namespace
 
-/// Waits for the locks, and then takes the snapshot of the tables. Kafka producers do not wait, so
-/// a mode that excludes writers also makes COMMIT fail if the tables have new records.
+/// Kafka producers do not wait for the locks, so a mode that excludes writers also makes COMMIT
+/// fail if the tables have new records. As in PostgreSQL, this does not take the transaction's
+/// snapshot.
 void TransactionBlock::lock_tables(const TransactionCommand& command) {
     duckdb::ClientContext& context = session_.context();
     context.RunFunctionInTransaction([&] {
@@ -406,17 +411,25 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
         }
         const auto wait =
             command.is_nowait ? contract::LockWait::kFail : contract::LockWait::kBlock;
+        // A materialized view's lock belongs to its refreshes, which this transaction may request.
         for (const contract::TopicPtr& topic : topics)
-            if (command.lock_mode)
+            if (command.lock_mode && !topic->is_live())
                 transaction.locks().lock_table(transaction, topic, {*command.lock_mode, wait});
-        if (is_read_committed()) transaction.renew_snapshot();
-        for (const contract::TopicPtr& topic : topics) transaction.will_read(topic);
+        const bool has_snapshot = !is_read_committed() && transaction.has_read();
+        if (has_snapshot)
+            for (const contract::TopicPtr& topic : topics) transaction.will_read(topic);
         contract::StagedLog& log = transaction.staged();
         for (const contract::TopicPtr& topic : topics) {
             check_dump(session_.state().client, *topic);
-            transaction.snapshot(topic);
+            if (transaction.is_staged(*topic)) continue;
+            // Both requests also check the read privilege.
+            if (has_snapshot) transaction.snapshot(topic);
+            auto ends = has_snapshot
+                            ? log.stable_ends_of(*topic)
+                            : contract::stable_ends(
+                                  value_or_raise(session_.state().log->ranges({&topic, 1})).at(0));
             if (command.excludes_writers())
-                transaction.checks().lock_table({topic, log.committed_ends(*topic)}, log.step());
+                transaction.checks().lock_table({topic, std::move(ends)}, log.step());
         }
     });
 }

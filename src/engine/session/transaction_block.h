@@ -37,6 +37,8 @@ class TransactionBlock final : public TransactionControl {
     /// stale and `RunningStatement::can_restart`, undoes it and calls it again at a new snapshot.
     /// Throws.
     void run_statement(const std::function<void()>& body);
+    /// As in PostgreSQL, the first query takes a lasting snapshot even if it has read no table.
+    void end_query();
 
     /// Under READ COMMITTED, lets the client's next statement see committed DDL.
     void expire_definitions();

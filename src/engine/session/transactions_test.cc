@@ -235,11 +235,10 @@ TEST_CASE_FIXTURE(TwoSessions, "COMMIT detects writers that LOCK TABLE has not e
     CHECK(state_after(ann, "LOCK TABLE t") == "25P01");
     for (const std::string mode :
          {"ACCESS SHARE", "SHARE UPDATE EXCLUSIVE", "SHARE", "EXCLUSIVE"}) {
-        const std::string before = bob("SELECT count(*) FROM l");
         run_all(ann,
                 {kBeginRepeatableRead, "LOCK TABLE public.t, ONLY l IN " + mode + " MODE NOWAIT"});
         run_all(bob, {"INSERT INTO l VALUES (0)"});
-        CHECK(ann("SELECT count(*) FROM l") == before);
+        CHECK(ann("SELECT count(*) FROM l") == bob("SELECT count(*) FROM l"));
         CHECK(state_after(ann, "COMMIT") == (mode.contains(' ') ? "ok" : "40001"));
     }
     run_all(ann, {"BEGIN"});
@@ -260,27 +259,26 @@ TEST_CASE_FIXTURE(TwoSessions, "AND CHAIN keeps the modes, which are fixed by th
         CHECK_MESSAGE(state_after(ann, wrong) == "42601", wrong);
 }
 
-/// Fails each snapshot that includes the table "stuck".
-struct StuckTableLog : TestingLog {
-    Result<std::vector<std::vector<OffsetRange>>> ranges(
-        std::span<const TopicPtr> topics) override {
-        for (const TopicPtr& topic : topics) {
-            if (topic->name != "stuck") continue;
-            if (drops_table) REQUIRE(drop(topic));
-            return std::unexpected(Error{.sqlstate = "58000", .message = "no leader"});
-        }
+/// Drops the table "stuck" when a snapshot includes it.
+struct DroppingLog : TestingLog {
+    Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override {
+        for (const TopicPtr& topic : topics)
+            if (topic->name == "stuck" && drops_table) REQUIRE(drop(topic));
         return TestingLog::ranges(topics);
     }
     bool drops_table = false;
 };
 
-TEST_CASE("a transaction never reads a table outside of its snapshot") {
-    const auto log = std::make_shared<StuckTableLog>();
+TEST_CASE("below feature level 14, a transaction never reads a table outside of its snapshot") {
+    const auto log = std::make_shared<DroppingLog>();
+    log->disable_timestamps();
     TestingSession reader(log);
     TestingSession writer(log);
     for (const std::string name : {"cash", "bank", "stuck"})
         REQUIRE(writer("CREATE TABLE " + name + " (id INT PRIMARY KEY)") == "");
-    SUBCASE("another table is unavailable") {}
+    SUBCASE("another table is unavailable") {
+        log->set_available("stuck", false);
+    }
     SUBCASE("another table is dropped") {
         log->drops_table = true;
     }
@@ -291,7 +289,7 @@ TEST_CASE("a transaction never reads a table outside of its snapshot") {
     for (const char* const query : {"SELECT id FROM bank", "SELECT id FROM bank WHERE id = 1"}) {
         const Answer result = reader.run(query);
         CHECK(result.rows.empty());
-        CHECK(result.error.value_or(Error()).message.contains("snapshot") == !log->drops_table);
+        CHECK(result.error.value_or(Error()).hint.contains("upgrade") == !log->drops_table);
         REQUIRE(reader("ROLLBACK TO before_read") == "");
     }
 }

@@ -174,6 +174,10 @@ class Definitions : public contract::Log {
         return found == topics_.end() ? nullptr : *found;
     }
     Result<Ranges> ranges(std::span<const contract::TopicPtr>) override { return refused(); }
+    Result<contract::SnapshotRanges> ranges_at(std::span<const contract::TopicPtr>,
+                                               const std::optional<contract::Snapshot>&) override {
+        return refused();
+    }
     Result<std::vector<std::int64_t>> first_at(const contract::TopicPtr&, std::int64_t) override {
         return refused();
     }

@@ -38,7 +38,8 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
     LogTransaction::of(context, catalog).will_read(topic());
     bind_data = duckdb::make_uniq<KeyedScanData>(*this);
-    bind_data->Cast<KeyedScanData>().at = as_of(context);
+    if (const auto& at = bind_data->Cast<KeyedScanData>().at = as_of(context))
+        LogTransaction::of(context, catalog).will_travel(*at);
     duckdb::TableFunction function(
         kKeyedScanName, {},
         [](duckdb::ClientContext&, duckdb::TableFunctionInput&, duckdb::DataChunk&) {
@@ -57,7 +58,8 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     const duckdb::EntryLookupInfo& lookup) {
     auto function = GetScanFunction(context, bind_data);
     if (const auto at = lookup.GetAtClause())
-        bind_data->Cast<KeyedScanData>().at = point_of(context, *at);
+        LogTransaction::of(context, catalog)
+            .will_travel(bind_data->Cast<KeyedScanData>().at.emplace(point_of(context, *at)));
     if (!topic()->live.error.empty() && !bind_data->Cast<KeyedScanData>().at) {
         // Check the read privilege first, because the error below reveals why the view stopped.
         (void)LogTransaction::of(context, catalog).snapshot(topic());

@@ -82,9 +82,11 @@ void ReadValidation::lock_table(contract::TopicEnds table, contract::Step step) 
 }
 
 void ReadValidation::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> places,
-                               contract::Step step, bool is_shared) {
+                               const std::vector<contract::OffsetRange>& cuts, contract::Step step,
+                               bool is_shared) {
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
+    use.locked_cuts = cuts;
     for (const std::int64_t place : places) {
         RowLock& row = use.row_locks.try_emplace(place, step).first->second;
         if (!is_shared && row.is_shared()) row.exclusive_step = step;
@@ -138,9 +140,13 @@ void ReadValidation::read_locked_rows(contract::Log& log, const Use& use, std::i
         if (lock->second.is_shared() == is_shared) offsets.push_back(lock->first - start);
     if (offsets.empty()) return;
     const std::size_t locked_count = offsets.size();
-    const auto cursor = read_found(
-        log, {.topic = use.topic, .partition = partition, .range = {}, .needs_headers = true},
-        std::move(offsets));
+    const auto cursor =
+        read_found(log,
+                   {.topic = use.topic,
+                    .partition = partition,
+                    .range = use.locked_cuts.at(static_cast<std::size_t>(partition)),
+                    .needs_headers = true},
+                   std::move(offsets));
     std::size_t count = 0;
     while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
         for (const contract::Record& record : records->all()) {
@@ -181,8 +187,9 @@ void ReadValidation::check_locked_rows(contract::StagedLog& log, contract::Log& 
         const std::vector<std::int64_t> seen = log.first_ends(*use.topic);
         const auto ranges = value_or_raise(present.ranges({&use.topic, 1})).at(0);
         for (std::size_t i = 0; i < seen.size(); ++i) {
-            const contract::OffsetRange since{.first = seen[i], .end = ranges.at(i).end};
-            if (since.end <= since.first) continue;
+            const contract::OffsetRange& now = ranges.at(i);
+            if (now.end <= seen[i]) continue;
+            const contract::OffsetRange since = now.part(std::max(now.first, seen[i]), now.end);
             const auto partition = static_cast<std::int32_t>(i);
             LockedOffsets locked;
             read_locked_rows(log, use, partition, is_shared, [&](const contract::Record& record) {

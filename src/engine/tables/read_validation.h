@@ -31,11 +31,12 @@ class ReadValidation {
 
     void note_read(const contract::TopicPtr& topic);
     void note_key_read(const contract::TopicPtr& topic, const std::string& key);
-    /// `table` has the end offsets at the time of the lock.
+    /// `table` has the stable ends at the time of the lock.
     void lock_table(contract::TopicEnds table, contract::Step step);
-    /// See `kOffsetBits` for the encoding of `places`.
+    /// See `kOffsetBits` for the encoding of `places`. `cuts` is the statement's snapshot.
     void lock_rows(const contract::TopicPtr& topic, std::span<const std::int64_t> places,
-                   contract::Step step, bool is_shared);
+                   const std::vector<contract::OffsetRange>& cuts, contract::Step step,
+                   bool is_shared);
     /// Makes COMMIT treat shared locks as exclusive ones.
     void upgrade_shared_locks();
     /// Releases the locks taken since `step`. The read set is kept, because the client has seen the
@@ -75,6 +76,8 @@ class ReadValidation {
         std::optional<contract::Step> table_lock = {};
         std::vector<std::int64_t> locked_ends = {};
         std::map<std::int64_t, RowLock> row_locks = {};  ///< keyed by row position
+        /// The snapshot of the last row lock, which shows the records of all locked rows.
+        std::vector<contract::OffsetRange> locked_cuts = {};
     };
 
     /// Requires `mutex_`.

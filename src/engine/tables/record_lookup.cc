@@ -85,12 +85,13 @@ class FoundCursor : public contract::Cursor {
         while (run_end_ < offsets_.size() &&
                offsets_[run_end_] - offsets_[run_end_ - 1] <= kReadGapMax)
             ++run_end_;
-        scan_.range = {.first = offsets_[next_], .end = offsets_[run_end_ - 1] + 1};
-        run_ = log_.read(scan_);
+        contract::Scan run = scan_;
+        run.range = scan_.range.part(offsets_[next_], offsets_[run_end_ - 1] + 1);
+        run_ = log_.read(std::move(run));
     }
 
     contract::Log& log_;
-    contract::Scan scan_;
+    const contract::Scan scan_;
     const std::vector<std::int64_t> offsets_;
     std::size_t next_ = 0;     ///< the index of the next offset to find
     std::size_t run_end_ = 0;  ///< the index of the first offset that `run_` does not cover

@@ -16,7 +16,8 @@ namespace dlog::duck {
 /// Skipping this many records costs as much as starting a new read of the log.
 inline constexpr std::int64_t kReadGapMax = 4096;
 
-/// `offsets` must be sorted. The range of `scan` is ignored. The log must outlive the cursor.
+/// `offsets` must be sorted, and the range of `scan` must show them. The log must outlive the
+/// cursor.
 [[nodiscard]] std::unique_ptr<contract::Cursor> read_found(contract::Log& log, contract::Scan scan,
                                                            std::vector<std::int64_t> offsets);
 

@@ -216,13 +216,13 @@ std::vector<Piece> outermost(duckdb::ClientContext& context, const ScanData& dat
     return pieces;
 }
 
-/// Throws if the topic's oldest records have been deleted and none before `ends` remains. An empty
-/// result would wrongly suggest that nothing had been written by then.
+/// Throws if the topic's oldest records have been deleted and none of the `past` ones remains. An
+/// empty result would wrongly suggest that nothing had been written by then.
 void check_retained(contract::Log& log, const contract::TopicPtr& topic,
                     const std::vector<contract::OffsetRange>& ranges,
-                    const std::vector<std::int64_t>& ends) {
-    for (std::size_t i = 0; i < std::min(ranges.size(), ends.size()); ++i)
-        if (ends[i] > ranges[i].first) return;
+                    const std::vector<contract::OffsetRange>& past) {
+    const auto is_empty = [](const auto& range) { return range.end <= range.first; };
+    if (!std::ranges::all_of(past, is_empty) || std::ranges::all_of(ranges, is_empty)) return;
     if (std::ranges::all_of(ranges, [](const auto& range) { return range.first == 0; })) return;
     std::int64_t earliest = now_ms();
     for (std::size_t i = 0; i < ranges.size(); ++i) {
@@ -290,26 +290,21 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
     std::vector<std::int64_t> firsts;
     if (constexpr Bounds kAll; data.timestamps.from != kAll.from)
         firsts = transaction.first_at(topic, milliseconds_after(data.timestamps.from));
-    std::vector<std::int64_t> ends;
-    if (data.at && !data.at->is_offset)
-        ends = transaction.first_at(topic, milliseconds_before(data.at->value) + 1);
+    const auto& present = transaction.ranges(topic);
+    std::vector<contract::OffsetRange> past;
+    if (data.at) past = transaction.ranges_at(topic, *data.at);
+    if (data.at && !data.at->is_offset) check_retained(transaction.log(), topic, present, past);
 
     std::vector<Piece> partitions;
-    const auto& ranges = transaction.ranges(topic);
-    if (!ends.empty() && as_of(context)) check_retained(transaction.log(), topic, ranges, ends);
+    const auto& ranges = data.at ? past : present;
     for (std::size_t i = 0; i < ranges.size(); ++i) {
         if (!data.partitions.has(static_cast<std::int64_t>(i))) continue;
-        contract::OffsetRange range = ranges[i];
-        range.first = std::max(range.first, data.offsets.from);
-        if (data.offsets.to < range.end) range.end = data.offsets.to + 1;
-        if (i < firsts.size()) range.first = std::max(range.first, firsts[i]);
-        if (i < ends.size()) range.end = std::min(range.end, ends[i]);
-        if (data.at && data.at->is_offset)
-            range.end =
-                std::min(range.end, data.at->offset_in(*topic, static_cast<std::int32_t>(i)));
-        if (range.first < range.end)
-            partitions.push_back(
-                {static_cast<std::int32_t>(i), ranges[i].part(range.first, range.end)});
+        std::int64_t first = std::max(ranges[i].first, data.offsets.from);
+        if (i < firsts.size()) first = std::max(first, firsts[i]);
+        const std::int64_t end =
+            data.offsets.to < ranges[i].end ? data.offsets.to + 1 : ranges[i].end;
+        if (first < end)
+            partitions.push_back({static_cast<std::int32_t>(i), ranges[i].part(first, end)});
     }
     return partitions;
 }

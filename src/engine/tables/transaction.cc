@@ -1,7 +1,6 @@
 #include "tables/transaction.h"
 
 #include <algorithm>
-#include <iterator>
 #include <new>
 #include <set>
 #include <tuple>
@@ -9,10 +8,13 @@
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "contract/staged_log.h"
+#include "contract/transaction_snapshot.h"
 #include "duck/errors.h"
 #include "tables/catalog.h"
 #include "tables/read_validation.h"
+#include "tables/scan_plan.h"
 #include "tables/table.h"
+#include "tables/time_travel.h"
 
 namespace dlog::duck {
 
@@ -51,74 +53,55 @@ struct LogTransaction::State {
     /// A topic id and a partition number.
     using Partition = std::pair<std::string, std::int32_t>;
 
-    explicit State(duckdb::shared_ptr<SessionState> of)
-        : session(std::move(of)), shared_log(*session->log), log(session->log) {}
+    State(const LogTransaction& transaction, duckdb::shared_ptr<SessionState> of)
+        : owner(transaction),
+          session(std::move(of)),
+          shared_log(*session->log),
+          snapshot(shared_log),
+          log(session->log, contract::StagedLog::kHeldBytesMax,
+              [this](std::span<const TopicPtr> topics) {
+                  return restart_if_stale(snapshot.cut(topics, snapshot_kind()));
+              }) {}
 
     bool is_read_committed() const {
         return session->block != nullptr && session->block->is_read_committed();
     }
 
-    /// Takes one snapshot of both lists. Tables that are dropped meanwhile are removed from
-    /// `others`.
-    contract::Result<void> take_snapshot(const std::vector<TopicPtr>& wanted,
-                                         std::vector<TopicPtr>& others) {
-        const bool follows_earlier = is_read_committed();
-        while (true) {
-            std::vector<TopicPtr> all = others;
-            std::ranges::copy(wanted, std::back_inserter(all));
-            std::vector<TopicPtr> earlier;
-            for (const auto& [id, topic] : read_before)
-                if (follows_earlier && !lists_topic(all, *topic)) earlier.push_back(topic);
-            auto taken = log.take_snapshot(all, earlier);
-            if (taken || (others.empty() && earlier.empty())) return taken;
-            std::set<std::string> readable;
-            for (const TopicPtr& topic : value_or_raise(shared_log.topics()))
-                if (topic->is_readable) readable.insert(topic->id);
-            const std::size_t gone_count =
-                std::erase_if(others,
-                              [&](const TopicPtr& one) { return !readable.contains(one->id); }) +
-                std::erase_if(read_before,
-                              [&](const auto& one) { return !readable.contains(one.first); });
-            if (gone_count == 0) return taken;
+    contract::SnapshotKind snapshot_kind() const {
+        using enum contract::SnapshotKind;
+        const auto client = owner.context.lock();
+        if (client && !client->transaction.IsAutoCommit() && !owner.can_renew_snapshot())
+            return kLasting;
+        if (reads_latest) return kLatest;
+        if (session->statement.needs_timestamp) return kLasting;
+        // A statement that is only being prepared cannot be restarted, and returns no rows.
+        return session->statement.is_running ? kStatement : kLatest;
+    }
+
+    template <class T>
+    contract::Result<T> restart_if_stale(contract::Result<T> result) {
+        if (!result && snapshot.is_stale() && session->statement.is_running) {
+            session->statement.needs_timestamp = true;
+            session->locks.mark_stale();
         }
+        return result;
     }
 
-    void note_read(const TopicPtr& topic) {
-        const std::lock_guard lock(mutex);
-        if (!contract::StagedTopic::is_new(*topic)) read_before.try_emplace(topic->id, topic);
-    }
-
-    /// Records that these tables are not in the snapshot.
-    void exclude(const std::vector<TopicPtr>& topics, contract::Error cause) {
-        for (const TopicPtr& topic : topics) excluded.insert(topic->id);
-        exclusion_cause = std::move(cause);
-    }
-
-    /// A later snapshot of an excluded table could show half of another transaction.
-    void check_included(const contract::Topic& topic) const {
-        if (!excluded.contains(topic.id)) return;
-        raise(exclusion_cause.sqlstate == sqlstate::kUndefinedTable
-                  ? sqlstate::kSerializationFailure
-                  : exclusion_cause.sqlstate,
-              "could not include table \"" + topic.name +
-                  "\" in the transaction's snapshot: " + exclusion_cause.message,
-              "Retry the transaction, or read all its tables in its first statement.");
-    }
-
+    const LogTransaction& owner;
     const duckdb::shared_ptr<SessionState> session;
     contract::Log& shared_log;
+    contract::TransactionSnapshot snapshot;
     contract::StagedLog log;
     ReadValidation checks;
     std::mutex mutex;
     /// The topics that statements will read, and that may have no snapshot yet.
     std::vector<TopicPtr> unread;
-    /// The topics that the transaction has read in any snapshot, keyed by id.
-    std::map<std::string, TopicPtr> read_before;
-    /// Whether the current snapshot has had its first read.
-    bool has_read = false;
-    /// The ids of the tables left out because the snapshot of all tables failed.
-    std::set<std::string> excluded;
-    contract::Error exclusion_cause;
+    std::atomic<bool> reads_latest = false;
+    bool has_pinned = false;
+    /// The results of `cut_by_commit_time`, keyed by topic id and microseconds.
+    std::map<std::pair<std::string, std::int64_t>,
+             std::optional<std::vector<contract::OffsetRange>>>
+        past_cuts;
     /// Keyed by topic, timestamp and the staged log's version.
     std::map<std::tuple<TopicPtr, std::int64_t, std::uint64_t>, std::vector<std::int64_t>> first_at;
     std::set<std::shared_ptr<LogTable>> tables;
@@ -135,7 +118,7 @@ struct LogTransaction::State {
 LogTransaction::LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context)
     : Transaction(manager, context), state_([&] {
           const auto session = SessionState::of(context);
-          return session && session->log ? std::make_unique<State>(session) : nullptr;
+          return session && session->log ? std::make_unique<State>(*this, session) : nullptr;
       }()) {}
 
 LogTransaction::~LogTransaction() {
@@ -190,22 +173,12 @@ void LogTransaction::forget(const std::string& name) {
 void LogTransaction::will_read(const TopicPtr& topic) {
     if (staged().has_snapshot(*topic)) return;
     const std::lock_guard lock(state_->mutex);
-    if (state_->excluded.contains(topic->id)) return;
     if (!lists_topic(state_->unread, *topic)) state_->unread.push_back(topic);
 }
 
-/// Returns the other readable keyed tables if later queries share the snapshot, and may use any of
-/// them.
-std::vector<TopicPtr> LogTransaction::other_tables() const {
-    const auto client = context.lock();
-    if (!client || client->transaction.IsAutoCommit() || can_renew_snapshot()) return {};
-    auto topics = value_or_raise(state_->shared_log.topics());
-    std::erase_if(topics, [&](const TopicPtr& topic) {
-        const auto is_same = [&](const TopicPtr& other) { return other->name == topic->name; };
-        return !topic->is_keyed() || !topic->is_readable ||
-               std::ranges::any_of(state_->unread, is_same);
-    });
-    return topics;
+void LogTransaction::will_travel(const PointInTime& at) {
+    RunningStatement& statement = session().statement;
+    if (!at.is_offset && statement.is_running) statement.needs_timestamp = true;
 }
 
 const std::vector<contract::OffsetRange>& LogTransaction::snapshot(const TopicPtr& topic) {
@@ -213,29 +186,49 @@ const std::vector<contract::OffsetRange>& LogTransaction::snapshot(const TopicPt
     if (!log.has_snapshot(*topic)) {
         will_read(topic);
         const std::lock_guard lock(state_->mutex);
-        state_->check_included(*topic);
-        std::vector<TopicPtr> others = state_->has_read ? std::vector<TopicPtr>() : other_tables();
         // Clear the list first, so that an unreadable topic does not also fail statements after
         // ROLLBACK TO SAVEPOINT.
-        const std::vector<TopicPtr> wanted = std::exchange(state_->unread, {});
-        for (const TopicPtr& one : wanted)
-            DLOG_ASSERT(!state_->excluded.contains(one->id), one->name);
-        if (auto taken = state_->take_snapshot(wanted, others); !taken) {
-            if (others.empty()) raise(taken.error());
-            // One unavailable table must not fail transactions that do not need it.
-            std::vector<TopicPtr> none;
-            value_or_raise(state_->take_snapshot(wanted, none));
-            DLOG_ASSERT(!state_->has_read, topic->name);
-            state_->exclude(others, std::move(taken).error());
-        }
-        state_->has_read = true;
+        value_or_raise(log.take_snapshot(std::exchange(state_->unread, {})));
     }
-    state_->note_read(topic);
     return *value_or_raise(log.ranges_of(topic));
 }
 
+std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& topic,
+                                                             const PointInTime& at) {
+    will_travel(at);
+    std::vector<contract::OffsetRange> cuts = snapshot(topic);
+    const auto client = context.lock();
+    if (!at.is_offset && !is_staged(*topic) && !travels_by_record_time(*client)) {
+        const std::lock_guard lock(state_->mutex);
+        auto past = state_->past_cuts.find({topic->id, at.value});
+        if (past == state_->past_cuts.end()) {
+            value_or_raise(state_->restart_if_stale(state_->snapshot.fix()));
+            auto found =
+                cut_by_commit_time(*client, state_->shared_log, state_->snapshot, topic, at);
+            past =
+                state_->past_cuts.emplace(std::pair(topic->id, at.value), std::move(found)).first;
+        }
+        if (past->second) return *past->second;
+    }
+    std::vector<std::int64_t> ends;
+    if (!at.is_offset) ends = first_at(topic, milliseconds_before(at.value) + 1);
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
+        contract::OffsetRange& cut = cuts[i];
+        const std::int64_t end =
+            at.is_offset ? at.offset_in(*topic, static_cast<std::int32_t>(i)) : ends.at(i);
+        cut = cut.part(cut.first, std::max(cut.first, std::min(end, cut.end)));
+        at.exclude_from(cut, static_cast<std::int32_t>(i));
+        cut.has_commit_times = false;
+    }
+    return cuts;
+}
+
+void LogTransaction::fix_snapshot() {
+    value_or_raise(state_->snapshot.fix());
+}
+
 bool LogTransaction::has_read() const {
-    return staged().has_any_snapshot() || !state_->read_before.empty();
+    return staged().has_any_snapshot() || state_->has_pinned;
 }
 
 bool LogTransaction::can_renew_snapshot() const {
@@ -246,10 +239,16 @@ void LogTransaction::renew_snapshot() {
     staged().drop_snapshots();
     forget_stores();
     state_->unread.clear();
-    state_->has_read = false;
-    state_->excluded.clear();
+    state_->snapshot.renew();
+    state_->reads_latest = false;
+    state_->past_cuts.clear();
     state_->first_at.clear();
     state_->lone_ranges.clear();
+}
+
+void LogTransaction::read_latest() {
+    renew_snapshot();
+    state_->reads_latest = true;
 }
 
 const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr& topic) {
@@ -263,9 +262,9 @@ void LogTransaction::pin_partition(const TopicPtr& topic, std::int32_t partition
     State::Partition place(topic->id, partition);
     if (staged().has_snapshot(*topic) || is_staged(*topic) || state_->lone_ranges.contains(place))
         return;
-    const auto range = value_or_raise(state_->shared_log.range_of(topic, partition));
+    const auto range = value_or_raise(state_->snapshot.cut_partition(topic, partition));
     state_->lone_ranges.emplace(std::move(place), range);
-    state_->note_read(topic);
+    state_->has_pinned = true;
 }
 
 contract::OffsetRange LogTransaction::range_of(const TopicPtr& topic, std::int32_t partition) {

@@ -1,11 +1,9 @@
 /// Transactions: one autocommit statement, or everything from BEGIN to COMMIT. Locks make writers
 /// wait for each other, and conditional records detect any conflict that the locks have missed.
 ///
-/// 1. Snapshot. A statement's first read fixes the offset ranges of all its topics. Under READ
-///    COMMITTED the next statement takes new ones, which include each transaction that an earlier
-///    statement has seen (`Log::ranges_after`). At higher levels the snapshot lasts, and also
-///    covers all other readable keyed tables; if that fails, these are excluded, and reading one
-///    fails.
+/// 1. Snapshot (contract/transaction_snapshot.h). A statement's first read cuts all its topics.
+///    Under READ COMMITTED the next statement takes a new snapshot. At higher levels it lasts, and
+///    later statements cut their topics at its timestamp.
 /// 2. Read. Statements see the snapshot plus the transaction's own writes. `ReadValidation` records
 ///    the tables and keys that they read, and the tables and rows that they lock.
 /// 3. Write. Changes to a keyed table go into its write set (`Changes`): each key's new value, and
@@ -22,8 +20,7 @@
 ///    The session releases the locks afterwards.
 ///
 /// Invariants:
-/// - A snapshot changes only while no query runs. Only its first read can exclude tables, and an
-///   excluded table never joins it later, which could show half of another transaction.
+/// - A snapshot changes only while no query runs, and touches only the topics that are read.
 /// - Only an autocommit statement, or one that locks the row that it reads, may read one partition
 ///   without a full snapshot (`pin_partition`).
 /// - A write set has one change per key, which keeps the expected offset of the key's first change.
@@ -63,6 +60,7 @@ class KeyedTable;
 class ReadValidation;
 class RowStore;
 class RowStores;
+struct PointInTime;
 
 using TemporarySequences = std::map<std::string, std::pair<schema::Sequence, ddl::SequenceValue>>;
 
@@ -82,7 +80,7 @@ enum class StatementKind : std::uint8_t {
     kQuery,    ///< one query, and the checks of its constraints
     kLocking,  ///< a query with a locking clause, such as FOR UPDATE
     /// Several queries, such as DDL or Cypher. Their tables are not known in advance, so their
-    /// snapshot covers all keyed tables at every isolation level.
+    /// snapshot has a timestamp at every isolation level.
     kComposite,
 };
 
@@ -95,6 +93,8 @@ struct RunningStatement {
     bool is_rerun = false;
     /// Atomic, because a streaming query outlives its statement.
     std::atomic<StatementKind> kind = StatementKind::kQuery;
+    /// Whether the snapshot needs a timestamp from the start, also under READ COMMITTED.
+    std::atomic<bool> needs_timestamp = false;
     /// Undo the effects of this attempt that are not transactional, before a restart.
     std::vector<std::function<void()>> undo_actions;
 
@@ -181,15 +181,27 @@ class LogTransaction : public duckdb::Transaction {
 
     /// Registers a topic that a statement will read, so that the next snapshot includes it.
     void will_read(const contract::TopicPtr& topic);
+    /// Announces a call of `ranges_at` before the statement's first read, which avoids a restart.
+    void will_travel(const PointInTime& at);
     /// Returns the snapshot's offset range for each partition, and adds the topic to the read set.
     /// A statement's first call takes the snapshot of all topics that it reads.
     const std::vector<contract::OffsetRange>& ranges(const contract::TopicPtr& topic);
     /// Like `ranges`, but the caller must record the rows that it reads in `checks()`.
     const std::vector<contract::OffsetRange>& snapshot(const contract::TopicPtr& topic);
+    /// Returns the cut of each partition at a time travel point, but not after the snapshot. It
+    /// does not check that compaction and retention have kept that history. Throws 72000 if the
+    /// commit timestamps around that time are lost.
+    std::vector<contract::OffsetRange> ranges_at(const contract::TopicPtr& topic,
+                                                 const PointInTime& at);
+    /// Takes a lasting snapshot now, unless there is one.
+    void fix_snapshot();
     /// Whether any statement has read a topic.
     bool has_read() const;
     /// Drops the snapshot, so that the next read takes a new one. No query may be running.
     void renew_snapshot();
+    /// Like `renew_snapshot`, for constraint checks. Until the next renewal, each table is read at
+    /// its latest state.
+    void read_latest();
     /// Whether the running statement may call `renew_snapshot` between its queries.
     bool can_renew_snapshot() const;
     /// For a statement that reads one key: fetches only this partition's range, unless the topic
@@ -240,7 +252,6 @@ class LogTransaction : public duckdb::Transaction {
     /// the log.
     virtual void update_stores(RowStores& stores) = 0;
 
-    std::vector<contract::TopicPtr> other_tables() const;
     void write_changes(duckdb::ClientContext& client);
 
     /// Null for DuckDB's internal connections.

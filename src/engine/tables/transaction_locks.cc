@@ -274,9 +274,10 @@ void TransactionLocks::escalate(LogTransaction& transaction, const TopicPtr& top
     // A table lock does not say which rows have changed. Without a restart, COMMIT finds out.
     if (!transaction.session().statement.can_restart) return;
     const auto ranges = value_or_raise(transaction.session().log->ranges({&topic, 1})).at(0);
-    for (std::size_t i = 0; i < ranges.size(); ++i)
-        if (ranges[i].end != transaction.range_of(topic, static_cast<std::int32_t>(i)).end)
-            reject_stale(*topic);
+    std::vector<contract::OffsetRange> seen;
+    for (std::int32_t i = 0; i < std::ssize(ranges); ++i)
+        seen.push_back(transaction.range_of(topic, i));
+    if (!contract::are_same_cuts(ranges, seen)) reject_stale(*topic);
 }
 
 void TransactionLocks::reject_stale(const contract::Topic& topic) {

@@ -91,6 +91,8 @@ class TransactionLocks {
     /// False if a granted lock may exclude nobody, because a leader runs the previous release.
     [[nodiscard]] bool are_enforced();
 
+    /// Makes `end_attempt` report the running statement as stale.
+    void mark_stale() { is_stale_ = true; }
     /// Marks the running statement as stale, and throws 40001.
     [[noreturn]] void reject_stale(const contract::Topic& topic);
     /// Returns whether the statement that has just failed was stale, and drops its requests.

@@ -11,6 +11,7 @@
 #include "sdk/convert.h"
 #include "sdk/core.h"
 #include "sdk/rows_core.h"
+#include "sdk/time_travel.h"
 #include "sparql/fact_record.h"
 #include "sparql/term.h"
 #include "sparql/value.h"
@@ -184,7 +185,7 @@ FactChange remove(Term entity, Term attribute, Term value) {
 
 std::string Facts::source() const {
     std::string sql = in_quotes(table_, '"');
-    if (as_of_.is_set()) sql += " AT (TIMESTAMP => " + time_sql(as_of_) + ")";
+    if (as_of_.is_set()) sql += " AT (TIMESTAMP => " + sdk::travel_time_sql(as_of_) + ")";
     return sql;
 }
 
@@ -244,7 +245,7 @@ Result<KnownFacts> Facts::history(const Term& entity, const Term& attribute) con
 
 Result<QueryRows> Facts::query(std::string_view sparql) const {
     std::string sql = "CALL sparql(" + in_quotes(table_, '\'') + ", " + in_quotes(sparql, '\'');
-    if (as_of_.is_set()) sql += ", at => " + time_sql(as_of_);
+    if (as_of_.is_set()) sql += ", at => " + sdk::travel_time_sql(as_of_);
     if (valid_at_.is_set()) sql += ", valid_at => " + time_sql(valid_at_);
     return sdk::ask(core_, sql + ")", {});
 }

@@ -10,6 +10,7 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "dlog/query/functions.h"
+#include "sdk/time_travel.h"
 
 namespace dlog::sdk {
 
@@ -120,7 +121,7 @@ void Select::make_distinct() {
 }
 
 void Select::set_time(TimePoint time) {
-    const std::string at = " AT (TIMESTAMP => " + literal(time) + ")";
+    const std::string at = " AT (TIMESTAMP => " + travel_time_sql(time) + ")";
     for (std::size_t slot = 0; (slot = from_.find(kTimeSlot, slot)) != std::string::npos;) {
         from_.replace(slot, 1, at);
     }

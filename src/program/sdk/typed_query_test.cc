@@ -126,9 +126,9 @@ TEST_CASE("times are asked for as numbers, and each side keeps its own moment") 
     const auto both = kPeople.as_of(TimePoint(1))
                           .join(kUsers, [](auto p, auto u) { return p.id == u[&User::id]; })
                           .as_of(TimePoint(2));
-    CHECK(both.sql().find(R"("people" AS t1 AT (TIMESTAMP => make_timestamptz(1000)))") !=
+    CHECK(both.sql().find(R"("people" AS t1 AT (TIMESTAMP => make_timestamptz(1999)))") !=
           std::string::npos);
-    CHECK(both.sql().find(R"("users" AS t2 AT (TIMESTAMP => make_timestamptz(2000)))") !=
+    CHECK(both.sql().find(R"("users" AS t2 AT (TIMESTAMP => make_timestamptz(2999)))") !=
           std::string::npos);
 }
 

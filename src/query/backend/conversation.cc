@@ -83,7 +83,10 @@ std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement) {
 
 /// Enables time travel: the session reads all tables as of `time` from now on.
 contract::Result<void> set_time_travel(contract::Session& session, Timestamp time) {
-    DLOG_TRY_ASSIGN(const auto statement, session.prepare("SET as_of = '" + utc_text(time) + "'"));
+    // The whole millisecond counts, so a time that was taken after a commit includes it.
+    std::string text = utc_text(time);
+    text.insert(text.size() - 1, "999");
+    DLOG_TRY_ASSIGN(const auto statement, session.prepare("SET as_of = '" + text + "'"));
     DLOG_TRY_ASSIGN(const auto rows, statement->run({}));
     DLOG_TRY(rows->next());
     return {};

@@ -17,7 +17,7 @@
 
 namespace dlog::cli {
 
-/// The point to rewind to: a time, like SQL's AT (TIMESTAMP), or an offset in one partition, like
+/// The point to rewind to: a record timestamp, or an offset in one partition, as in
 /// AT (VERSION).
 struct RewindPoint {
     std::optional<Timestamp> time;

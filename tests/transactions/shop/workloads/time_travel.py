@@ -4,7 +4,7 @@ import datetime
 
 import psycopg
 
-from shop.checks import Step, check
+from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload
 from shop.workloads.accounts import impossible_states, read_books
@@ -27,6 +27,6 @@ class TimeTravel(Workload):
         client.read(sql, "books", Source.TIME_TRAVEL, lambda sql: read_books(sql, at))
 
 
-@check(waits_for=Step.CUTS)
+@check()
 def time_travel_shows_only_states_that_existed(history: History):
     return impossible_states(history, Source.TIME_TRAVEL)
