@@ -7,12 +7,14 @@ import psycopg
 from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload
-from shop.workloads.accounts import impossible_states, read_books
+from shop.workloads.accounts import OPENING_BALANCE, impossible_states, read_books
 
 
 def recent_time(client: Client, sql: psycopg.Connection) -> str:
     """Returns a time at which a transfer was in progress, in ISO 8601. Other times would rarely split one."""
-    times = [time for (time,) in sql.execute("SELECT epoch_ms(_timestamp) FROM accounts")]
+    # The timestamp of an unchanged row precedes the commit that created the accounts.
+    changed = sql.execute(f"SELECT epoch_ms(_timestamp) FROM accounts WHERE balance <> {OPENING_BALANCE}").fetchall()
+    times = [time for (time,) in changed or sql.execute("SELECT epoch_ms(now())")]
     return datetime.datetime.fromtimestamp(client.random.choice(times) / 1000, datetime.UTC).isoformat(
         timespec="milliseconds").replace("+00:00", "Z")
 
