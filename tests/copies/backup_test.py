@@ -384,6 +384,25 @@ def test_a_backup_without_a_snapshot_is_restored_by_record_time_and_can_be_conti
     assert dlog(node, "consume", "legacy1") == dlog(node, "consume", "legacy2") == "one\n"
 
 
+def test_a_mirror_topic_is_saved_without_a_cut(node, tmp_path):
+    dlog(node, "topic", "create", "mirrored", "--partitions", 1, "-c", "mirror.source=elsewhere")
+    dlog(node, "topic", "create", "unmirrored", "--partitions", 1)
+    backup(node, "create", tmp_path, "mirrored", "unmirrored")
+    topics = json.loads(next(tmp_path.glob("backups/*")).read_text())["topics"]
+    assert [topic["definition"]["name"] for topic in topics if topic["partitions"][0]["cut"]] == ["unmirrored"]
+
+
+def test_a_restore_reports_compaction_during_its_backup(node, tmp_path):
+    dlog(node, "topic", "create", "overtaken", "--partitions", 1)
+    dlog(node, "produce", "overtaken", text="one\n")
+    backup(node, "create", tmp_path, "overtaken")
+    (path,) = tmp_path.glob("backups/*")
+    body = path.read_bytes().split(b"\n", 2)[2]
+    path.write_bytes(with_checksum(body.replace(b'"compacted_end":0', b'"compacted_end":2')))
+    assert "may be missing" in dlog(node, "backup", "restore", tmp_path, "overtaken", "--as", "overtaken2", code=1)
+    assert len(records(node, "overtaken2")) == 1
+
+
 def test_a_restore_does_not_guess_between_the_backups_of_two_clusters(node, tmp_path):
     saved = tmp_path / "saved"
     dlog(node, "topic", "create", "visits", "--partitions", 1)
