@@ -303,6 +303,42 @@ TEST_CASE("a follower grants a lease ceiling once it is stored, and its vote car
     CHECK(last_sent<raft::VoteReply>(harness).clock >= first.lease_ceiling);
 }
 
+TEST_CASE("an election ignores the lease ceilings of other partitions") {
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    partition::HybridClock& clock = harness.program().shard.hybrid_clock();
+    partition::PartitionKey other = harness.partition().key();
+    ++other.partition.value;
+    const HybridTime ceiling(4'000'000'000'000'000'000);
+    clock.promise(other, ceiling);
+    const raft::Append first = first_words(1, {});
+    harness.hear(NodeId(2), first);
+    harness.hear(NodeId(3), raft::VoteRequest{
+                                .term = LeaderEpoch(9), .log_end = first.end, .is_handover = true});
+    CHECK(last_sent<raft::VoteReply>(harness).is_granted);
+    CHECK(last_sent<raft::VoteReply>(harness).clock < ceiling);
+    (void)elect(harness);
+    CHECK(clock.last() < ceiling);
+}
+
+TEST_CASE("a read that must wait repeats the request for a lease ceiling") {
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    harness.hear(NodeId(2), first_words(1, {}));
+    const raft::LogPosition own{elect(harness), Offset(0)};
+    harness.hear(NodeId(2),
+                 raft::AppendReply{
+                     .term = own.term, .is_accepted = true, .received = own, .persisted = own});
+    harness.world.run_for(milliseconds(10));
+    const HybridTime time(1'000'000);
+    for (int read = 0; read < 2; ++read) {
+        harness.program().sent.clear();
+        harness.replica().extend_lease_ceiling(time);
+        REQUIRE(!harness.program().sent.empty());
+        CHECK(last_sent<raft::Append>(harness).lease_ceiling >= time);
+    }
+}
+
 const std::vector kOtherVoters{kSelf, NodeId(4), NodeId(5)};
 
 TEST_CASE("a follower stores its leader's clock before it acknowledges a change of voters") {

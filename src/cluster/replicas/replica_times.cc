@@ -1,8 +1,9 @@
 // Timestamps that are piggybacked on Raft messages and ignored by the state machine
 // (docs/decisions/0040-commit-timestamps.md):
 //
-// 1. A vote carries the voter's clock and the lease ceilings that it has granted, and the candidate
-//    raises its clock above them. The first Append of its term passes that time on.
+// 1. A vote carries the voter's clock and the lease ceilings that it has granted for this
+//    partition, and the candidate raises its clock above them. The first Append of its term passes
+//    that time on.
 // 2. A leader requests a lease ceiling when a read needs one. A follower grants it once it is
 //    stored, in a response of the leader's term, which precedes any vote for a successor. Every
 //    election quorum intersects the write quorum that granted it.
@@ -33,7 +34,7 @@ void Replica::add_times(NodeId to, raft::Message& message) {
     const partition::HybridClock& clock = commits.clock();
     TermTimes& times = term_times();
     if (auto* append = std::get_if<raft::Append>(&message)) {
-        if (!append->epochs.empty()) append->clock = clock.bound();
+        if (!append->epochs.empty()) append->clock = clock.bound_of(partition_->key());
         if (times.requested > HybridTime{} && times.granted[to] < times.requested) {
             append->lease_ceiling = times.requested;
         }
@@ -45,7 +46,7 @@ void Replica::add_times(NodeId to, raft::Message& message) {
         reply->lease_ceiling = std::min(times.promised, clock.stored().ceiling);
         reply->refill_start = commits.index().refill_start().value_or(kNoOffset);
     } else if (auto* vote = std::get_if<raft::VoteReply>(&message)) {
-        if (vote->is_granted && !vote->is_pre_vote) vote->clock = clock.bound();
+        if (vote->is_granted && !vote->is_pre_vote) vote->clock = clock.bound_of(partition_->key());
     }
 }
 
@@ -53,7 +54,7 @@ void Replica::hear_leader_times(const raft::Append& append) {
     partition::CommitTimes& commits = partition_->commit_times();
     if (append.clock > HybridTime{}) commits.clock().observe(append.clock);
     if (append.lease_ceiling > HybridTime{}) {
-        commits.clock().promise(append.lease_ceiling);
+        commits.clock().promise(partition_->key(), append.lease_ceiling);
         TermTimes& times = term_times();
         times.promised = std::max(times.promised, append.lease_ceiling);
         if (!std::exchange(is_granting_, true)) {
@@ -122,9 +123,12 @@ void Replica::extend_lease_ceiling(HybridTime time) {
     if (group_.role() != raft::Role::kLeader) return;
     TermTimes& times = term_times();
     const HybridTime wanted = partition_->commit_times().clock().lease_ceiling_for(time);
+    const HybridTime granted = lease_ceiling();
     // Renew when half of the margin is used, so that continuous reads never wait.
-    if (std::max(times.requested, lease_ceiling()) >= time + wanted.since(time) / 2) return;
-    times.requested = wanted;
+    const bool is_due = std::max(times.requested, granted) < time + wanted.since(time) / 2;
+    if (is_due) times.requested = wanted;
+    // No timer repeats a request whose response is lost, so each read that must wait does.
+    if (!is_due && time <= granted) return;
     feed(raft::Remind{});
 }
 

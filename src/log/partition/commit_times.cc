@@ -91,7 +91,7 @@ void CommitTimes::appended(HybridTime above, bool is_copy) {
 
 void CommitTimes::lead() {
     // The votes have raised the clock above the other voters' lease ceilings. This adds its own.
-    clock_.observe(clock_.bound());
+    clock_.observe(clock_.bound_of(state_.key));
     index_.abandon_refill();
 }
 

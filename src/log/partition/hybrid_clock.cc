@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "partition/partition_types.h"
 #include "port/clock.h"
 #include "port/disk_failure.h"
 #include "port/spawn.h"
@@ -126,6 +127,7 @@ void HybridClock::check_wall_clock() {
 void HybridClock::housekeep() {
     check_wall_clock();
     if (!is_enabled()) return;
+    std::erase_if(promises_, [this](const auto& one) { return one.second <= last_; });
     // After a crash, the stale window of an idle core would widen the gaps of all cores.
     const bool is_stale = stored().floor != kHybridTimeMax && stored().ceiling < physical() &&
                           earliest_unsaved() == kHybridTimeMax;
@@ -147,6 +149,17 @@ HybridTime HybridClock::stamp(HybridTime above) {
 HybridTime HybridClock::read() {
     if (is_enabled()) observe(std::max(last_, physical()));
     return last_;
+}
+
+void HybridClock::promise(const PartitionKey& key, HybridTime ceiling) {
+    HybridTime& known = promises_[{key.topic_id, key.partition}];
+    known = std::max(known, ceiling);
+    promised_ = std::max(promised_, ceiling);
+}
+
+HybridTime HybridClock::bound_of(const PartitionKey& key) const {
+    const auto found = promises_.find({key.topic_id, key.partition});
+    return found == promises_.end() ? last_ : std::max(last_, found->second);
 }
 
 HybridTime HybridClock::lease_ceiling_for(HybridTime time) {

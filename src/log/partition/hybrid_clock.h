@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/hybrid_time.h"
@@ -21,6 +22,8 @@
 #include "storage/timestamps/clock_state.h"
 
 namespace dlog::partition {
+
+struct PartitionKey;
 
 /// The clock files that the previous process left, by file name.
 using StoredClocks = std::map<std::string, storage::ClockState>;
@@ -75,11 +78,15 @@ class HybridClock {
         last_ = time;
         is_shared_ = false;
     }
-    /// Records a lease ceiling: a leader may serve reads up to it without telling this node.
-    void promise(HybridTime ceiling) { promised_ = std::max(promised_, ceiling); }
+    /// Records a lease ceiling: the partition's leader may serve reads up to it without telling
+    /// this node.
+    void promise(const PartitionKey& key, HybridTime ceiling);
     /// Returns the lease ceiling to request for a read at `time`.
     [[nodiscard]] HybridTime lease_ceiling_for(HybridTime time);
-    /// A leader that this core votes for must stamp above this.
+    /// A leader of the partition that this core votes for must stamp above this. The ceilings of
+    /// other partitions do not count, or each new topic would move the clocks ahead of real time.
+    [[nodiscard]] HybridTime bound_of(const PartitionKey& key) const;
+    /// The greatest bound of any partition.
     [[nodiscard]] HybridTime bound() const { return std::max(last_, promised_); }
 
     /// The window on disk, or the part of it that a write in progress keeps.
@@ -121,7 +128,9 @@ class HybridClock {
     const std::string dir_;
     bool is_enabled_ = false;
     HybridTime last_;
-    HybridTime promised_;
+    /// The lease ceilings that may be above `last_`. They outlast a partition that is reopened.
+    std::map<std::pair<TopicId, PartitionId>, HybridTime> promises_;
+    HybridTime promised_;  ///< The greatest of them.
     /// True if `last_` is a write's timestamp from the turn `turn_` that no read has seen.
     bool is_shared_ = false;
     Instant turn_;
