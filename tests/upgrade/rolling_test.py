@@ -5,9 +5,11 @@ import pathlib
 import subprocess
 
 import pytest
+from confluent_kafka import Producer
 from earlier import earlier_program
 from node import BINARY, Node, NodeCluster, free_port
-from waiting import eventually
+from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 from workload import GROUP, PARTITIONS, PASSWORD, SOURCE, TARGET, USER, Workload
 
 SETTINGS = {
@@ -173,6 +175,34 @@ def test_a_cluster_goes_to_this_version_and_back_and_loses_nothing(tmp_path, old
         for node in cluster.nodes.values():
             assert node.stop() == 0
             subprocess.run([BINARY, "log", "check", node.data], check=True)
+
+
+def test_a_session_that_was_idle_during_the_upgrade_reads_past_an_open_transaction(tmp_path, old):
+    with MixedCluster(tmp_path, old) as cluster:
+        first = cluster.nodes[1]
+        dlog(first, "topic", "create", "notes", "--partitions", "3")
+
+        def write_each_partition() -> None:
+            dlog(first, "cluster", "balance")
+            for partition in "012":
+                dlog(first, "produce", "notes", "--partition", partition, text="x\n")
+
+        cluster.replace(1, BINARY)
+        write_each_partition()
+        with connect(first) as sql:
+            sql.execute(f"SET statement_timeout = '{PATIENCE_S}s'")
+            assert len(sql.execute("SELECT _value FROM notes").fetchall()) == 3
+            for number in (2, 3):
+                cluster.replace(number, BINARY)
+            dlog(first, "cluster", "upgrade")
+            producer = Producer({"bootstrap.servers": first.bootstrap, "transactional.id": "open"})
+            producer.init_transactions(PATIENCE_S)
+            producer.begin_transaction()
+            for partition in range(3):
+                producer.produce("notes", "hidden", partition=partition)
+            assert producer.flush(PATIENCE_S) == 0
+            write_each_partition()
+            assert len(sql.execute("SELECT _value FROM notes").fetchall()) == 6
 
 
 def test_a_node_that_is_alone_goes_to_this_version_and_back(tmp_path, old):

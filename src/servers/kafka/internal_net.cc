@@ -61,7 +61,8 @@ port::ConnectionPtr open_pipe(Gateway& gateway, access::Caller caller) {
     return std::move(pipe.client);
 }
 
-/// A connection that sends each request as an RPC to another node.
+/// A connection that sends each request as an RPC to another node. Like a socket, it breaks when
+/// that node restarts, because the new process may serve other API versions.
 class CalledNode final : public port::Connection {
   public:
     CalledNode(node::Core& core, NodeId node, const access::Caller& caller)
@@ -113,6 +114,8 @@ class CalledNode final : public port::Connection {
         node::Core& core;
         const NodeId to;
         const access::Caller caller;
+        /// The process that sent the first response.
+        std::optional<std::uint64_t> incarnation;
         std::vector<std::uint8_t> unsent;
         std::deque<Buffer> answers;
         port::Notifier changed;
@@ -136,16 +139,21 @@ class CalledNode final : public port::Connection {
 
     static Task<void> call(std::shared_ptr<State> state) {
         const port::Gate::Hold hold = state->core.work.enter();
+        auto& links = state->core.shared.cluster->at(state->core.id()).links();
+        const auto incarnation = [&] { return links.peers().of(state->to).incarnation; };
         state->is_calling = true;
         while (!state->is_closed && !state->is_broken) {
             const auto size = frame_size(state->unsent);
             if (!size || state->unsent.size() < *size) break;
             const Instant deadline = state->core.ports.clock.now() + kCallMax;
-            auto answer =
-                co_await state->core.shared.cluster->at(state->core.id())
-                    .links()
-                    .call(state->to, replicas::kInnerCall, next_call(*state, *size), deadline);
+            std::optional<Buffer> answer;
+            if (state->incarnation.value_or(incarnation()) == incarnation()) {
+                auto response = co_await links.call(state->to, replicas::kInnerCall,
+                                                    next_call(*state, *size), deadline);
+                if (response) answer = *std::move(response);
+            }
             if (answer) {
+                if (!state->incarnation) state->incarnation = incarnation();
                 state->answers.push_back(*std::move(answer));
             } else {
                 state->is_broken = true;
