@@ -21,6 +21,9 @@ constexpr std::uint16_t bit(Operation operation) {
 
 static_assert(static_cast<unsigned>(kDescribeTokens) < 16, "Rules::Operations has a bit for each");
 
+/// A mirror's journal has the records of many tables, and the mirror copies its contents to them.
+constexpr std::string_view kMirrorJournalPrefix = "__mirror.";
+
 constexpr Operation kEach[] = {kAll,
                                kRead,
                                kWrite,
@@ -272,12 +275,36 @@ void Rules::visit_principals(const Caller& caller, ResourceType type, Visit visi
 template <class Visit>
 void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_view name,
                          Visit visit) const {
+    // An ACL allows access to a journal only if it names journals, or if it is for all topics and
+    // the caller may read and write without an exception.
+    const bool is_journal = type == ResourceType::kTopic && name.starts_with(kMirrorJournalPrefix);
+    bool has_exception = false;
+    const auto find_exception = [&](std::string_view, const Patterns& patterns) {
+        Grant grant = patterns.literal.at(caller.host);
+        grant |= patterns.prefixed.at(caller.host);
+        has_exception = has_exception || grant.denying(kRead) || grant.denying(kWrite);
+        return !has_exception;
+    };
+    if (is_journal) {
+        visit_principals(caller, type,
+                         [&](auto, const ByName& names) { names.visit_all(find_exception); });
+    }
+    const auto visit_pattern = [&](std::string_view principal, PatternType pattern_type,
+                                   std::string_view pattern, const Grants& grants) {
+        const bool may_allow = !is_journal || pattern.starts_with(kMirrorJournalPrefix) ||
+                               (pattern_type == PatternType::kLiteral && !has_exception);
+        if (may_allow) return visit(principal, pattern_type, pattern, grants);
+        const Grants denials{.everywhere = {.denied = grants.at(caller.host).denied},
+                             .by_host = {}};
+        visit(principal, pattern_type, pattern, denials);
+    };
     visit_principals(caller, type, [&](std::string_view principal, const ByName& names) {
         if (const Patterns* all = names.find(kWildcard); all != nullptr && name != kWildcard) {
-            visit(principal, PatternType::kLiteral, kWildcard, all->literal);
+            visit_pattern(principal, PatternType::kLiteral, kWildcard, all->literal);
         }
         names.visit_prefixes(name, [&](std::size_t size_bytes, const Patterns& patterns) {
-            visit(principal, PatternType::kPrefixed, name.substr(0, size_bytes), patterns.prefixed);
+            visit_pattern(principal, PatternType::kPrefixed, name.substr(0, size_bytes),
+                          patterns.prefixed);
             if (size_bytes < name.size()) return;
             visit(principal, PatternType::kLiteral, name, patterns.literal);
         });

@@ -51,6 +51,32 @@ Rules rules_of(const std::vector<Rule>& all) {
     return rules;
 }
 
+TEST_CASE("a mirror's journal is no way around the ACLs of its tables") {
+    const Rules rules = rules_of({
+        rule(kTopic, "*", kLiteral, "User:all", kAll, kAllow),
+        rule(kTopic, "orders", kLiteral, "User:*", kDelete, kDeny),
+        rule(kTopic, "*", kLiteral, "User:reader", kAll, kAllow),
+        rule(kTopic, "payroll", kLiteral, "User:reader", kRead, kDeny),
+        rule(kTopic, "*", kLiteral, "User:writer", kAll, kAllow),
+        rule(kTopic, "pay", kPrefixed, "User:writer", kWrite, kDeny),
+        rule(kTopic, "_", kPrefixed, "User:registry", kAll, kAllow),
+        rule(kTopic, "__mirror.", kPrefixed, "User:mirror", kAll, kAllow),
+        rule(kTopic, "payroll", kLiteral, "User:mirror", kAll, kDeny),
+        rule(kTopic, "__mirror.", kPrefixed, "User:denied", kAll, kAllow),
+        rule(kTopic, "_", kPrefixed, "User:denied", kAll, kDeny),
+    });
+    for (const std::string name : {"all", "reader", "writer", "registry", "mirror", "denied"}) {
+        CAPTURE(name);
+        const bool is_allowed = name == "all" || name == "mirror";
+        for (const Operation operation : {kRead, kWrite, kCreate}) {
+            CHECK(rules.may(kStrict, user(name), operation, kTopic, "__mirror.a.1") == is_allowed);
+            CHECK(
+                rules.verdict(kStrict, user(name), operation, kTopic, "__mirror.a.1").is_allowed ==
+                is_allowed);
+        }
+    }
+}
+
 TEST_CASE("rules for topics decide as in Kafka's StandardAuthorizerTest") {
     const Rules rules = rules_of({
         rule(kTopic, "green2", kLiteral, "User:*", kRead, kAllow),
