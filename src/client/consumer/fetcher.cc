@@ -32,6 +32,10 @@ Isolation isolation_for(const Connection& connection, const FetcherConfig& confi
 }  // namespace
 
 void Fetcher::assign(std::string topic, std::int32_t partition, Offset from, CutFilter cut) {
+    // A user controls the length of this list, and a node's core searches it for each batch.
+    std::ranges::sort(cut.excluded, {}, [](const CutFilter::Excluded& one) {
+        return std::pair(one.producer, one.first);
+    });
     places_[{std::move(topic), partition}] = {.position = from, .cut = std::move(cut)};
 }
 

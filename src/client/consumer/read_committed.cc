@@ -30,11 +30,14 @@ record::Result<bool> is_abort(ByteView batch) {
 
 }  // namespace
 
+/// `Fetcher::assign` has sorted `excluded` by producer, and then by offset.
 bool CutFilter::hides(const record::BatchHeader& header) const {
     if (header.base_offset >= end) return true;
-    return header.is_transactional() && std::ranges::any_of(excluded, [&](const Excluded& one) {
-               return one.producer == header.producer_id && one.first <= header.last_offset();
-           });
+    if (!header.is_transactional()) return false;
+    const auto found =
+        std::ranges::lower_bound(excluded, header.producer_id, {}, &Excluded::producer);
+    return found != excluded.end() && found->producer == header.producer_id &&
+           found->first <= header.last_offset();
 }
 
 record::Result<bool> AbortedTransactions::must_skip(const record::BatchHeader& header,
