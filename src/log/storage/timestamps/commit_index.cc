@@ -12,6 +12,9 @@ namespace {
 /// A lookup reads a whole file, so files and blocks are small.
 constexpr std::uint64_t kCommitFileBytes = 256 << 10;
 constexpr std::size_t kCommitBlockEntriesMax = 32 << 10;
+/// One entry can cover any number of markers, so their number also starts and ends a block.
+constexpr std::size_t kSealTransactions = 4 << 10;
+constexpr std::size_t kCommitBlockTransactionsMax = 16 << 10;
 constexpr std::int64_t kCommitFileBytesMax = 1 << 30;
 
 /// Both entries bound the same timestamps. If they contradict each other, the leader's counts.
@@ -166,11 +169,21 @@ CommitPage CommitIndex::recent_page(Offset from, Offset to, std::size_t entries_
 std::optional<CommitSeal> CommitIndex::plan_seal(Offset limit,
                                                  std::optional<Offset> first_open) const {
     const std::vector<CommitEntry>& entries = recent_.entries;
-    if (entries.size() < kSealEntries) return std::nullopt;
-    limit = std::min(
-        {limit, refill_start().value_or(limit), entries[entries.size() - kKeptEntries - 1].end});
+    const std::vector<CommitTransaction>& ended = recent_.transactions;
+    Offset kept = recent_.start;
+    if (entries.size() >= kSealEntries) kept = entries[entries.size() - kKeptEntries - 1].end;
+    if (ended.size() >= kSealTransactions) {
+        const std::size_t count =
+            std::min(ended.size() - kKeptEntries, kCommitBlockTransactionsMax);
+        kept = ended[count].marker_offset;
+    }
+    if (kept == recent_.start) return std::nullopt;
+    limit = std::min({limit, refill_start().value_or(limit), kept});
     const CommitPage page = recent_page(recent_.start, limit, kCommitBlockEntriesMax, first_open);
-    if (page.entries.size() < kSealEntries - kKeptEntries) return std::nullopt;
+    if (page.entries.size() < kSealEntries - kKeptEntries &&
+        page.transactions.size() < kSealTransactions - kKeptEntries) {
+        return std::nullopt;
+    }
     const bool grows =
         !files_.empty() && !files_.back().is_closed && files_.back().size_bytes < kCommitFileBytes;
     CommitSeal seal{.file = grows ? files_.back() : CommitFile{.start = page.start},

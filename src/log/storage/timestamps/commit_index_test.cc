@@ -198,6 +198,26 @@ TEST_CASE("entries that await a refill are not sealed, and truncation reaches in
     CHECK(index.latest() == HybridTime(100'000));
 }
 
+TEST_CASE("the transactions of one large append are sealed in bounded blocks") {
+    constexpr std::int64_t kCount = 50'000;
+    CommitIndex index;
+    for (std::int64_t i = 0; i < kCount; ++i) {
+        index.add_transaction({.producer_id = ProducerId(1),
+                               .first_offset = Offset(2 * i),
+                               .marker_offset = Offset(2 * i + 1)});
+    }
+    index.add(timed(2 * kCount, 10));
+    std::size_t sealed = 0;
+    while (const auto seal = index.plan_seal(index.end(), {})) {
+        CHECK(seal->block.size() < 256 << 10);
+        sealed += decode_commit_file(seal->block.view())->transactions.size();
+        index.sealed(seal->file);
+    }
+    CHECK(index.recent().transactions.size() < 4096);
+    CHECK(sealed + index.recent().transactions.size() == kCount);
+    CHECK(CommitIndex::decode(as_bytes(index.encode()))->recent() == index.recent());
+}
+
 TEST_CASE("a checkpoint has the commit index only once a batch has a timestamp") {
     LogImage image = empty_image();
     image.segments = {{.base_offset = Offset(0), .end_offset = Offset(9), .size_bytes = 500}};
