@@ -87,6 +87,28 @@ def test_views_of_several_owners_share_a_snapshot_and_keep_their_secrets(users):
         root.execute("DROP TABLE ann_in CASCADE")
 
 
+def test_a_forged_input_does_not_refresh_a_view_that_the_user_may_not_read(users):
+    with users.connect("eve") as eve, users.connect("root") as root:
+        root.execute("CREATE TABLE notes (note TEXT); CREATE TABLE eve_few (n INT)")
+        root.execute("CREATE MATERIALIZED VIEW numbers AS SELECT note::INT AS n FROM notes")
+        root.execute("CREATE MATERIALIZED VIEW eve_given AS FROM eve_few")
+        root.execute("INSERT INTO notes VALUES ('secret')")
+        eve.execute(
+            "CREATE TABLE eve_probe (n INT) WITH ('live.query' = 'FROM eve_given', "
+            "'live.inputs' = 'eve_given,numbers', model = 'table', 'cleanup.policy' = 'compact')"
+        )
+        assert error_of(eve, "CREATE MATERIALIZED VIEW eve_oracle AS FROM eve_probe") == ""
+        root.execute("DROP TABLE notes, eve_few CASCADE")
+
+
+def test_the_snapshot_that_a_statement_supplies_is_bounded(users):
+    with users.connect("eve") as eve:
+        eve.execute("CREATE TABLE eve_base (n INT)")
+        eve.execute("CREATE MATERIALIZED VIEW eve_round AS FROM eve_base")
+        assert error_of(eve, f"REFRESH MATERIALIZED VIEW eve_round IN ROUND '1{' 7' * 2000}'").startswith("54000")
+        eve.execute("DROP TABLE eve_base CASCADE")
+
+
 def test_nobody_has_a_query_run_with_the_rights_of_another(users):
     with users.connect("eve") as eve, users.connect("root") as root:
         for statement in [

@@ -23,8 +23,8 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// The limit on a wait for one view's lock, during which the round holds other owners' locks.
-constexpr std::int64_t kRoundLockWaitMs = 500;
+/// The limit on all waits for locks together, during which the round holds other owners' locks.
+constexpr Duration kRoundLockWait = milliseconds(500);
 constexpr Duration kRoundSnapshotWait = seconds(5);
 /// How often the round checks whether its statement was interrupted.
 constexpr Duration kRoundCheckInterval = milliseconds(100);
@@ -85,13 +85,23 @@ class ViewRound {
             .name = name,
             .owner = access::parse_caller(setting_of(topic, schema::kLiveOwnerSetting))};
         for (auto& input : schema::parse_inputs(setting_of(topic, schema::kLiveInputsSetting)))
-            if (is_refreshed_here(core_.view->find(std::string_view(input.topic))))
+            if (is_refreshed_here(core_.view->find(std::string_view(input.topic))) &&
+                owner_may_read(member, input.topic))
                 member.inputs.push_back(std::move(input.topic));
         return member.inputs;
     }
 
+    /// Whoever creates a view can list any topic among its inputs.
+    bool owner_may_read(const Member& member, std::string_view topic) const {
+        return member.owner && core_.view->state().rules().may(core_.config.access, *member.owner,
+                                                               access::Operation::kRead,
+                                                               access::ResourceType::kTopic, topic);
+    }
+
     /// Steps 1 and 2.
     port::Task<contract::Result<void>> prepare(const std::vector<std::string>* order) {
+        port::Clock& clock = core_.ports.clock;
+        const Instant deadline = clock.now() + kRoundLockWait;
         for (auto name = order->rbegin(); name != order->rend(); ++name) {
             Member& member = members_.at(*name);
             member.lock = std::make_unique<lockmanager::Transaction>(
@@ -99,12 +109,15 @@ class ViewRound {
                 lockmanager::Requester{.process = process_,
                                        .user = log_.privileges().caller().principal.text(),
                                        .is_interrupted = log_.interruption()});
+            // The timeout 0 would mean no limit.
+            const std::int64_t wait_ms =
+                std::max<std::int64_t>((deadline - clock.now()).ns / milliseconds(1).ns, 1);
             const auto locked = co_await member.lock->lock_table(
-                {.topic = member.id, .options = {.timeout_ms = kRoundLockWaitMs}}, true);
+                {.topic = member.id, .options = {.timeout_ms = wait_ms}}, true);
             if (!locked) co_return std::unexpected(error_of(member, locked.error()));
         }
         auto found = co_await snapshots::find_cuts(
-            &core_, {.partitions = {}, .deadline = core_.ports.clock.now() + kRoundSnapshotWait});
+            &core_, {.partitions = {}, .deadline = clock.now() + kRoundSnapshotWait});
         if (!found) co_return contract::fail(sqlstate::kCannotConnectNow, found.error().message);
         round_.snapshot = {.time_ns = found->snapshot.time.value,
                            .unpolled_nodes = std::move(found->snapshot.unpolled_nodes)};
