@@ -145,4 +145,5 @@ nav:
           - decisions/0040-commit-timestamps.md
           - decisions/0041-snapshots.md
           - decisions/0042-copies-at-a-snapshot.md
+          - decisions/0043-column-ids.md
   - FAQ: faq.md

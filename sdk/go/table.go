@@ -32,7 +32,33 @@ var (
 	// A match inside a string literal can only reject a write, never allow one.
 	constraintOnPut    = regexp.MustCompile(constraintPrefix + `(?:CHECK|UNIQUE|FOREIGN)\b`)
 	constraintOnDelete = regexp.MustCompile(constraintPrefix + `REFERENCED\b`)
+	schemaToken        = regexp.MustCompile(`(?:"[^"]*")+|(?:'[^']*')+|[^\s,()]+|\S`)
 )
+
+// membersOf returns the JSON member of each column that has a MEMBER clause in the schema setting.
+func membersOf(schema string) map[string]string {
+	unquoted := func(token string) string {
+		if quote := token[:1]; len(token) > 1 && (quote == `"` || quote == "'") {
+			return strings.ReplaceAll(token[1:len(token)-1], quote+quote, quote)
+		}
+		return token
+	}
+	members, column, previous, depth := map[string]string{}, "", ",", 0
+	for _, token := range schemaToken.FindAllString(schema, -1) {
+		switch {
+		case token == "(":
+			depth++
+		case token == ")":
+			depth--
+		case depth == 0 && previous == ",":
+			column = unquoted(token)
+		case depth == 0 && strings.EqualFold(previous, "MEMBER") && token[0] == '\'':
+			members[column] = unquoted(token)
+		}
+		previous = token
+	}
+	return members
+}
 
 // Entry is a key's value and version.
 type Entry struct {
@@ -92,7 +118,7 @@ func (c *Client) Table(ctx context.Context, name string) (*Table, error) {
 	t := &Table{client: c, name: name, valueSQL: "dlog_row(_dlog_table, _rest)", constraints: settings["constraints"],
 		hasColumns: settings["schema"] != "", sampled: new(atomic.Bool)}
 	if t.hasColumns {
-		if err := t.describe(ctx, settings["model"] == "document"); err != nil {
+		if err := t.describe(ctx, membersOf(settings["schema"]), settings["model"] == "document"); err != nil {
 			return nil, err
 		}
 	}
@@ -104,7 +130,7 @@ func (c *Client) Table(ctx context.Context, name string) (*Table, error) {
 	return t, nil
 }
 
-func (t *Table) describe(ctx context.Context, isDocument bool) error {
+func (t *Table) describe(ctx context.Context, members map[string]string, isDocument bool) error {
 	columns, err := lookUp(ctx, t.client, t.client.config.Timeout, pgx.RowToMap, "DESCRIBE "+identifier(t.name))
 	for _, column := range columns {
 		name := fmt.Sprint(column["column_name"])
@@ -116,7 +142,7 @@ func (t *Table) describe(ctx context.Context, isDocument bool) error {
 			continue
 		}
 		if column["null"] == "NO" {
-			t.required = append(t.required, name)
+			t.required = append(t.required, cmp.Or(members[name], name))
 		}
 		if isDocument && t.hasColumns {
 			document := identifier(name)

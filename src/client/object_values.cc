@@ -162,7 +162,7 @@ Result<void> check_key_write(std::string_view topic, const KeyedValues& values,
     }
     const schema::Column* const column = schema::find_null_violation(values.columns, *value);
     if (column == nullptr) return {};
-    return reject_key_write(topic, "needs a value for its NOT NULL column " + column->name);
+    return reject_key_write(topic, "needs a value for its NOT NULL column " + column->member());
 }
 
 }  // namespace dlog::client

@@ -167,8 +167,9 @@ def test_a_migration_does_not_take_the_ranks_from_rows(node):
         sql.execute("CREATE TABLE seen (id INT PRIMARY KEY, n INT) WITH (\"compaction.strategy\" = 'timestamp')")
         sql.execute("INSERT INTO seen VALUES (1, 1)")
         sql.execute("ALTER TABLE seen ADD COLUMN more INT")
+        sql.execute("ALTER TABLE seen RENAME COLUMN n TO m")
         with pytest.raises(psycopg.errors.FeatureNotSupported, match="cannot be rewritten"):
-            sql.execute("ALTER TABLE seen RENAME COLUMN n TO m")
+            sql.execute("ALTER TABLE seen ALTER COLUMN m TYPE TEXT")
 
 
 def test_a_number_that_would_be_ranked_inexactly_is_rejected(node):

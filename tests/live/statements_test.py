@@ -443,6 +443,25 @@ def test_what_a_view_reads_keeps_its_name(sql):
     sql.execute("ALTER TABLE fixed RENAME COLUMN b TO c")
 
 
+def test_a_materialized_view_fixes_its_columns_and_their_types(sql):
+    sql.execute("CREATE TABLE staff (id INT PRIMARY KEY, grade INT)")
+    sql.execute("CREATE VIEW graded AS SELECT * FROM staff")
+    sql.execute("CREATE MATERIALIZED VIEW roster AS SELECT * FROM graded")
+    sql.execute("ALTER TABLE staff ADD COLUMN note INT; INSERT INTO staff VALUES (1, 2, 3)")
+    eventually(lambda: listed(sql, "FROM roster"), equals=[(1, 2)])
+    assert 'materialized view "roster" reads it' in error_of(sql, "ALTER TABLE staff ALTER grade TYPE TEXT")
+    sql.execute("ALTER TABLE staff ALTER note TYPE TEXT")
+
+
+def test_a_continuous_query_writes_the_members_of_its_target(sql):
+    sql.execute("CREATE TABLE offers (cost INT); CREATE TABLE bids (cost INT)")
+    sql.execute("CREATE CONTINUOUS QUERY bidding INTO bids AS SELECT cost FROM offers")
+    sql.execute("ALTER TABLE bids RENAME cost TO price; INSERT INTO offers VALUES (7)")
+    eventually(lambda: listed(sql, "SELECT price FROM bids"), equals=[(7,)])
+    other = "CREATE CONTINUOUS QUERY outbidding INTO bids AS SELECT cost AS price FROM offers"
+    assert 'stored in the member "cost"' in error_of(sql, other)
+
+
 def test_a_continuous_query_keeps_the_bytes_that_it_passes_on(node, sql):
     assert dlog(node, "topic", "create", "bytes_in", "--partitions", "2").returncode == 0
     sent = [

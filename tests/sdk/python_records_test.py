@@ -260,6 +260,15 @@ def test_keys_that_another_partitioner_has_placed_are_errors(client, name):
     assert table.get("a").value == "4"
 
 
+def test_values_keep_the_member_of_a_renamed_column(client, name):
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, cost DECIMAL(4,0) NOT NULL)")
+    client.execute(f'ALTER TABLE {name} RENAME cost TO "The price"')
+    with pytest.raises(dlog.UsageError, match="NOT NULL"):
+        client.table(name).put(1, {"The price": 5})
+    client.table(name).put(1, {"cost": 5})
+    assert client.table(name).get(1).value == {"id": 1, "cost": 5}
+
+
 def test_a_write_violates_no_constraint(client, name):
     client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, title TEXT NOT NULL)")
     for value in ({}, {"title": None}):

@@ -5,6 +5,7 @@
 
 #include "metadata/features.h"
 #include "metadata/nodes.h"
+#include "schema/columns.h"
 
 namespace dlog::metadata {
 
@@ -39,6 +40,10 @@ std::string fault_of_new_settings(const State& state, const ConfigMap& present,
         if (!next.contains(name)) continue;
         return feature_level_error(state, level, "Configuration " + std::string(name));
     }
+    const auto columns = next.find(schema::kSetting);
+    if (state.feature_level() < kCommitTimesLevel && columns != next.end() &&
+        schema::has_member_clauses(columns->second))
+        return feature_level_error(state, kCommitTimesLevel, "A schema with a MEMBER clause");
     return {};
 }
 

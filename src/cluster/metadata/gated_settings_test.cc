@@ -51,5 +51,14 @@ TEST_CASE("a topic that has such a setting already can be altered before the upg
     CHECK(cluster.set("retention.ms", "1000").code == ErrorCode::kNone);
 }
 
+TEST_CASE("a schema with a MEMBER clause is rejected until the cluster is upgraded") {
+    OlderCluster cluster;
+    CHECK(cluster.set("schema", "cost INT").code == ErrorCode::kNone);
+    for (const char* const schema : {"price INT MEMBER 'cost'", "DROPPED MEMBER 'cost', n INT"})
+        CHECK(cluster.set("schema", schema).message.contains("needs feature level 14"));
+    REQUIRE(cluster.ask(UpgradeFeature{.level = kLatestFeatureLevel}).code == ErrorCode::kNone);
+    CHECK(cluster.set("schema", "price INT MEMBER 'cost'").code == ErrorCode::kNone);
+}
+
 }  // namespace
 }  // namespace dlog::metadata

@@ -323,8 +323,20 @@ TEST_CASE("files serve the columns that they have when the schema changes") {
     lake.keep();
     CHECK(lake.compare("SELECT count(_error) FROM t") == 0);
     // The records already had this member before the column was added.
-    REQUIRE(lake.plain("ALTER TABLE t ADD COLUMN word VARCHAR") == "");
+    REQUIRE(lake.plain("ALTER TABLE t ADD COLUMN word VARCHAR MEMBER 'word'") == "");
     CHECK(lake.compare(kSumOfIds) == 3000);
+}
+
+TEST_CASE("files serve a renamed column, but not after its type has changed") {
+    Lake lake(kNumbers);
+    lake.add_numbers(3000);
+    REQUIRE(lake.plain("ALTER TABLE t RENAME id TO first") == "");
+    for (int i = 0; i < 3; ++i) lake.compare("SELECT sum(first) FROM t");
+    lake.keep();
+    REQUIRE(lake.plain("ALTER TABLE t RENAME first TO second") == "");
+    CHECK(lake.compare("SELECT sum(second) FROM t") == 0);
+    REQUIRE(lake.plain("ALTER TABLE t ALTER second TYPE SMALLINT") == "");
+    CHECK(lake.compare("SELECT sum(second) FROM t") == 3000);
 }
 
 TEST_CASE("a filter finds the offsets in the file, and only their records are read") {

@@ -37,7 +37,7 @@ std::int32_t hashed_id(const std::string& text) {
 }
 
 std::string describe_field(const contract::Field& field) {
-    return std::string(kColumnFormat) + '\t' + field.name + '\t' + field.type +
+    return std::string(kColumnFormat) + '\t' + field.member() + '\t' + field.type +
            decoding_revision(field.type);
 }
 
@@ -96,7 +96,10 @@ duckdb::child_list_t<LogicalType> children_of(const LogicalType& type) {
 
 std::uint32_t hash_of_columns(const contract::Topic& topic) {
     std::string all(kColumnFormat);
-    for (const contract::Field& field : topic.fields) all += '\n' + describe_field(field);
+    // The hash is also Iceberg's schema id, so it covers the names.
+    for (const contract::Field& field : topic.fields)
+        all +=
+            '\n' + describe_field(field) + (field.member_clause.empty() ? "" : '\t' + field.name);
     return codec::crc32c(as_bytes(all));
 }
 
@@ -165,10 +168,15 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const contr
     std::set<std::int32_t> ids;
     const auto add = [&](const std::string& name, const LogicalType& type, Source source) {
         const std::int32_t id = field_id(topic, source);
-        if (fits_file(type) && !is_reserved(name) && names.insert(lower_ascii(name)).second &&
+        const std::string& stored =
+            source < Source::kField ? name : topic.fields[field_index(source)].member();
+        if (fits_file(type) && !is_reserved(stored) && names.insert(lower_ascii(stored)).second &&
             take_ids(type, id, ids))
-            columns.push_back(
-                {.name = name, .type = with_plain_json(type), .id = id, .source = source});
+            columns.push_back({.name = name,
+                               .type = with_plain_json(type),
+                               .id = id,
+                               .source = source,
+                               .stored_name = stored});
     };
     add("_partition", LogicalType::INTEGER, Source::kPartition);
     add("_offset", LogicalType::BIGINT, Source::kOffset);
@@ -203,7 +211,7 @@ std::vector<Source> sorted_columns(const contract::Topic& topic) {
 Value field_ids_option(const std::vector<FileColumn>& columns) {
     duckdb::child_list_t<Value> ids;
     for (const FileColumn& column : columns)
-        ids.emplace_back(column.name, ids_of(column.type, column.id));
+        ids.emplace_back(column.stored_name, ids_of(column.type, column.id));
     return Value::STRUCT(std::move(ids));
 }
 

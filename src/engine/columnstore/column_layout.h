@@ -20,10 +20,12 @@ struct FileColumn {
     /// Parquet's and Iceberg's field id.
     std::int32_t id = 0;
     Source source = Source::kRow;
+    /// The name in the file: for a declared column its member, which a rename does not change.
+    std::string stored_name = name;
 };
 
 /// Returns the field id of a column, or 0 for `Source::kRow`. The id of a declared column is a hash
-/// of its name and type, so it is stable and need not be stored.
+/// of its member and type, so it is stable and need not be stored.
 [[nodiscard]] std::int32_t field_id(const contract::Topic& topic, Source source);
 /// Returns the field id of a nested column's child: "element", "key", "value", or a member name.
 [[nodiscard]] std::int32_t child_field_id(std::int32_t parent, std::string_view name);

@@ -34,7 +34,7 @@ std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
     std::int64_t width = 0;
     for (const FileColumn& column : columns) {
         width += count_leaves(column.type);
-        names.push_back(column.name);
+        names.push_back(column.stored_name);
         types.push_back(column.type);
     }
     const auto share_of = [&](std::int64_t all) {

@@ -102,7 +102,7 @@ bool is_null_throughout(duckdb::ClientContext& context, const ParquetFile& file,
     const contract::Topic& topic = *request.data.table.topic();
     const Source source = request.sources[place];
     if (source < Source::kField || request.filter_at(place) != nullptr) return false;
-    if (file.has_name(topic.fields[field_index(source)].name)) return false;
+    if (file.has_name(topic.fields[field_index(source)].member())) return false;
     const auto rest = file.find(field_id(topic, Source::kRest));
     return rest && file.is_all_null(context, *rest);
 }

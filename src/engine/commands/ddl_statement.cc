@@ -102,6 +102,19 @@ class SessionDatabase : public ddl::Database {
             return first;
         });
     }
+    Result<bool> has_column_ids() override {
+        return in_transaction([&] { return value_or_raise(transaction().log().has_column_ids()); });
+    }
+    Result<std::vector<std::string>> column_names(const std::string& query) override {
+        return caught([&] {
+            if (context_.IsInterrupted()) throw duckdb::InterruptException();
+            const auto statement = DuckStatement::prepare(session_, query);
+            std::vector<std::string> names;
+            for (const contract::Column& column : statement->columns())
+                names.push_back(column.name);
+            return names;
+        });
+    }
     Done rewrite(const std::string& sql) override {
         const CheckingScope scope(context_, Checking::kWaived);
         const auto done = ask(sql);

@@ -277,7 +277,8 @@ class RowWriter {
                           std::string rest) const {
         for (idx_t i = 0; !rest.empty() && i < state.rows.ColumnCount(); ++i) {
             if (!state.rows.data[i].GetType().IsNested()) continue;
-            const std::string& name = table_.topic()->fields[field_index(table_.sources()[i])].name;
+            const std::string& name =
+                table_.topic()->fields[field_index(table_.sources()[i])].member();
             if (!builtins::member_of(rest, name)) continue;
             const duckdb::Value old =
                 decode(context, state, {.value = rest}).chunk().GetValue(i, 0);

@@ -66,7 +66,6 @@ TEST_CASE("what a topic cannot do is refused in words") {
           "CREATE OR REPLACE TABLE events (b INTEGER)", "UPDATE events SET a = 1",
           "DELETE FROM events WHERE a = 1", "INSERT INTO events (_key) VALUES (1) RETURNING a",
           "CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT 1", "CREATE SCHEMA s",
-          "ALTER TABLE events RENAME COLUMN a TO b",
           "INSERT INTO events VALUES (1) ON CONFLICT DO NOTHING"}) {
         const auto answer = sql.run(text);
         REQUIRE_MESSAGE(answer.error.has_value(), text);

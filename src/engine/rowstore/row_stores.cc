@@ -30,7 +30,8 @@ std::string version_of(const contract::Topic& topic) {
     described += topic.secrecy + '\t' + std::to_string(topic.partition_count);
     for (const auto& field : topic.fields)
         described += '\n' + field.name + '\t' + field.type + decoding_revision(field.type) +
-                     (field.is_key ? "\tkey" : "");
+                     (field.is_key ? "\tkey" : "") +
+                     (field.member_clause.empty() ? "" : "\tmember " + field.member_clause);
     std::array<char, 17> version{};
     (void)std::snprintf(
         version.data(), version.size(), "%016llx",

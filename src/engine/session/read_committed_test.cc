@@ -38,7 +38,7 @@ TEST_CASE_FIXTURE(LockingSessions, "each statement sees the commits before it, a
     CHECK(ann("SELECT * FROM u") == "1\n");
     run_all(bob, {"ALTER TABLE u ADD COLUMN b INT"});
     CHECK(ann("SELECT * FROM u") == "1|NULL\n");
-    run_all(bob, {"ALTER TABLE t RENAME n TO m"});
+    run_all(bob, {"ALTER TABLE t DROP n"});
     CHECK(state_after(ann, "SELECT n FROM t") == "40001");
 }
 
@@ -258,14 +258,14 @@ TEST_CASE_FIXTURE(LockingSessions, "a writer that waited for a migration uses th
 TEST_CASE_FIXTURE(LockingSessions, "a migration that waited for a writer commits") {
     run_all(ann, {"BEGIN", "UPDATE t SET n = 11 WHERE id = 1"});
     run_all(bob, {"BEGIN"});
-    CHECK(after_wait("ALTER TABLE t RENAME n TO m") == "");
+    CHECK(after_wait("ALTER TABLE t ALTER n TYPE BIGINT USING n * 2") == "");
     run_all(bob, {"COMMIT"});
-    CHECK(ann("SELECT m FROM t WHERE id = 1") == "11\n");
+    CHECK(ann("SELECT n FROM t WHERE id = 1") == "22\n");
 
     // What an earlier statement has read is still validated.
     run_all(bob, {"BEGIN", "SELECT count(*) FROM t"});
-    run_all(ann, {"BEGIN", "UPDATE t SET m = 12 WHERE id = 1"});
-    CHECK(after_wait("ALTER TABLE t RENAME m TO k") == "");
+    run_all(ann, {"BEGIN", "UPDATE t SET n = 12 WHERE id = 1"});
+    CHECK(after_wait("ALTER TABLE t ALTER n TYPE BIGINT USING n * 2") == "");
     CHECK(state_after(bob, "COMMIT") == "40001");
 }
 

@@ -388,7 +388,7 @@ class LivePlanner {
             for (const contract::Field& field : topic->fields)
                 if (!plan_.clock || field.is_key ||
                     ddl::mentions(plan_.definition.query, field.name))
-                    described += '\t' + field.name + ' ' + field.type +
+                    described += '\t' + field.name + ' ' + field.type + field.member_clause +
                                  (field.is_key ? " key" : "") +
                                  (plan_.clock ? "" : decoding_revision(field.type));
         }

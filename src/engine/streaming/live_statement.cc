@@ -12,6 +12,7 @@
 #include "contract/client.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
+#include "ddl/view_columns.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
@@ -256,6 +257,8 @@ class CreateStatement final : public contract::Statement {
                              is_continuous_ ? "a continuous query needs INTO and a topic"
                                             : "a view cannot have INTO",
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
+        if (!is_continuous_)
+            definition.query = ddl::with_stars_expanded(database, definition.query);
         return definition;
     }
 

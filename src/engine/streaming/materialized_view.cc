@@ -74,11 +74,18 @@ void check_target(const contract::Topic& target, const LivePlan& plan) {
         reject("a continuous query can write only to a plain topic, and " +
                    ddl::quoted(target.name) + " is not one",
                "Use CREATE MATERIALIZED VIEW to maintain rows by key.");
-    for (const contract::Field& field : fields_of(plan))
-        if (!target.fields.empty() && target.find_field(field.name) == nullptr)
-            raise(sqlstate::kUndefinedColumn, "column " + ddl::quoted(field.name) +
-                                                  " of relation " + ddl::quoted(target.name) +
-                                                  " does not exist");
+    if (target.fields.empty()) return;
+    // Like a Kafka producer, the query writes members, so it outlives a rename in its target.
+    for (const contract::Field& field : fields_of(plan)) {
+        const contract::Field* const named = target.find_field(field.name);
+        const std::string column =
+            "column " + ddl::quoted(field.name) + " of relation " + ddl::quoted(target.name);
+        if (named == nullptr && target.find_member(field.name) == nullptr)
+            raise(sqlstate::kUndefinedColumn, column + " does not exist");
+        if (named != nullptr && !named->member_clause.empty())
+            reject(column + " is stored in the member " + ddl::quoted(named->member()),
+                   "A continuous query names the members that it writes: use AS.");
+    }
 }
 
 /// The view's topic as of one end offset. Records are written as they arrive, except the newest,

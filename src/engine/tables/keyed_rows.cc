@@ -153,7 +153,7 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
     chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), shape.types, capacity);
     for (std::size_t i = 0; i < own_count_; ++i) {
         const contract::Field& field = shape.fields[i];
-        fields_.push_back({field.name, chunk_.data[i].GetType(), &chunk_.data[i]});
+        fields_.push_back({field.member(), chunk_.data[i].GetType(), &chunk_.data[i]});
         fields_.back().is_padded = ddl::is_padded(field.type);
         if (field.is_key) key_.push_back(fields_.back());
     }

@@ -230,7 +230,7 @@ std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
     std::vector<JsonFields::Target> targets;
     for (std::size_t i = 0; i < declared_.size(); ++i) {
         const auto& [source, type] = declared_[i];
-        const std::string& name = topic_->fields[field_index(source)].name;
+        const std::string& name = topic_->fields[field_index(source)].member();
         const std::size_t count_before = targets.size();
         for (std::size_t place = 0; place < sources_.size(); ++place)
             if (sources_[place] == source)

@@ -4,7 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include <duckdb/function/function_binder.hpp>
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
+#include <duckdb/planner/binder.hpp>
+#include <duckdb/planner/expression/bound_columnref_expression.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
@@ -20,12 +24,43 @@ namespace {
 using duckdb::LogicalType;
 using duckdb::Vector;
 
+/// Returns the topic of the table that a column reference reads, or null.
+const contract::Topic* topic_of_column(duckdb::Binder& binder, const duckdb::Expression& column) {
+    if (column.GetExpressionClass() != duckdb::ExpressionClass::BOUND_COLUMN_REF) return nullptr;
+    const auto index = column.Cast<duckdb::BoundColumnRefExpression>().binding.table_index;
+    for (const auto& binding : binder.bind_context.GetBindingsList()) {
+        if (binding->GetIndex() != index) continue;
+        const auto* const table = dynamic_cast<const LogTable*>(binding->GetStandardEntry().get());
+        return table == nullptr ? nullptr : table->topic().get();
+    }
+    return nullptr;
+}
+
+/// DuckDB packs a table's row into a STRUCT with the column names. A record has the members.
+void name_by_members(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::Expression>& row) {
+    if (row->GetExpressionClass() != duckdb::ExpressionClass::BOUND_FUNCTION) return;
+    auto& packed = row->Cast<duckdb::BoundFunctionExpression>();
+    if (packed.function.name != "struct_pack") return;
+    for (std::size_t i = 0; i < packed.children.size(); ++i) {
+        const std::string& name = duckdb::StructType::GetChildName(packed.return_type, i);
+        const contract::Topic* const topic = topic_of_column(binder, *packed.children[i]);
+        const contract::Field* const field = topic == nullptr ? nullptr : topic->find_field(name);
+        packed.children[i]->SetAlias(field == nullptr ? name : field->member());
+    }
+    duckdb::ErrorData error;
+    auto renamed = duckdb::FunctionBinder(binder).BindScalarFunction(
+        DEFAULT_SCHEMA, "struct_pack", std::move(packed.children), error);
+    if (!renamed) error.Throw();
+    row = std::move(renamed);
+}
+
 duckdb::unique_ptr<duckdb::FunctionData> expect_row(
-    duckdb::ClientContext& /*context*/, duckdb::ScalarFunction& function,
+    duckdb::ScalarFunctionBindInput& input, duckdb::ScalarFunction& function,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
     if (arguments.at(0)->return_type.id() != duckdb::LogicalTypeId::STRUCT)
         raise(sqlstate::kDatatypeMismatch,
               function.name + " requires a table name as its first argument");
+    name_by_members(input.binder, arguments[0]);
     return nullptr;
 }
 
@@ -70,8 +105,8 @@ void find_undeclared(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*
 
 void add_function_of_row(duckdb::DatabaseInstance& database, const std::string& name,
                          const LogicalType& result, const duckdb::scalar_function_t& run) {
-    duckdb::ScalarFunction function(name, {LogicalType::ANY, LogicalType::VARCHAR}, result, run,
-                                    expect_row);
+    duckdb::ScalarFunction function(name, {LogicalType::ANY, LogicalType::VARCHAR}, result, run);
+    function.bind_extended = expect_row;
     function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     duckdb::CreateScalarFunctionInfo info(std::move(function));
     info.internal = true;

@@ -63,7 +63,7 @@ JsonRows::JsonRows(const LogTable& table)
         const contract::Field& field = table.topic()->fields[field_index(sources[i])];
         if (is_document_ && field.is_key) continue;
         columns_.push_back(
-            {.index = i, .is_required = field.is_required, .cells = JsonColumn(field.name)});
+            {.index = i, .is_required = field.is_required, .cells = JsonColumn(field.member())});
     }
 }
 

@@ -194,9 +194,9 @@ TEST_CASE("an UPDATE keeps the undeclared members of a STRUCT that it does not c
     const std::string kept = R"({"id":1,"n":5,"s":{"a":1,"x":2},"y":3})";
     CHECK(*log->records("t").back().value == kept);
     CHECK(sql("SELECT dlog_row(t, _rest) FROM t") == kept + '\n');
-    for (const std::string change : {"ALTER s TYPE STRUCT(a INT, x INT)", "RENAME s TO r"})
-        CHECK(sql("ALTER TABLE t " + change).contains("this change would lose them"));
-    CHECK(sql("UPDATE t SET s = NULL") == "");
+    CHECK(sql("ALTER TABLE t RENAME s TO r") == "");
+    CHECK(sql("ALTER TABLE t ALTER r TYPE STRUCT(a INT, x INT)").contains("would lose them"));
+    CHECK(sql("UPDATE t SET r = NULL") == "");
     CHECK(*log->records("t").back().value == R"({"id":1,"n":5,"y":3})");
 }
 

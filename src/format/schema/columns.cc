@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "schema/names.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::schema {
 
@@ -23,6 +25,8 @@ constexpr std::string_view kKey = "KEY";
 constexpr std::string_view kNot = "NOT";
 constexpr std::string_view kNull = "NULL";
 constexpr std::string_view kDefault = "DEFAULT";
+constexpr std::string_view kMember = "MEMBER";
+constexpr std::string_view kDropped = "DROPPED";
 
 /// Returns the first position outside quotes and brackets that satisfies `is_it`, or the size.
 template <class Condition>
@@ -86,11 +90,30 @@ bool take_last_words(std::string_view& text, std::span<const std::string_view> w
     return true;
 }
 
+/// Moves the clause `MEMBER 'cost'` from `text` to the column, and returns the remaining text.
+std::string take_member_clause(std::string_view text, Column& column) {
+    std::string_view after;
+    const std::size_t begin = find_outside(text, [&](std::size_t at) {
+        if (at == 0 || !kWhitespace.contains(text[at - 1])) return false;
+        if (!equal_ignoring_case(text.substr(at, kMember.size()), kMember)) return false;
+        SqlReader reader(text.substr(at));
+        if (!reader.take({"member"})) return false;
+        const std::string_view literal = reader.peek().text;
+        column.member_clause = take_string(reader).value_or("");
+        if (column.member_clause.empty()) return false;
+        after = {literal.data() + literal.size(), text.data() + text.size()};
+        return true;
+    });
+    if (begin == text.size()) return std::string(text);
+    return std::string(trim(text.substr(0, begin))).append(after);
+}
+
 /// Parses `user_id BIGINT DEFAULT 0 NOT NULL`. A missing name or type is left empty.
 Column read_column(std::string_view text) {
     Column read;
     read.name = take_name(text);
-    text = trim(text);
+    const std::string rest = take_member_clause(text, read);
+    text = trim(rest);
     const auto take_constraints = [&] {
         for (bool has_more = true; has_more;) {
             const bool is_key = take_last_words(text, std::array{kPrimary, kKey});
@@ -147,15 +170,34 @@ std::expected<void, std::string> set_key(std::vector<Column>& columns, std::stri
     return {};
 }
 
+bool is_dropped_entry(const Column& entry) {
+    return equal_ignoring_case(entry.name, kDropped) && !entry.member_clause.empty() &&
+           entry == Column{.name = entry.name, .type = "", .member_clause = entry.member_clause};
+}
+
+/// Case is ignored, as in the names of a column file's columns.
+std::expected<void, std::string> check_members_distinct(const std::vector<Column>& columns) {
+    std::set<std::string> members;
+    for (const Column& column : columns)
+        if (!members.insert(lower_ascii(column.member())).second)
+            return std::unexpected("two columns have the member " + column.member());
+    return {};
+}
+
+std::string member_clause_text(std::string_view member) {
+    return ' ' + std::string(kMember) + ' ' + in_quotes(member, '\'');
+}
+
 }  // namespace
 
 bool has_key(const std::vector<Column>& columns) {
     return std::ranges::any_of(columns, &Column::is_key);
 }
 
-std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text) {
+std::expected<Schema, std::string> parse_schema(std::string_view text) {
     if (!is_utf8(text)) return std::unexpected("the columns are not valid UTF-8");
-    std::vector<Column> columns;
+    Schema schema;
+    std::vector<Column>& columns = schema.columns;
     text = trim(text);
     for (bool has_more = !text.empty(); has_more;) {
         const std::size_t end = end_of_column(text);
@@ -167,6 +209,12 @@ std::expected<std::vector<Column>, std::string> parse_columns(std::string_view t
             continue;
         }
         Column column = read_column(declared);
+        if (is_dropped_entry(column)) {
+            const auto id = static_cast<std::int32_t>(columns.size() + schema.dropped.size() + 1);
+            schema.dropped.emplace(id, std::move(column.member_clause));
+            continue;
+        }
+        if (column.member_clause == column.name) column.member_clause.clear();
         if (column.is_key && has_key(columns)) {
             return std::unexpected("there is more than one PRIMARY KEY");
         }
@@ -182,17 +230,48 @@ std::expected<std::vector<Column>, std::string> parse_columns(std::string_view t
         }
         columns.push_back(std::move(column));
     }
-    return columns;
+    if (auto distinct = check_members_distinct(columns); !distinct)
+        return std::unexpected(distinct.error());
+    return schema;
+}
+
+std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text) {
+    auto schema = parse_schema(text);
+    if (!schema) return std::unexpected(schema.error());
+    return std::move(schema->columns);
+}
+
+bool has_member_clauses(std::string_view text) {
+    while (!(text = trim(text)).empty()) {
+        const std::size_t end = end_of_column(text);
+        if (!read_column(text.substr(0, end)).member_clause.empty()) return true;
+        text.remove_prefix(std::min(end + 1, text.size()));
+    }
+    return false;
 }
 
 std::string columns_text(const std::vector<Column>& columns) {
-    const auto key_count = std::ranges::count_if(columns, &Column::is_key);
+    return schema_text({.columns = columns});
+}
+
+std::string schema_text(const Schema& schema) {
+    const auto key_count = std::ranges::count_if(schema.columns, &Column::is_key);
     std::string text;
     std::string key;
-    for (const Column& column : columns) {
+    auto next = schema.columns.begin();
+    auto dropped = schema.dropped.begin();
+    for (std::int32_t id = 1; next != schema.columns.end() || dropped != schema.dropped.end();
+         ++id) {
         if (!text.empty()) text += ", ";
+        if (next == schema.columns.end() ||
+            (dropped != schema.dropped.end() && dropped->first <= id)) {
+            text += std::string(kDropped) + member_clause_text((dropped++)->second);
+            continue;
+        }
+        const Column& column = *next++;
         const std::string name = quoted_if_needed(column.name);
         text += name + ' ' + column.type;
+        if (column.member() != column.name) text += member_clause_text(column.member());
         if (!column.default_value.empty()) text += " DEFAULT " + column.default_value;
         if (column.is_required) text += " NOT NULL";
         if (!column.is_key) continue;

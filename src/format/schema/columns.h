@@ -1,7 +1,9 @@
 /// The `schema` topic setting: the topic's column definitions in SQL syntax.
 #pragma once
 
+#include <cstdint>
 #include <expected>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,15 +20,36 @@ struct Column {
     /// NOT NULL. False for the columns of the PRIMARY KEY, which are never NULL anyway.
     bool is_required = false;
     std::string default_value = {};  ///< SQL: `0`, `now()`; empty if there is none.
+    /// The MEMBER clause. Empty if the member has the column's name.
+    std::string member_clause = {};
 
+    /// The JSON member that holds the column in a record. A rename does not change it.
+    [[nodiscard]] const std::string& member() const {
+        return member_clause.empty() ? name : member_clause;
+    }
     bool operator==(const Column&) const = default;
+};
+
+/// A column's id is its position in the setting, from 1. A dropped column keeps its position as
+/// `DROPPED MEMBER 'note'`, so that neither its id nor its member is reused.
+struct Schema {
+    std::vector<Column> columns;
+    /// The members of the dropped columns, by id.
+    std::map<std::int32_t, std::string> dropped = {};
+
+    bool operator==(const Schema&) const = default;
 };
 
 /// Parses `user_id BIGINT, price DECIMAL(18,2), "the name" VARCHAR` without validating the types. A
 /// key is declared as `id BIGINT PRIMARY KEY`, or as `PRIMARY KEY (a, b)` after the columns.
-/// DEFAULT and NOT NULL follow the type. The error message has no final period.
+/// MEMBER, DEFAULT and NOT NULL follow the type. The error message has no final period.
+[[nodiscard]] std::expected<Schema, std::string> parse_schema(std::string_view text);
+[[nodiscard]] std::string schema_text(const Schema& schema);
+/// Like `parse_schema`, without the dropped columns.
 [[nodiscard]] std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text);
 [[nodiscard]] std::string columns_text(const std::vector<Column>& columns);
+/// Whether the setting has a MEMBER clause, which nodes below feature level 14 cannot parse.
+[[nodiscard]] bool has_member_clauses(std::string_view text);
 /// Returns true if there is a PRIMARY KEY, in which case each key's latest record is a row.
 [[nodiscard]] bool has_key(const std::vector<Column>& columns);
 

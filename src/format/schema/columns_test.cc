@@ -66,5 +66,22 @@ TEST_CASE("DEFAULT and NOT NULL stand behind the type in any order") {
     CHECK_FALSE(parse_columns("a DEFAULT 0").has_value());
 }
 
+TEST_CASE("a schema keeps the members of renamed columns and the ids of dropped ones") {
+    const std::string text =
+        "DROPPED MEMBER 'a', price INT MEMBER 'it''s, cost' DEFAULT 0 NOT NULL, "
+        "DROPPED MEMBER 'note', member TEXT DEFAULT ' member ''x'' ', dropped INT PRIMARY KEY";
+    const auto schema = parse_schema(text);
+    REQUIRE(schema.has_value());
+    CHECK(schema->dropped == decltype(Schema::dropped){{1, "a"}, {3, "note"}});
+    CHECK(schema->columns.at(0) == Column{"price", "INT", false, true, "0", "it's, cost"});
+    CHECK(schema->columns.at(1).member() == "member");
+    CHECK(schema_text(*schema) == text);
+    CHECK(has_member_clauses("a INT, DROPPED MEMBER 'b'"));
+    CHECK_FALSE(has_member_clauses("member TEXT DEFAULT ' member ''x'' '"));
+    CHECK(parse_columns("a INT DEFAULT 1 member 'b'") ==
+          parse_columns("a INT MEMBER 'b' DEFAULT 1"));
+    CHECK(parse_schema("a INT, b INT MEMBER 'a'").error() == "two columns have the member a");
+}
+
 }  // namespace
 }  // namespace dlog::schema

@@ -235,7 +235,7 @@ std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>&
             return std::unexpected("values of the column " + column.name + " " + column.type +
                                    " cannot be checked");
         }
-        rules.columns_.push_back({.name = column.name,
+        rules.columns_.push_back({.name = column.member(),
                                   .type = *std::move(type),
                                   .is_required = column.is_required && !column.is_key});
         if (!column.is_key) continue;
@@ -282,7 +282,7 @@ const Column* find_null_violation(const std::vector<Column>& columns, std::strin
     if (std::ranges::none_of(columns, &Column::is_required)) return nullptr;
     const auto members = nlohmann::json::parse(object, nullptr, /*allow_exceptions=*/false);
     for (const Column& column : columns) {
-        const auto member = members.find(column.name);
+        const auto member = members.find(column.member());
         if (column.is_required && (member == members.end() || member->is_null())) return &column;
     }
     return nullptr;

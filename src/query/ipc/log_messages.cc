@@ -117,10 +117,10 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
                    .is_copy = message.is_copy};
     topic->authors = text_in(message.authors);
     topic->needs_hashed_claims = message.needs_hashed_claims;
-    if (const auto columns = schema::parse_columns(as_text(message.schema))) {
-        for (const auto& [name, type, is_key, is_required, default_value] : *columns) {
-            topic->fields.push_back({name, type, is_key, is_required, default_value});
-        }
+    if (auto parsed = schema::parse_schema(as_text(message.schema))) {
+        for (const auto& [name, type, is_key, is_required, default_value, member] : parsed->columns)
+            topic->fields.push_back({name, type, is_key, is_required, default_value, member});
+        topic->dropped = std::move(parsed->dropped);
     }
     if (message.requires_authors) {
         schema::AuthorList authors(topic->authors);
@@ -131,11 +131,12 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     return topic;
 }
 
-std::string schema_text(const std::vector<contract::Field>& fields) {
+std::string schema_text(const std::vector<contract::Field>& fields,
+                        const contract::DroppedColumns& dropped) {
     std::vector<schema::Column> columns;
-    for (const auto& [name, type, is_key, is_required, default_value] : fields)
-        columns.push_back({name, type, is_key, is_required, default_value});
-    return schema::columns_text(columns);
+    for (const auto& [name, type, is_key, is_required, default_value, member] : fields)
+        columns.push_back({name, type, is_key, is_required, default_value, member});
+    return schema::schema_text({std::move(columns), dropped});
 }
 
 WriteRecords to_message(std::span<const contract::NewRecord> records) {

@@ -23,7 +23,8 @@ namespace dlog::ipc {
 /// absent.
 [[nodiscard]] contract::TopicPtr topic_in(const TopicList::TopicData& message);
 /// Formats `fields` as the value of the topic setting `schema`.
-[[nodiscard]] std::string schema_text(const std::vector<contract::Field>& fields);
+[[nodiscard]] std::string schema_text(const std::vector<contract::Field>& fields,
+                                      const contract::DroppedColumns& dropped);
 
 /// In WriteRecords, marks an unconditional record: the write does not depend on the latest offset
 /// of its key.

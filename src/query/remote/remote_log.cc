@@ -50,8 +50,7 @@ class RemoteCopy final : public contract::TableCopy {
 
 contract::Result<void> ask_create(NodeLink& link, std::int64_t session,
                                   const contract::NewTopic& topic, bool is_check) {
-    const std::string schema =
-        topic.fields.empty() ? std::string() : ipc::schema_text(topic.fields);
+    const std::string schema = ipc::schema_text(topic.fields, topic.dropped);
     ipc::CreateTopic question;
     question.is_check = is_check;
     question.name = topic.name;
@@ -72,7 +71,7 @@ contract::Result<void> ask_drop(NodeLink& link, std::int64_t session, const cont
 
 contract::Result<void> ask_alter(NodeLink& link, std::int64_t session, const contract::Topic& topic,
                                  contract::TopicChange change, bool is_check) {
-    if (change.fields) change.settings["schema"] = ipc::schema_text(*change.fields);
+    if (change.fields) change.settings["schema"] = ipc::schema_text(*change.fields, change.dropped);
     ipc::AlterTopic question;
     question.is_check = is_check;
     question.topic = topic.name;
@@ -127,6 +126,11 @@ contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
                                            .is_writable = told.message.topics.front().is_writable});
     }
     return topic;
+}
+
+contract::Result<bool> RemoteLog::has_column_ids() {
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
+    return response.message.has_column_ids;
 }
 
 contract::Result<bool> RemoteLog::may_know(std::string_view name) {

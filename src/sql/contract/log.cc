@@ -10,7 +10,10 @@
 namespace dlog::contract {
 
 Topic changed_topic(Topic topic, const TopicChange& change) {
-    if (change.fields) topic.fields = *change.fields;
+    if (change.fields) {
+        topic.fields = *change.fields;
+        topic.dropped = change.dropped;
+    }
     for (const auto& [name, value] : change.settings) {
         if (name == "model") topic.model = value;
         // The node reports the encryption keyring's version only once the topic exists, so use a
@@ -19,6 +22,7 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
             topic.secrecy = "new";
         if (name == "view") topic.view = value;
         if (name == "indexes") topic.indexes = value;
+        if (name == "clustering.columns") topic.clustering = value;
         if (name == "constraints") topic.constraints = value;
         if (name == "comments") topic.comments = value;
         if (name == "sequence") topic.sequence = value;
@@ -69,7 +73,7 @@ Result<void> Log::truncate(const TopicPtr& topic) {
 }
 
 Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {
-    return alter(topic, {.fields = std::move(fields)});
+    return alter(topic, {.fields = std::move(fields), .dropped = topic->dropped});
 }
 
 Result<void> Log::set_indexes(const TopicPtr& topic, std::string indexes) {

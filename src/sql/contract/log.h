@@ -138,6 +138,7 @@ struct NewTopic {
     std::vector<Field> fields;
     /// Kafka's topic settings, and `partitions` and `replication_factor`.
     std::map<std::string, std::string> settings;
+    DroppedColumns dropped = {};
 };
 
 /// A set of changes that is applied to one topic atomically.
@@ -145,6 +146,8 @@ struct TopicChange {
     std::optional<std::vector<Field>> fields = {};
     /// Kafka's topic settings. An empty value removes the setting.
     std::map<std::string, std::string> settings = {};
+    /// Replaces `Topic::dropped` if `fields` is set.
+    DroppedColumns dropped = {};
 };
 /// Returns the topic as it is after the change.
 [[nodiscard]] Topic changed_topic(Topic topic, const TopicChange& change);
@@ -217,6 +220,8 @@ class Log {
     [[nodiscard]] virtual Result<void> check_alter(const TopicPtr& topic, TopicChange change) = 0;
     /// Invalidates cached topic metadata, so that `find` returns fresh results.
     virtual void forget_topics() {}
+    /// Whether the feature level allows `Field::member_clause` and `Topic::dropped`.
+    [[nodiscard]] virtual Result<bool> has_column_ids() { return true; }
     /// Replaces the topic's columns.
     [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
     /// Replaces `Topic::indexes`.

@@ -66,9 +66,13 @@ std::vector<NewRecord> with_deletions(std::vector<NewRecord> records) {
 
 /// Returns the settings whose current values are available from a `Topic`.
 std::map<std::string, std::string> known_settings(const Topic& topic) {
-    return {{"model", topic.model},       {"view", topic.view},
-            {"indexes", topic.indexes},   {"constraints", topic.constraints},
-            {"comments", topic.comments}, {"sequence", topic.sequence}};
+    return {{"model", topic.model},
+            {"view", topic.view},
+            {"indexes", topic.indexes},
+            {"constraints", topic.constraints},
+            {"comments", topic.comments},
+            {"sequence", topic.sequence},
+            {"clustering.columns", topic.clustering}};
 }
 
 /// Preserves `sql.authors`. The change may restore definitions from `seen` that the topic has since
@@ -84,7 +88,7 @@ TopicChange with_authors(const Topic& seen, TopicChange change) {
 std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& change) {
     if (changed_topic(topic, change).is_keyed() != topic.is_keyed()) return std::nullopt;
     const auto known = known_settings(topic);
-    TopicChange revert;
+    TopicChange revert{.dropped = topic.dropped};
     if (change.fields) revert.fields = topic.fields;
     for (const auto& [name, value] : change.settings) {
         if (!known.contains(name)) return std::nullopt;
@@ -96,11 +100,11 @@ std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& chan
 /// Whether rows written under the definition `before` may be invalid under `after`.
 bool outdates_rows(const Topic& before, const Topic& after) {
     const auto stays = [&](const Field& field) {
-        const Field* const now = after.find_field(field.name);
+        const Field* const now = after.find_member(field.member());
         return now != nullptr && now->type == field.type;
     };
     const auto asks_more = [&](const Field& field) {
-        const Field* const was = before.find_field(field.name);
+        const Field* const was = before.find_member(field.member());
         return was == nullptr ? field.is_required || !field.default_value.empty()
                               : field.is_required && !was->is_required;
     };
@@ -182,7 +186,7 @@ class StagedLog::Commit {
             const Topic& seen = *topic.committed;
             DLOG_TRY_ASSIGN(const TopicPtr now, log_.find(seen.name));
             if (!now || now->id != seen.id || now->fields != seen.fields ||
-                known_settings(*now) != known_settings(seen))
+                now->dropped != seen.dropped || known_settings(*now) != known_settings(seen))
                 return std::unexpected(concurrent_change(seen));
         }
         return {};

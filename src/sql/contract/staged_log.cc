@@ -38,8 +38,8 @@ Error unreadable(const Topic& topic) {
 
 /// The parts of a topic's metadata that determine the result of a statement.
 auto definition_of(const Topic& topic) {
-    return std::tie(topic.fields, topic.partition_count, topic.constraints, topic.indexes,
-                    topic.view, topic.sequence, topic.secrecy, topic.live.error);
+    return std::tie(topic.fields, topic.dropped, topic.partition_count, topic.constraints,
+                    topic.indexes, topic.view, topic.sequence, topic.secrecy, topic.live.error);
 }
 
 /// Reads the committed records of a range, then the transaction's own records.
@@ -137,7 +137,7 @@ Result<bool> StagedLog::keeps_definition(const Topic& known) {
     if (!writable_.contains(known.id)) return exists && definition_of(*now) == definition_of(known);
     // The transaction's rows have the old columns, which newer committed rows may lack.
     const auto stays = [&](const Field& field) {
-        const Field* const same = now->find_field(field.name);
+        const Field* const same = now->find_member(field.member());
         return same != nullptr && same->type == field.type;
     };
     if (!exists || std::ranges::all_of(known.fields, stays)) return true;

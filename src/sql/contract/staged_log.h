@@ -84,6 +84,7 @@ class StagedLog final : public Log {
     Result<void> check_create(const NewTopic& topic) override;
     Result<void> check_drop(const TopicPtr& topic) override;
     Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
+    Result<bool> has_column_ids() override { return log_->has_column_ids(); }
     Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
     Result<bool> is_granted(std::string_view user, Privilege privilege,
                             std::string_view topic) override {

@@ -36,8 +36,9 @@ Topic with_model(Topic topic) {
 StagedTopic StagedTopic::of(NewTopic topic) {
     // Ids must be unique in the process, because sessions share caches keyed by topic id.
     static std::atomic<std::uint64_t> made = 0;
-    Topic now = changed_topic({.name = topic.name, .id = kNewId + std::to_string(++made)},
-                              {.fields = topic.fields, .settings = topic.settings});
+    Topic now = changed_topic(
+        {.name = topic.name, .id = kNewId + std::to_string(++made)},
+        {.fields = topic.fields, .settings = topic.settings, .dropped = topic.dropped});
     now.authors = setting_of(topic, "sql.authors");
     const std::string_view partitions = setting_of(topic, "partitions");
     now.partition_count = std::max(parse_prefix(partitions, now.partition_count), 1);
@@ -59,7 +60,10 @@ bool StagedTopic::is_new(const Topic& topic) {
 }
 
 void StagedTopic::alter(const TopicChange& more) {
-    if (more.fields) change.fields = more.fields;
+    if (more.fields) {
+        change.fields = more.fields;
+        change.dropped = more.dropped;
+    }
     for (const auto& [name, value] : more.settings) change.settings[name] = value;
     now = std::make_shared<const Topic>(with_model(changed_topic(*now, more)));
 }
@@ -67,7 +71,10 @@ void StagedTopic::alter(const TopicChange& more) {
 NewTopic StagedTopic::to_create() const {
     DLOG_ASSERT(committed == nullptr, now->name);
     NewTopic topic = created;
-    if (change.fields) topic.fields = *change.fields;
+    if (change.fields) {
+        topic.fields = *change.fields;
+        topic.dropped = change.dropped;
+    }
     for (const auto& [name, value] : change.settings) {
         topic.settings[name] = value;
         if (value.empty()) topic.settings.erase(name);

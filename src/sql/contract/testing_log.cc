@@ -466,8 +466,10 @@ Result<void> TestingLog::create(NewTopic topic) {
     state.settings = std::move(topic.settings);
     Topic created{.name = topic.name, .partition_count = count, .id = new_id()};
     created.live.is_own = true;
-    state.topic = std::make_shared<const Topic>(changed_topic(
-        std::move(created), {.fields = std::move(topic.fields), .settings = state.settings}));
+    state.topic = std::make_shared<const Topic>(
+        changed_topic(std::move(created), {.fields = std::move(topic.fields),
+                                           .settings = state.settings,
+                                           .dropped = std::move(topic.dropped)}));
     topics_.emplace(topic.name, std::move(state));
     return {};
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,9 +24,20 @@ struct Field {
     /// NOT NULL. False for the columns of the PRIMARY KEY, which are never NULL anyway.
     bool is_required = false;
     std::string default_value = {};  ///< SQL: "0", "now()"; empty if there is none.
+    /// The MEMBER clause. Empty if the member has the column's name.
+    std::string member_clause = {};
 
+    /// The JSON member that holds the column in a record. Only SQL uses `name`.
+    [[nodiscard]] const std::string& member() const {
+        return member_clause.empty() ? name : member_clause;
+    }
+    void set_member(const std::string& member) { member_clause = member == name ? "" : member; }
     bool operator==(const Field&) const = default;
 };
+
+/// The members of a table's dropped columns, by column id. The remaining columns have the other
+/// ids from 1, in order.
+using DroppedColumns = std::map<std::int32_t, std::string>;
 
 /// The topic setting `columns`, which controls when column files are built.
 enum class ColumnPolicy : std::uint8_t {
@@ -93,6 +105,7 @@ struct Topic {
     /// The topic's cleanup generation. Column files that were built in another one may contain
     /// records that compaction has removed.
     std::int64_t cleanup_generation = 0;
+    DroppedColumns dropped = {};
 
     /// The id under which live queries store their read position in this topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
@@ -110,6 +123,11 @@ struct Topic {
         for (const Field& field : fields)
             if (equal_ignoring_case(field.name, wanted)) return &field;
         return nullptr;
+    }
+    /// Finds the field that a member holds. Returns null if there is none.
+    [[nodiscard]] const Field* find_member(std::string_view member) const {
+        const auto found = std::ranges::find(fields, member, &Field::member);
+        return found == fields.end() ? nullptr : &*found;
     }
 };
 using TopicPtr = std::shared_ptr<const Topic>;

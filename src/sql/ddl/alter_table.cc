@@ -98,6 +98,11 @@ class Alteration {
             DLOG_TRY(add_primary_key(database_, table_, std::move(constraints[0]), name));
             constraints.erase(constraints.begin());
         } else if (!field.default_value.empty()) {
+            if (!column.member.empty())
+                return reject(
+                    "a column cannot be added with both MEMBER and a default, which "
+                    "would overwrite the member's values",
+                    "Add the column, then use ALTER COLUMN ... SET DEFAULT.");
             DLOG_TRY(fill_column(database_, table_, name));
         }
         DLOG_TRY(save_table(database_, table_));
@@ -121,9 +126,7 @@ class Alteration {
         if (!cascades) DLOG_TRY(check_no_view(database_, table_.name, name));
         if ((*field)->is_key) DLOG_TRY(drop_primary_key(database_, table_, cascades));
         DLOG_TRY(drop_dependents(name, cascades));
-        std::erase_if(table_.fields,
-                      [&](const contract::Field& each) { return each.name == name; });
-        return {};
+        return remove_column(database_, table_, name);
     }
 
     /// As in PostgreSQL, dropping a column drops the table's constraints and indexes on it.
@@ -220,6 +223,7 @@ class Alteration {
         const std::string value =
             reader_.take({"using"}) ? std::string(schema::take_until(reader_)) : quoted(name);
         if (value.empty()) return syntax_error(reader_);
+        DLOG_TRY(check_no_materialized_view(database_, table_.name, name));
         DLOG_TRY(change_type(database_, table_, name, type, value));
         if (table_.find_field(name)->is_required) DLOG_TRY(check_filled(name));
         const Constraint* const identity = find_identity(table_, name);

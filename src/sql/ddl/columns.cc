@@ -2,29 +2,39 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/trim.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
+#include "ddl/views.h"
+#include "ddl/violations.h"
 #include "schema/columns.h"
+#include "schema/names.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
+using schema::Constraint;
+
 namespace {
 
-/// PostgreSQL's limit.
+/// PostgreSQL's limit, which also counts dropped columns.
 constexpr std::size_t kColumnsMax = 1600;
 
 bool ends_default(const SqlReader& reader) {
     constexpr std::array kWords = {"primary",    "unique",    "check",  "references",
                                    "constraint", "generated", "collate"};
     if (std::ranges::any_of(kWords, [&](const char* word) { return reader.peek().is(word); }))
+        return true;
+    if (SqlReader clause = reader; clause.take({"member"}) && schema::take_string(clause))
         return true;
     SqlReader ahead = reader;
     if (ahead.take({"not", "null"})) return true;
@@ -63,6 +73,9 @@ Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
     } else if (ahead.take({"default"})) {
         field.default_value = schema::take_until(ahead, ends_default);
         if (field.default_value.empty()) return syntax_error(ahead);
+    } else if (ahead.take({"member"})) {
+        column.member = schema::take_string(ahead).value_or("");
+        if (column.member.empty()) return syntax_error(ahead);
     } else if (ahead.peek().is("collate")) {
         DLOG_TRY(read_collation(ahead));
     } else if (ahead.take({"generated"})) {
@@ -76,6 +89,98 @@ Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
     }
     reader = ahead;
     return {};
+}
+
+/// The dropped columns keep their ids, and the others have the remaining ones in order.
+std::int32_t id_at(const Table& table, std::size_t index) {
+    auto id = static_cast<std::int32_t>(index + 1);
+    for (const auto& [dropped_id, member] : table.dropped)
+        if (dropped_id <= id) ++id;
+    return id;
+}
+
+const contract::Field* field_in_member(const Table& table, std::string_view member) {
+    const auto found = std::ranges::find_if(table.fields, [&](const contract::Field& field) {
+        return equal_ignoring_case(field.member(), member);
+    });
+    return found == table.fields.end() ? nullptr : &*found;
+}
+
+/// Unless the statement names the member, it is one that no column of the table has ever had.
+Result<std::string> choose_member(Database& database, const Table& table,
+                                  const ColumnDefinition& column) {
+    if (!column.member.empty()) {
+        const contract::Field* const other = field_in_member(table, column.member);
+        if (other == nullptr) return column.member;
+        return fail(sqlstate::kDuplicateColumn, "the member " + quoted(column.member) +
+                                                    " already holds column " + quoted(other->name));
+    }
+    const auto was_used = [&](const std::string& member) {
+        return field_in_member(table, member) != nullptr ||
+               std::ranges::any_of(table.dropped,
+                                   [&](const auto& dropped) { return dropped.second == member; });
+    };
+    const std::string& name = column.field.name;
+    std::string member = name;
+    while (was_used(member)) member += '_' + std::to_string(id_at(table, table.fields.size()));
+    if (member != name)
+        database.notice("records hold column " + quoted(name) + " in the member " + quoted(member) +
+                        ", because another column has used " + quoted(name));
+    return member;
+}
+
+void rename_in(std::vector<std::string>& columns, const std::string& from, const std::string& to) {
+    std::ranges::replace(columns, from, to);
+}
+
+std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_t>& tokens,
+                                 const std::string& name) {
+    std::string replaced;
+    const char* copied = sql.data();
+    SqlReader reader(sql);
+    for (std::size_t number = 0; !reader.is_at_end(); reader.skip(), ++number) {
+        if (!tokens.contains(number)) continue;
+        const std::string_view token = reader.peek().text;
+        replaced.append(copied, token.data()).append(schema::quoted_name(name));
+        copied = token.data() + token.size();
+    }
+    return replaced.append(copied, sql.data() + sql.size());
+}
+
+/// Renames a column in the table's constraints, indexes and comments, but not in `fields`.
+Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
+    const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
+        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
+        sql = with_tokens_replaced(sql, tokens, to);
+        return {};
+    };
+    for (Constraint& constraint : table.constraints) {
+        rename_in(constraint.columns, from, to);
+        DLOG_TRY(rename(constraint.condition, constraint.condition));
+        for (std::string& key : constraint.keys) DLOG_TRY(rename(key, key_expression(key)));
+    }
+    for (schema::Index& index : table.indexes)
+        for (schema::IndexColumn& column : index.columns)
+            if (index.label.empty() && column.name == from) column.name = to;
+    for (schema::Comment& comment : table.comments)
+        if (comment.kind == "column" && comment.name == from) comment.name = to;
+    return {};
+}
+
+/// Returns the settings other than the table's definition that name the column in SQL.
+Settings renamed_settings(const contract::Topic& topic, const std::string& from,
+                          const std::string& to) {
+    std::string clustering;
+    bool is_named = false;
+    for (std::string_view rest = topic.clustering; !rest.empty();) {
+        const std::size_t end = std::min(rest.find(','), rest.size());
+        const std::string_view name = trim(rest.substr(0, end));
+        const bool is_renamed = equal_ignoring_case(name, from);
+        is_named = is_named || is_renamed;
+        clustering.append(clustering.empty() ? "" : ",").append(is_renamed ? to : name);
+        rest.remove_prefix(std::min(end + 1, rest.size()));
+    }
+    return is_named ? Settings{{"clustering.columns", clustering}} : Settings();
 }
 
 }  // namespace
@@ -125,14 +230,51 @@ Done add_column(Database& database, Table& table, const ColumnDefinition& column
         return fail(sqlstate::kDuplicateColumn, "column " + quoted(column.field.name) +
                                                     " of relation " + quoted(table.name) +
                                                     " already exists");
-    if (table.fields.size() >= kColumnsMax)
+    if (table.fields.size() + table.dropped.size() >= kColumnsMax)
         return fail(sqlstate::kTooManyColumns,
                     "tables can have at most " + std::to_string(kColumnsMax) + " columns");
+    DLOG_TRY_ASSIGN(const std::string member, choose_member(database, table, column));
     contract::Field& field = table.fields.emplace_back(column.field);
+    field.set_member(member);
     if (column.identity) return add_identity(database, table, field, *column.identity);
     if (!column.is_serial) return set_default(database, field, column.field.default_value);
     DLOG_TRY(add_column_sequence(database, table, field, {}, false));
     return {};
+}
+
+Done remove_column(Database& database, Table& table, const std::string& name) {
+    const auto field = std::ranges::find(table.fields, name, &contract::Field::name);
+    DLOG_ASSERT(field != table.fields.end(), name);
+    DLOG_TRY_ASSIGN(const bool has_ids, database.has_column_ids());
+    const auto index = static_cast<std::size_t>(field - table.fields.begin());
+    if (has_ids) table.dropped.emplace(id_at(table, index), field->member());
+    table.fields.erase(field);
+    return {};
+}
+
+Done rename_column(Database& database, Table& table, const std::string& from,
+                   const std::string& to) {
+    DLOG_TRY_ASSIGN(const bool has_ids, database.has_column_ids());
+    if (!has_ids)
+        return reject(
+            "RENAME COLUMN needs feature level 14: run `dlog cluster upgrade` once all "
+            "nodes run this version");
+    DLOG_TRY(check_no_view_names(database, table.name, from));
+    contract::Field& field = *table.find_field(from);
+    const std::string member = field.member();
+    field.name = to;
+    field.set_member(member);
+    if (member != to && !table.topic->is_document())
+        database.notice("records keep column " + quoted(to) + " in the member " + quoted(member) +
+                        ", which Kafka clients still read and write");
+    DLOG_TRY(rename_in(database, table, from, to));
+    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
+        rename_in(key.table_columns, from, to);
+        return Done();
+    }));
+    DLOG_TRY(save_table(database, table, renamed_settings(*table.topic, from, to)));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, table.name, from));
+    return change_owner(database, sequences, table.name, to);
 }
 
 Done set_default(Database& database, contract::Field& field, std::string_view sql) {

@@ -21,6 +21,8 @@ struct ColumnDefinition {
     bool is_serial = false;
     std::optional<Identity> identity = {};
     std::vector<schema::Constraint> constraints = {};
+    /// The MEMBER clause, or empty.
+    std::string member = {};
 };
 
 [[nodiscard]] Result<ColumnDefinition> read_column(Database& database, SqlReader& reader);
@@ -37,5 +39,11 @@ struct ColumnDefinition {
                                 const Identity& identity);
 /// Null if the column is no identity column.
 [[nodiscard]] schema::Constraint* find_identity(Table& table, const std::string& column);
+
+/// Removes the column from the definition. Its id and its member stay reserved.
+[[nodiscard]] Done remove_column(Database& database, Table& table, const std::string& name);
+/// Changes the column's name in SQL, but not its member, so no record changes. Saves the table.
+[[nodiscard]] Done rename_column(Database& database, Table& table, const std::string& from,
+                                 const std::string& to);
 
 }  // namespace dlog::ddl

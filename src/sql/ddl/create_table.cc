@@ -182,7 +182,7 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
                     is_new(database, table.name, database.is_temporary(table.name), is_optional));
     if (!creates) return {};
     std::string elements;
-    for (auto& [field, is_serial, identity, constraints] : definition.columns) {
+    for (auto& [field, is_serial, identity, constraints, member] : definition.columns) {
         if (is_serial || identity)
             DLOG_TRY(add_column_sequence(database, table, field,
                                          identity.value_or(Identity()).options, true));

@@ -34,6 +34,8 @@ class Database {
     /// The error for a name that `find` has not found: 42P01, or 42501.
     [[nodiscard]] virtual contract::Error missing(const std::string& name) = 0;
     [[nodiscard]] virtual bool may_alter(const std::string& name) = 0;
+    /// See `Log::has_column_ids`.
+    [[nodiscard]] virtual Result<bool> has_column_ids() = 0;
     [[nodiscard]] virtual Done create(contract::NewTopic topic) = 0;
     [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic,
                                      contract::TopicChange change) = 0;
@@ -42,6 +44,9 @@ class Database {
     /// Runs a statement in the engine. Returns the first result value, which must be text, or
     /// `nullopt` if it is NULL or absent.
     [[nodiscard]] virtual Result<std::optional<std::string>> ask(const std::string& sql) = 0;
+    /// Returns the names of a query's columns, without running it.
+    [[nodiscard]] virtual Result<std::vector<std::string>> column_names(
+        const std::string& query) = 0;
     /// Runs a statement that writes rows, without enforcing the table's constraints.
     [[nodiscard]] virtual Done rewrite(const std::string& sql) = 0;
     /// Inserts the query's rows into a keyed table, like `rewrite`. Each row ends with an extra

@@ -1,7 +1,6 @@
 #include "ddl/rewrites.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "base/ascii.h"
@@ -15,7 +14,6 @@
 #include "ddl/views.h"
 #include "ddl/violations.h"
 #include "schema/authors.h"
-#include "schema/names.h"
 
 namespace dlog::ddl {
 
@@ -54,44 +52,6 @@ Done update_as(Database& database, Table& table, std::vector<contract::Field> fi
     return database.rewrite("UPDATE " + sql_name(table) + " SET " + assignments);
 }
 
-void rename_in(std::vector<std::string>& columns, const std::string& from, const std::string& to) {
-    std::ranges::replace(columns, from, to);
-}
-
-std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_t>& tokens,
-                                 const std::string& name) {
-    std::string replaced;
-    const char* copied = sql.data();
-    SqlReader reader(sql);
-    for (std::size_t number = 0; !reader.is_at_end(); reader.skip(), ++number) {
-        if (!tokens.contains(number)) continue;
-        const std::string_view token = reader.peek().text;
-        replaced.append(copied, token.data()).append(schema::quoted_name(name));
-        copied = token.data() + token.size();
-    }
-    return replaced.append(copied, sql.data() + sql.size());
-}
-
-/// Renames a column in the table's constraints, indexes and comments, but not in `fields`.
-Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
-    const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
-        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
-        sql = with_tokens_replaced(sql, tokens, to);
-        return {};
-    };
-    for (Constraint& constraint : table.constraints) {
-        rename_in(constraint.columns, from, to);
-        DLOG_TRY(rename(constraint.condition, constraint.condition));
-        for (std::string& key : constraint.keys) DLOG_TRY(rename(key, key_expression(key)));
-    }
-    for (schema::Index& index : table.indexes)
-        for (schema::IndexColumn& column : index.columns)
-            if (index.label.empty() && column.name == from) column.name = to;
-    for (schema::Comment& comment : table.comments)
-        if (comment.kind == "column" && comment.name == from) comment.name = to;
-    return {};
-}
-
 /// Whether both types have the same stored representation, for values that fit both.
 bool is_written_alike(const std::string& first, const std::string& second) {
     const auto family = [](const std::string& declared) {
@@ -109,19 +69,8 @@ std::string may_hide_padding(const Table& table, const contract::Field& field) {
         table.topic != nullptr &&
         (table.topic->is_keyed() || table.topic->find_field("_value") != nullptr);
     if (hides_records) return has_value;
-    return "CASE WHEN " + has_value + " THEN (_value::json -> " + in_quotes(field.name, '\'') +
+    return "CASE WHEN " + has_value + " THEN (_value::json -> " + in_quotes(field.member(), '\'') +
            R"sql()::text ~ ' "\s*($|[],])' END)sql";
-}
-
-Done change_owner(Database& database, const std::vector<contract::TopicPtr>& sequences,
-                  const std::string& table, const std::string& column) {
-    for (const contract::TopicPtr& topic : sequences) {
-        const auto before = schema::parse_sequence(topic->sequence).value_or(schema::Sequence());
-        DLOG_TRY(change_sequence(
-            database, topic,
-            {.owner_table = table, .owner_column = column.empty() ? before.owner_column : column}));
-    }
-    return {};
 }
 
 /// Fails if records have members in a STRUCT column that its type does not declare, because a
@@ -131,7 +80,7 @@ Done check_members_declared(Database& database, const Table& table, const contra
     if (!type.contains("struct") && !type.contains("row")) return {};
     if (table.topic == nullptr || !table.topic->is_keyed() || table.topic->is_document()) return {};
     const std::string condition =
-        "list_contains(json_keys(_rest), " + in_quotes(field.name, '\'') + ')';
+        "list_contains(json_keys(_rest), " + in_quotes(field.member(), '\'') + ')';
     DLOG_TRY_ASSIGN(const bool has_undeclared, has_rows(database, table, condition));
     if (!has_undeclared) return {};
     return reject(
@@ -196,38 +145,6 @@ Done fill_column(Database& database, Table& table, const std::string& column) {
     if (is_needed)
         DLOG_TRY(update_as(database, table, table.fields, quoted(column) + " = DEFAULT"));
     return save_table(database, table);
-}
-
-Done rename_column(Database& database, Table& table, const std::string& from,
-                   const std::string& to) {
-    DLOG_TRY(check_no_view_names(database, table.name, from));
-    if (table.topic->strategy == CompactionStrategy{CompactionStrategy::Kind::kValue, from})
-        return reject("column " + quoted(from) +
-                          " cannot be renamed: it is the table's compaction.strategy.field",
-                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
-    // Records may still contain a member with the new name, left by a dropped column.
-    const std::string rest = table.topic->is_keyed() ? " OR _rest IS NOT NULL" : "";
-    DLOG_TRY_ASSIGN(const bool has_values,
-                    has_rows(database, table, quoted(from) + " IS NOT NULL" + rest));
-    if (has_values && table.key_columns().empty())
-        return reject_log(table, "their columns cannot be renamed");
-    contract::Field& field = *table.find_field(from);
-    DLOG_TRY(check_members_declared(database, table, field));
-    field.name = to;
-    if (has_values && !table.topic->is_document()) {
-        std::vector<contract::Field> both = table.fields;
-        both.push_back({.name = from, .type = field.type});
-        const std::string copy = field.is_key ? "" : quoted(to) + " = " + quoted(from) + ", ";
-        DLOG_TRY(update_as(database, table, std::move(both), copy + quoted(from) + " = NULL"));
-    }
-    DLOG_TRY(rename_in(database, table, from, to));
-    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
-        rename_in(key.table_columns, from, to);
-        return Done();
-    }));
-    DLOG_TRY(save_table(database, table));
-    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, table.name, from));
-    return change_owner(database, sequences, table.name, to);
 }
 
 Done change_type(Database& database, Table& table, const std::string& column,

@@ -10,8 +10,6 @@ namespace dlog::ddl {
 
 /// Sets a newly added column to its default in all rows.
 [[nodiscard]] Done fill_column(Database& database, Table& table, const std::string& column);
-[[nodiscard]] Done rename_column(Database& database, Table& table, const std::string& from,
-                                 const std::string& to);
 /// `value` is the SQL of USING, or the column itself.
 [[nodiscard]] Done change_type(Database& database, Table& table, const std::string& column,
                                const std::string& type, const std::string& value);

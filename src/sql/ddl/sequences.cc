@@ -286,4 +286,15 @@ std::string next_value_of(const std::string& sequence) {
     return "nextval(" + in_quotes(schema::quoted_name(sequence), '\'') + ')';
 }
 
+Done change_owner(Database& database, const std::vector<contract::TopicPtr>& sequences,
+                  const std::string& table, const std::string& column) {
+    for (const contract::TopicPtr& topic : sequences) {
+        const auto before = schema::parse_sequence(topic->sequence).value_or(schema::Sequence());
+        DLOG_TRY(change_sequence(
+            database, topic,
+            {.owner_table = table, .owner_column = column.empty() ? before.owner_column : column}));
+    }
+    return {};
+}
+
 }  // namespace dlog::ddl

@@ -50,5 +50,9 @@ struct SequenceRange {
 [[nodiscard]] std::optional<std::string> sequence_in(std::string_view default_value);
 /// Returns the default expression for a sequence, such as `nextval('users_id_seq')`.
 [[nodiscard]] std::string next_value_of(const std::string& sequence);
+/// Makes the table the owner of the sequences. An empty `column` keeps their owning columns.
+[[nodiscard]] Done change_owner(Database& database,
+                                const std::vector<contract::TopicPtr>& sequences,
+                                const std::string& table, const std::string& column);
 
 }  // namespace dlog::ddl

@@ -37,8 +37,8 @@ Done add_conflict_table(Database& database, const std::string& table) {
 /// lose them, and make this user the author of the resulting default.
 Done check_defaults_survive(const Table& table) {
     std::vector<schema::Column> columns;
-    for (const auto& [name, type, is_key, is_required, default_value] : table.fields)
-        columns.push_back({name, type, is_key, is_required, default_value});
+    for (const auto& [name, type, is_key, is_required, default_value, member] : table.fields)
+        columns.push_back({name, type, is_key, is_required, default_value, member});
     const auto stored = schema::parse_columns(schema::columns_text(columns));
     constexpr auto kDefault = &schema::Column::default_value;
     // The controller rejects a setting that does not parse.
@@ -114,7 +114,8 @@ Table table_of(const contract::TopicPtr& topic) {
             .fields = topic->fields,
             .constraints = or_none(schema::parse_constraints(topic->constraints)),
             .indexes = or_none(schema::parse_indexes(topic->indexes)),
-            .comments = or_none(schema::parse_comments(topic->comments))};
+            .comments = or_none(schema::parse_comments(topic->comments)),
+            .dropped = topic->dropped};
 }
 
 Result<Table> load_table(Database& database, const std::string& name) {
@@ -138,9 +139,9 @@ Done save_table(Database& database, Table& table, Settings settings) {
         DLOG_TRY(drop_conflict_table(database, table.name));
 
     if (table.topic == nullptr) {
-        DLOG_TRY(database.create({table.name, table.fields, std::move(settings)}));
+        DLOG_TRY(database.create({table.name, table.fields, std::move(settings), table.dropped}));
     } else {
-        contract::TopicChange change{.settings = std::move(settings)};
+        contract::TopicChange change{.settings = std::move(settings), .dropped = table.dropped};
         if (table.fields != before.fields) change.fields = table.fields;
         if (!change.fields && change.settings.empty()) return {};
         DLOG_TRY(database.alter(table.topic, std::move(change)));

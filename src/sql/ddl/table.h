@@ -24,6 +24,7 @@ struct Table {
     std::vector<schema::Constraint> constraints = {};
     std::vector<schema::Index> indexes = {};
     std::vector<schema::Comment> comments = {};
+    contract::DroppedColumns dropped = {};
 
     /// Null if there is none.
     [[nodiscard]] contract::Field* find_field(std::string_view column);

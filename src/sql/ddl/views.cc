@@ -1,5 +1,6 @@
 #include "ddl/views.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
+#include "ddl/view_columns.h"
 #include "schema/live.h"
 #include "schema/sql_parts.h"
 
@@ -116,7 +118,6 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         return reject("view options are not supported",
                       "A view runs with the privileges of the querying user.");
     if (!reader.take({"as"})) return syntax_error(reader);
-    const std::string query = with_view_columns(rest_of(reader), columns);
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(name));
     if (existing != nullptr && is_optional) {
         database.notice("relation " + quoted(name) + " already exists, skipping");
@@ -125,8 +126,9 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
     if (existing != nullptr && replaces && view_kind_of(*existing) != ViewKind::kStored)
         return is_no(*existing, ViewKind::kStored);
     if (existing == nullptr || !replaces) DLOG_TRY(check_free(database, name));
-    DLOG_TRY(check_query(database, reader, query));
-    const Settings settings = {{"view", query}};
+    DLOG_TRY(check_query(database, reader, with_view_columns(rest_of(reader), columns)));
+    const Settings settings = {
+        {"view", with_view_columns(with_stars_expanded(database, rest_of(reader)), columns)}};
     if (existing != nullptr) {
         DLOG_TRY(database.alter(existing, {.settings = settings}));
     } else {
@@ -203,6 +205,23 @@ Done check_no_view(Database& database, const std::string& table, const std::stri
 Done check_no_view_names(Database& database, const std::string& table, const std::string& column) {
     return reject_if_read(database, table, column, "rename",
                           "Drop the view, and create it with the new name afterwards.");
+}
+
+Done check_no_materialized_view(Database& database, const std::string& table,
+                                const std::string& column) {
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const contract::TopicPtr& view : topics) {
+        if (!view->is_materialized() || !reads(database, *view, table, {})) continue;
+        const auto passes_column = [&](const contract::TopicPtr& stored) {
+            return !stored->view.empty() && reads(database, *view, stored->name, {}) &&
+                   reads(database, *stored, table, column);
+        };
+        if (reads(database, *view, table, column) || std::ranges::any_of(topics, passes_column))
+            return reject("cannot alter the type of column " + quoted(column) +
+                              " because the materialized view " + quoted(view->name) + " reads it",
+                          "Drop the view, and create it again afterwards.");
+    }
+    return {};
 }
 
 Done check_is_table(const contract::Topic& topic) {

@@ -29,6 +29,9 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 /// Like `check_no_view`, for a rename: the view's query would still use the old name.
 [[nodiscard]] Done check_no_view_names(Database& database, const std::string& table,
                                        const std::string& column = {});
+/// Fails with 0A000 if a materialized view reads the column, also through a stored view.
+[[nodiscard]] Done check_no_materialized_view(Database& database, const std::string& table,
+                                              const std::string& column);
 /// Fails with 42809 for a view, unless it was converted from a table and so has records.
 [[nodiscard]] Done check_is_table(const contract::Topic& topic);
 /// Fails with 42809 if only the node may change the topic.

@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -23,6 +24,24 @@ ABSENT: Final = -1
 _SAMPLED_PARTITIONS_MAX = 16
 _RECORD_COLUMNS = {"_key", "_value", "_partition", "_offset", "_timestamp", "_error", "_rest"}
 _REPAIR = "run dlog topic repartition, and give all producers one partitioner"
+_SCHEMA_TOKEN = re.compile(r"""(?:"[^"]*")+|(?:'[^']*')+|[^\s,()]+|\S""")
+
+
+def _members(schema: str) -> dict[str, str]:
+    """Returns the JSON member of each column that has a MEMBER clause in the `schema` setting."""
+
+    def unquoted(token: str) -> str:
+        return token[1:-1].replace(token[0] * 2, token[0]) if token[0] in "\"'" else token
+
+    members, column, previous, depth = {}, "", ",", 0
+    for token in _SCHEMA_TOKEN.findall(schema):
+        if depth == 0 and previous == ",":
+            column = unquoted(token)
+        elif depth == 0 and previous.upper() == "MEMBER" and token[0] == "'":
+            members[column] = unquoted(token)
+        depth += {"(": 1, ")": -1}.get(token, 0)
+        previous = token
+    return members
 
 
 @dataclass(frozen=True)
@@ -65,7 +84,9 @@ class Table:
                 "rename the column, or use SQL"
             )
         columns = [column for column in described if not column["key"]]
-        self._required = [column["column_name"] for column in columns if column["null"] == "NO"]
+        members = _members(settings.get("schema") or "")
+        required = [column["column_name"] for column in columns if column["null"] == "NO"]
+        self._required = [members.get(column, column) for column in required]
         if settings.get("model") == "document":
             self._has_columns = False
             document = identifier(columns[0]["column_name"])

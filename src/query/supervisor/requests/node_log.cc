@@ -176,6 +176,7 @@ ipc::TopicList NodeLog::list_topics() const {
     list.version = version();
     if (core_.view == nullptr) return list;
     list.is_metered = has_fetch_quota();
+    list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
     for (const auto& [name, topic] : core_.view->state().topics()) {
         const node::TopicView* const known = core_.view->find(topic->id);
         if (known == nullptr || !may(Operation::kDescribe, known->topic->name)) continue;
@@ -190,6 +191,7 @@ ipc::TopicList NodeLog::find_topic(std::string_view name) const {
     list.version = version();
     if (core_.view == nullptr) return list;
     list.is_metered = has_fetch_quota();
+    list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
     const node::MetadataSnapshot& now = *core_.view;
     const auto may_describe = [&](std::string_view topic) {
         return may(Operation::kDescribe, topic);

@@ -59,7 +59,7 @@ class Migrations(Workload):
         client.read(sql, "columns", source, lambda sql: column_names(sql, "suppliers"))
 
 
-@check(waits_for=Step.CATALOG)
+@check()
 def renaming_a_column_is_atomic(history: History):
     for read in history.reads("prices", Source.STATEMENT, Source.FINAL):
         if read.value != PRICES:

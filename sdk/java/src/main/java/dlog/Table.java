@@ -25,6 +25,7 @@ public final class Table {
     private static final String CONSTRAINT = "(?i)(?:^|;)\\s*((?:\"[^\"]*\")+|[^\\s;]+)\\s+";
     private static final Pattern ON_PUT = Pattern.compile(CONSTRAINT + "(?:CHECK|UNIQUE|FOREIGN)\\b");
     private static final Pattern ON_DELETE = Pattern.compile(CONSTRAINT + "REFERENCED\\b");
+    private static final Pattern SCHEMA_TOKEN = Pattern.compile("(?:\"[^\"]*\")+|(?:'[^']*')+|[^\\s,()]+|\\S");
 
     private final DLogClient client;
     private final String name;
@@ -38,6 +39,29 @@ public final class Table {
         this.at = at;
     }
 
+    /** Returns the JSON member of each column that has a MEMBER clause in the schema setting. */
+    private static Map<String, String> members(String schema) {
+        var members = new HashMap<String, String>();
+        String column = "", previous = ",";
+        int depth = 0;
+        for (var tokens = SCHEMA_TOKEN.matcher(schema); tokens.find(); previous = tokens.group()) {
+            String token = tokens.group();
+            if (token.equals("(")) depth++;
+            else if (token.equals(")")) depth--;
+            else if (depth == 0 && previous.equals(",")) column = unquoted(token);
+            else if (depth == 0 && previous.equalsIgnoreCase("MEMBER") && token.startsWith("'")) {
+                members.put(column, unquoted(token));
+            }
+        }
+        return members;
+    }
+
+    private static String unquoted(String token) {
+        String quote = token.substring(0, 1);
+        if (token.length() < 2 || !"\"'".contains(quote)) return token;
+        return token.substring(1, token.length() - 1).replace(quote + quote, quote);
+    }
+
     static Table open(DLogClient client, String name) {
         var settings = client.admin().settings(name);
         check(settings.getOrDefault("cleanup.policy", "").contains("compact"),
@@ -46,13 +70,14 @@ public final class Table {
                 "'" + name + "' has a compaction.strategy, so a put might not take effect; use SQL");
         boolean hasColumns = !settings.getOrDefault("schema", "").isEmpty(), hasPrimaryKey = false;
         String valueSql = "dlog_row(_dlog_table, _rest)::VARCHAR";
+        var members = members(settings.getOrDefault("schema", ""));
         var required = new ArrayList<String>();
         for (var column : hasColumns ? client.lookUp("DESCRIBE " + identifier(name)) : List.<Map<String, Object>>of()) {
             String columnName = (String) column.get("column_name");
             check(!RECORD_COLUMNS.contains(columnName.toLowerCase(Locale.ROOT)), "'" + name + "' declares the column "
                     + columnName + ", a name that key-value access needs: rename the column, or use SQL");
             if (!Objects.toString(column.get("key"), "").isEmpty()) continue;
-            if ("NO".equals(column.get("null"))) required.add(columnName);
+            if ("NO".equals(column.get("null"))) required.add(members.getOrDefault(columnName, columnName));
             if (hasColumns && "document".equals(settings.get("model"))) {
                 // A cast would escape the bytes of a BLOB. An unreadable document is NULL, but has a version.
                 String text = "BLOB".equals(column.get("column_type")) ? "convert_from(%s, 'UTF8')" : "%s";
