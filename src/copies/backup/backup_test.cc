@@ -11,6 +11,7 @@
 #include "backup/record_time.h"
 #include "backup/selection.h"
 #include "backup/source.h"
+#include "base/hybrid_conversions.h"
 #include "record/builder.h"
 
 namespace dlog::backup {
@@ -238,6 +239,20 @@ TEST_CASE("at a cut, excluded transactions are aborted and the other open ones a
           record::EndMarker{.producer_id = ProducerId{1}});
     CHECK(record::read_end_marker(ending.tail[1].view()) ==
           record::EndMarker{.producer_id = ProducerId{2}, .is_commit = true});
+}
+
+TEST_CASE("an ending notes a batch that was written before the cut, but stamped well after it") {
+    const auto late_commit = [](std::int64_t written_ms, std::int64_t committed_ms) {
+        EndingBuilder builder({.start = Offset{0}, .end = Offset{1}},
+                              {.time = last_hybrid_time_in(Timestamp{9000}), .end = Offset{0}},
+                              last_hybrid_time_in(Timestamp{committed_ms}));
+        REQUIRE(builder.take(data_at(0, {written_ms}).view()).has_value());
+        return builder.finish().late_commit;
+    };
+    CHECK(late_commit(9000, 11'500) == Timestamp{11'500});
+    CHECK(!late_commit(9001, 11'500));
+    CHECK(!late_commit(8999, 9002));
+    CHECK(!late_commit(10, 11'500));
 }
 
 TEST_CASE("a pattern chooses whole names, and has to find one") {

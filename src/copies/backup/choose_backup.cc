@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "backup/source.h"
+#include "base/hybrid_conversions.h"
 #include "base/text.h"
 #include "base/time_text.h"
 

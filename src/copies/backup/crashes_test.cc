@@ -16,6 +16,7 @@
 #include "backup/source.h"
 #include "backup/verify.h"
 #include "backup/written_ranges.h"
+#include "base/hybrid_conversions.h"
 #include "base/time_text.h"
 #include "broker/testing_nodes.h"
 #include "client/admin/admin.h"
@@ -404,7 +405,7 @@ TEST_CASE("a restore to any time has whole transactions, from any later backup")
         const auto page = site.succeed(backup::read_index_file(site.tool().at, file));
         for (const storage::CommitTransaction& one : page.transactions) {
             if (one.commit_time == HybridTime{}) continue;
-            const Timestamp time = backup::timestamp_of(one.commit_time);
+            const Timestamp time = timestamp_of(one.commit_time);
             expected.emplace(Timestamp{time.ms - 1}, committed);
             expected[time] = ++committed;
         }
@@ -413,7 +414,7 @@ TEST_CASE("a restore to any time has whole transactions, from any later backup")
     for (const auto& [time, count] : expected) {
         CHECK(site.count_restored({.backups = {late}, .time = time}) == count);
     }
-    const Timestamp time{backup::timestamp_of(early.snapshot_time).ms - 1};
+    const Timestamp time{timestamp_of(early.snapshot_time).ms - 1};
     CHECK(site.count_restored({.backups = {early.id}, .time = time}) ==
           site.count_restored({.backups = {late}, .time = time}));
     CHECK(!site.tool().notes.contains("no commit timestamps"));

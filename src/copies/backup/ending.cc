@@ -5,10 +5,20 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hybrid_conversions.h"
 #include "record/builder.h"
 #include "record/reader.h"
 
 namespace dlog::backup {
+
+namespace {
+
+/// A shorter delay between a record's timestamp and its commit is ordinary latency, and a longer
+/// one is imported history. Clocks are at most 3 s ahead, after a crash.
+constexpr std::int64_t kLateCommitMsMin = 100;
+constexpr std::int64_t kLateCommitMsMax = 4000;
+
+}  // namespace
 
 void Ending::append_marker(const record::EndMarker& marker, Timestamp time) {
     Buffer batch = record::build_end_marker(marker, time);
@@ -33,12 +43,26 @@ bool may_lack_versions(const SavedPartition& saved, const Cut& cut) {
     });
 }
 
-EndingBuilder::EndingBuilder(const SavedPartition& saved, Cut cut)
-    : start_(saved.start), cut_(std::move(cut)), ending_{.whole_end = cut_.end, .end = cut_.end} {
+EndingBuilder::EndingBuilder(const SavedPartition& saved, Cut cut, HybridTime next_time)
+    : start_(saved.start),
+      cut_(std::move(cut)),
+      next_time_(next_time),
+      ending_{.whole_end = cut_.end, .end = cut_.end} {
     DLOG_ASSERT(cut_.end >= saved.start && cut_.end <= saved.end, cut_.end, saved.start, saved.end);
 }
 
+void EndingBuilder::check_next(Timestamp written_at) {
+    const Timestamp committed_at = timestamp_of(next_time_);
+    const bool is_late = written_at.ms <= committed_at.ms - kLateCommitMsMin &&
+                         written_at.ms >= committed_at.ms - kLateCommitMsMax;
+    if (is_late && next_time_ > cut_.time && written_at <= timestamp_of(cut_.time)) {
+        ending_.late_commit = committed_at;
+    }
+}
+
 bool EndingBuilder::skip(const Contents& segment) {
+    // A restore does not read this segment, so its newest timestamp stands for its first.
+    if (segment.first == cut_.end) check_next(segment.time_max);
     if (segment.first >= cut_.end) return true;
     if (segment.end() > cut_.end) return false;
     if (segment.has_transactions && segment.end() > cut_.first_open) return false;
@@ -49,8 +73,10 @@ bool EndingBuilder::skip(const Contents& segment) {
 record::Result<void> EndingBuilder::take(ByteView batches) {
     for (record::BatchSplitter splitter(batches);;) {
         DLOG_TRY_ASSIGN(const auto batch, splitter.next());
-        if (!batch || batch->header.next_offset() > cut_.end) return {};
+        if (!batch) return {};
         const record::BatchHeader& header = batch->header;
+        if (header.base_offset == cut_.end) check_next(header.max_timestamp);
+        if (header.next_offset() > cut_.end) return {};
         if (header.next_offset() <= start_) continue;
         ending_.last = BatchMark::of(header);
         if (header.is_control()) {

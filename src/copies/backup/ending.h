@@ -30,6 +30,8 @@ struct Ending {
     /// True if a transaction with records before such a cutoff committed after it. It may have
     /// further records after the cutoff of any partition.
     bool may_divide_transaction = false;
+    /// Set if the first batch after a cut was written by its time, but stamped much later.
+    std::optional<Timestamp> late_commit = {};
 
     void append_marker(const record::EndMarker& marker, Timestamp time);
 };
@@ -45,7 +47,8 @@ struct Ending {
 /// others, whose own markers are after the cut. The segments must be passed in order.
 class EndingBuilder {
   public:
-    EndingBuilder(const SavedPartition& saved, Cut cut);
+    /// `next_time` is the commit timestamp of the first batch after the cut, if it is known.
+    EndingBuilder(const SavedPartition& saved, Cut cut, HybridTime next_time = {});
 
     /// Returns false if the segment's batches must be passed to `take`.
     [[nodiscard]] bool skip(const Contents& segment);
@@ -55,8 +58,11 @@ class EndingBuilder {
     [[nodiscard]] Ending finish();
 
   private:
+    void check_next(Timestamp written_at);
+
     const Offset start_;
     const Cut cut_;
+    const HybridTime next_time_;
     Ending ending_;
     std::map<ProducerId, ProducerEpoch> open_;
 };

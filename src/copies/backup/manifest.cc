@@ -13,7 +13,6 @@ namespace {
 
 /// In the pattern, 9 stands for a digit and f for a hexadecimal one.
 constexpr std::string_view kIdPattern = "99999999-999999-999-ffffff";
-constexpr std::int64_t kNsPerMs = 1'000'000;
 
 template <class Tag>
 std::string number(StrongId<Tag, std::int64_t> id) {
@@ -162,15 +161,6 @@ const SavedTopic* Manifest::find(std::string_view topic) const {
         if (one.definition.name == topic) return &one;
     }
     return nullptr;
-}
-
-Timestamp timestamp_of(HybridTime time) {
-    return Timestamp{time.value / kNsPerMs};
-}
-
-HybridTime last_hybrid_time_in(Timestamp time) {
-    if (time >= timestamp_of(kHybridTimeMax)) return kHybridTimeMax;
-    return HybridTime((time.ms + 1) * kNsPerMs - 1);
 }
 
 std::string make_id(Timestamp now, std::uint64_t random) {

@@ -170,11 +170,6 @@ struct Manifest {
     [[nodiscard]] const SavedTopic* find(std::string_view topic) const;
 };
 
-/// Returns the millisecond that contains `time`.
-[[nodiscard]] Timestamp timestamp_of(HybridTime time);
-/// Returns the last nanosecond of the millisecond, or kHybridTimeMax if that is earlier.
-[[nodiscard]] HybridTime last_hybrid_time_in(Timestamp time);
-
 [[nodiscard]] std::string make_id(Timestamp now, std::uint64_t random);
 [[nodiscard]] bool is_id(std::string_view text);
 

@@ -7,6 +7,7 @@
 #include "backup/background.h"
 #include "backup/record_time.h"
 #include "backup/saved_index.h"
+#include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "base/time_text.h"
 #include "client/partition_text.h"
@@ -167,7 +168,7 @@ class EndingSearch {
 
     Task<Result<void>> find_ending(std::size_t i) {
         const SavedPartition& saved = *partitions_[i].saved;
-        const auto& [history, cut] = cuts_[i];
+        const auto& [history, cut, next_time] = cuts_[i];
         endings_[i] = whole_ending(saved);
         if (needs_record_time(i)) {
             RecordTimeFinder finder(saved, *point_.time);
@@ -178,7 +179,7 @@ class EndingSearch {
             if (history == History::kUnknown && finder.is_cut()) co_return {};
         }
         if (!saved.cut) co_return {};
-        EndingBuilder builder(saved, history == History::kUnknown ? *saved.cut : cut);
+        EndingBuilder builder(saved, history == History::kUnknown ? *saved.cut : cut, next_time);
         DLOG_CO_TRY(co_await scan_segments(at_, &saved, &builder));
         endings_[i] = builder.finish();
         endings_[i].is_by_record_time = history == History::kUnknown;

@@ -585,9 +585,11 @@ void Restorer::note_inexact_endings(const Plan& plan) {
                              manifest_.started_at.ms - options_.time->ms >
                                  transfer::number_of(topic, "min.compaction.lag.ms").value_or(0);
     bool lacks_versions = false;
+    std::optional<Timestamp> late_commit;
     for (std::size_t i = 0; i < plan.endings.size(); ++i) {
         const SavedPartition& saved = plan.saved->partitions[i];
         const Ending& ending = plan.endings[i];
+        late_commit = std::max(late_commit, ending.late_commit);
         std::int64_t record_count = 0;
         for (const Segment& one : saved.segments) record_count += one.contents.record_count;
         const bool has_gaps = record_count < saved.end.since(saved.start);
@@ -596,6 +598,11 @@ void Restorer::note_inexact_endings(const Plan& plan) {
             saved.cut && ending.whole_end == saved.end && may_lack_versions(saved, *saved.cut);
     }
     const std::string& name = plan.copy.definition.name;
+    if (late_commit) {
+        at_.observer.noted(name + " lacks records that were written before that time but have " +
+                           "later commit timestamps, as after a crash or an election; --to " +
+                           utc_text(*late_commit) + " includes the first of them");
+    }
     if (lacks_versions) {
         restored_.shortfalls.push_back(
             name + " was compacted between the restored time and the end of the backup, so keys " +

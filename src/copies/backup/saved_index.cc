@@ -165,15 +165,12 @@ Task<Result<CommitPage>> read_index_file(Destination at, IndexFile file) {
 
 Task<Result<CutSearch>> find_saved_cut(Destination at, const SavedPartition* saved,
                                        HybridTime time) {
-    const auto found = [](History history, Cut cut) {
-        return CutSearch(FoundCut{.history = history, .cut = std::move(cut)});
-    };
     const auto gap = [](HybridTime earliest, HybridTime latest) {
         return CutSearch(std::unexpect, storage::CommitGap{earliest, latest});
     };
-    if (!saved->cut) co_return found(History::kUnknown, {});
+    if (!saved->cut) co_return FoundCut{};
     const Cut& last = *saved->cut;
-    if (time >= last.time || saved->start == saved->end) co_return found(History::kExact, last);
+    if (time >= last.time || saved->start == saved->end) co_return FoundCut{History::kExact, last};
     const std::vector<IndexFile>& files = saved->index;
     if (files.empty()) co_return gap({}, last.time);
     auto file = std::ranges::find_if(files.begin(), files.end() - 1,
@@ -181,12 +178,14 @@ Task<Result<CutSearch>> find_saved_cut(Destination at, const SavedPartition* sav
     DLOG_CO_TRY_ASSIGN(CommitPage page, co_await read_index_file(at, *file));
     const auto later =
         std::ranges::upper_bound(page.entries, time, {}, &storage::CommitEntry::latest);
-    if (later != page.entries.end() && later->is_copy) co_return found(History::kUnknown, {});
+    const bool has_next = later != page.entries.end();
+    if (has_next && later->is_copy) co_return FoundCut{};
+    const HybridTime next_time = has_next ? later->latest : HybridTime{};
     // The timestamp of the last batch in the cut.
     std::optional<HybridTime> before;
     if (file != files.begin()) before = std::prev(file)->latest;
     if (later != page.entries.begin()) before = std::prev(later)->latest;
-    if (!before && page.start > saved->start) co_return gap({}, later->latest);
+    if (!before && page.start > saved->start) co_return gap({}, next_time);
     const Offset end = later == page.entries.begin() ? page.start : std::prev(later)->end;
     Cut cut{
         .time = time, .end = std::max(end, saved->start), .first_open = first_open_at(page, end)};
@@ -198,7 +197,8 @@ Task<Result<CutSearch>> find_saved_cut(Destination at, const SavedPartition* sav
     if (!result) co_return gap(result.error().earliest, result.error().latest);
     cut.excluded = std::move(result->excluded);
     const bool is_unstamped = before == HybridTime{} && cut.end > saved->start;
-    co_return found(is_unstamped ? History::kUnstamped : History::kExact, std::move(cut));
+    co_return FoundCut{is_unstamped ? History::kUnstamped : History::kExact, std::move(cut),
+                       next_time};
 }
 
 }  // namespace dlog::backup

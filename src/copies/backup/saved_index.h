@@ -36,6 +36,8 @@ struct FoundCut {
     History history = History::kUnknown;
     /// Meaningless if the history is unknown.
     Cut cut = {};
+    /// The timestamp of the first saved batch after the cut, or 0.
+    HybridTime next_time = {};
 };
 
 using CutSearch = std::expected<FoundCut, storage::CommitGap>;

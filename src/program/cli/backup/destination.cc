@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/hybrid_conversions.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "base/time_text.h"
@@ -152,9 +153,8 @@ std::string summary_json(const backup::Manifest& manifest, bool is_finished) {
         {{"id", json_string(manifest.id)},
          {"started_at", json_string(utc_text(manifest.started_at))},
          {"finished_at", is_finished ? json_string(utc_text(manifest.written_at)) : "null"},
-         {"snapshot", has_snapshot
-                          ? json_string(utc_text(backup::timestamp_of(manifest.snapshot_time)))
-                          : "null"},
+         {"snapshot",
+          has_snapshot ? json_string(utc_text(timestamp_of(manifest.snapshot_time))) : "null"},
          {"cluster", json_string(manifest.cluster_id)},
          {"scope", json_string(manifest.scope)},
          {"topics", json_array(manifest.topics, name_of)},
