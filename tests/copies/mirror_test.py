@@ -151,6 +151,21 @@ def test_each_site_has_its_own_sign_in_and_users_are_copied(tmp_path, west, monk
     assert "ann" in dlog("user", "list", "--bootstrap", west.bootstrap).stdout
 
 
+def test_a_mirror_without_privileges_on_its_journal_names_the_acl_to_add(east, west):
+    def allow(*resource: str) -> None:
+        dlog("acl", "add", "--allow", "ANONYMOUS", "--operation", "all", *resource, "--bootstrap", west.bootstrap)
+
+    dlog("topic", "create", "t", "--config", "schema=n INT", "--bootstrap", east.bootstrap)
+    produce(east, "t", '{"n":1}\n')
+    allow("--cluster", "--topic", "t", "--group", "*")
+    said = mirror("", east, west, "--once", code=1).stderr
+    assert "`dlog acl add --allow USER --operation all --topic '__mirror.*'`, or use --no-snapshots" in said
+    allow("--topic", "__mirror.*")
+    produce(east, "t", '{"n":2}\n')
+    mirror("", east, west, "--once")
+    assert len(values(west, "t")) == 2
+
+
 def test_a_table_an_encrypted_and_a_verified_topic_work_after_a_takeover(tmp_path):
     settings = SMALL | {"super-users": "User:ANONYMOUS"}
     with Node(tmp_path / "east", settings) as east, Node(tmp_path / "west", settings) as west:

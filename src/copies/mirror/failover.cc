@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
@@ -331,7 +332,7 @@ void add_snapshot(CopyAtRisk& copy, const Side& side, const RoundCommit& cuts) {
     }
     // An interrupted failover has appended markers.
     if (is_beyond && !side.origin()->is_being_promoted) return;
-    copy.snapshot = Timestamp{topic->time / 1'000'000};
+    copy.snapshot = timestamp_of(HybridTime(topic->time));
 }
 
 port::Task<Result<std::vector<CopyAtRisk>>> inspect_copies(Reader* reader, Writer* writer,

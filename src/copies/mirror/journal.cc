@@ -24,8 +24,10 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::size_t kJournalBatchBytes = 4 << 20;
-/// Only whole segments are deleted, so this is about the disk space of an idle journal.
+/// Only whole segments are deleted, so these bound the applied records that stay on disk, also
+/// after their table has deleted them.
 constexpr std::int64_t kJournalSegmentBytes = 64 << 20;
+constexpr Duration kJournalSegmentAge = seconds(60);
 
 std::string source_cluster_of(std::string_view journal) {
     journal.remove_prefix(transfer::kJournalPrefix.size());
@@ -89,6 +91,10 @@ Journal::Journal(Reader& reader, Writer& writer, std::string name)
 
 Error Journal::error_of(Error cause) const {
     cause.detail += " (the journal " + name() + ")";
+    if (cause.code == ErrorCode::kTopicAuthorizationFailed) {
+        cause.detail += "; grant access with `dlog acl add --allow USER --operation all --topic '" +
+                        std::string(transfer::kJournalPrefix) + "*'`, or use --no-snapshots";
+    }
     return cause;
 }
 
@@ -102,6 +108,7 @@ port::Task<Result<void>> Journal::create(std::int16_t replication_factor) {
         {"retention.bytes", "-1"},
         {"retention.ms", "-1"},
         {"segment.bytes", std::to_string(kJournalSegmentBytes)},
+        {"segment.ms", std::to_string(kJournalSegmentAge.ms())},
         {"write.caching", "false"}};
     DLOG_CO_TRY_ASSIGN(const auto outcomes,
                        co_await client::create_topics(target, topics, target.default_deadline()));
@@ -116,9 +123,9 @@ port::Task<Result<Range>> Journal::load() {
     client::Cluster& target = reader_.cluster();
     is_open_ = false;
     target.forget_topic(name());
-    DLOG_CO_TRY_ASSIGN(const auto info,
-                       co_await target.shape_of(name(), target.default_deadline()));
-    place_.id = info->id;
+    const auto info = co_await target.shape_of(name(), target.default_deadline());
+    if (!info) co_return unexpected(error_of(info.error()));
+    place_.id = (*info)->id;
     DLOG_CO_TRY(co_await append({}));
     last_round_ = {};
     ends_with_round_ = false;
@@ -178,14 +185,15 @@ port::Task<Result<void>> Journal::open(bool displaces) {
     co_return co_await trim();
 }
 
-port::Task<Result<void>> Journal::stage(client::CopyAppend append) {
-    queue_.push_back(encode_entry(StagedAppend{.topic = std::move(append.topic),
-                                               .partition = append.partition,
+port::Task<Result<void>> Journal::stage(Place place, client::CopyAppend append) {
+    queue_.push_back(encode_entry(StagedAppend{.topic = std::move(place.topic),
+                                               .partition = place.partition,
                                                .from = append.from.value,
                                                .to = append.to.value,
                                                .start = append.start.value,
                                                .batches = append.batches.view(),
-                                               .compacted_end = append.compacted_end.value}));
+                                               .compacted_end = append.compacted_end.value,
+                                               .target_id = place.id}));
     const std::uint64_t position = ++queued_count_;
     while (is_open_ && flushed_count_ < position) {
         if (is_flushing_) {
@@ -292,8 +300,10 @@ port::Task<Result<void>> Journal::apply_page(const Page* page) {
             // A topic may have left the round after some of its appends were staged.
             const TopicCut* const topic = find_cut(last_round_, staged->topic);
             const auto index = static_cast<std::size_t>(staged->partition);
-            if (topic == nullptr || index >= topic->partitions.size()) continue;
-            if (staged->to > topic->partitions[index].end) continue;
+            if (topic == nullptr || topic->target_id != staged->target_id) continue;
+            if (index >= topic->partitions.size() || staged->to > topic->partitions[index].end) {
+                continue;
+            }
             by_partition[{staged->topic, staged->partition}].push_back(*staged);
         }
     }

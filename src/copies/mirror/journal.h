@@ -65,7 +65,7 @@ class Journal {
     void close() { is_open_ = false; }
 
     /// Returns once the append is durable. Concurrent calls share a request.
-    [[nodiscard]] port::Task<Result<void>> stage(client::CopyAppend append);
+    [[nodiscard]] port::Task<Result<void>> stage(Place place, client::CopyAppend append);
     /// Returns once the staged appends up to the cuts of `round` are in the mirror topics.
     [[nodiscard]] port::Task<Result<void>> commit(RoundCommit round);
 

@@ -22,6 +22,9 @@ namespace {
 constexpr Duration kRetryPause = milliseconds(200);
 /// Users are polled rarely, because the source's audit log records every read of their credentials.
 constexpr Duration kUsersInterval = seconds(60);
+/// Rounds wait this many attempts for a new table. Some errors only look transient, such as that of
+/// a target that has no space for more topics.
+constexpr std::int64_t kSetupAttemptsMax = 3;
 /// Indexed by `Duty`.
 constexpr std::string_view kDutyFailures[] = {
     "cannot list topics: ", "cannot copy group offsets: ", "cannot copy users: "};
@@ -177,6 +180,7 @@ port::Task<void> Mirror::update_topic(Topic* topic,
         done = co_await update_copy(topic, *std::move(known));
     }
     topic->error.reset();
+    topic->failure_count = done ? 0 : topic->failure_count + 1;
     if (!done && !stopping_.is_raised()) topic->error = std::move(done).error();
 }
 
@@ -248,6 +252,7 @@ Rounds::Work Mirror::list_round_work() const {
     work.is_complete = has_set_up_topics_;
     for (const auto& [name, topic] : topics_) {
         const bool is_coming = topic.partitions.empty() && is_to_copy(topic.pair.relation) &&
+                               topic.failure_count < kSetupAttemptsMax &&
                                (!topic.error || is_transient_setup_error(*topic.error));
         if (is_coming && needs_rounds(topic)) work.is_complete = false;
         if (!topic.is_in_rounds || topic.partitions.empty()) continue;

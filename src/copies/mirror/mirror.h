@@ -69,7 +69,8 @@ class Mirror {
         TopicId copy_id = {};
         std::vector<std::shared_ptr<PartitionCopy>> partitions = {};
         std::optional<Error> error = {};
-        bool is_initial = false;  ///< The first survey found it.
+        std::int64_t failure_count = 0;  ///< Of consecutive updates.
+        bool is_initial = false;         ///< The first survey found it.
         bool is_in_rounds = false;
 
         void forget_copy();

@@ -367,9 +367,7 @@ port::Task<Result<bool>> PartitionCopy::append(const Page* page) {
 port::Task<Result<client::CopyRange>> PartitionCopy::write(client::CopyAppend append) {
     if (!staged_) co_return co_await link_.writer.append(config_.target, std::move(append));
     const client::CopyRange range{.start = std::max(copy_.start, append.start), .end = append.to};
-    append.topic = config_.target.topic;
-    append.partition = config_.target.partition;
-    DLOG_CO_TRY(co_await staged_->journal->stage(std::move(append)));
+    DLOG_CO_TRY(co_await staged_->journal->stage(config_.target, std::move(append)));
     co_return range;
 }
 

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "base/time_text.h"
@@ -26,6 +27,10 @@
 namespace dlog::mirror {
 
 namespace {
+
+bool excludes(const PartitionCut& cut, std::int64_t producer) {
+    return std::ranges::count(cut.excluded_producers, producer) > 0;
+}
 
 /// Appends a commit marker at `*end` and advances it. Fails with a retriable error if the partition
 /// has grown.
@@ -63,7 +68,7 @@ class RollForward {
     port::Task<Result<void>> complete_rounds(std::string source_cluster);
     port::Task<Result<void>> resolve(const Fence* fence, std::size_t partition_count);
     port::Task<Result<bool>> try_resolve(const Fence* fence, const TopicCut* topic);
-    port::Task<Result<bool>> has_only_markers(Place place, Range range);
+    port::Task<Result<bool>> is_at_cut(Place place, const PartitionCut* cut, Offset end);
     void report(const std::vector<std::string>& tables) const;
 
     Sites& sites_;
@@ -97,18 +102,23 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
     co_return Result<void>();
 }
 
-/// An interrupted failover may have appended markers after the cut.
-port::Task<Result<bool>> RollForward::has_only_markers(Place place, Range range) {
-    const auto is_marker = [](const auto& batch) { return batch.header.is_control(); };
-    while (range.start < range.end) {
-        const auto page = co_await reader_.read(place, range.start, ReadKind::kProbe);
+/// An interrupted failover may have appended markers after the cut. So may a mirror without
+/// snapshots, whose markers can also commit a transaction that the cut excludes.
+port::Task<Result<bool>> RollForward::is_at_cut(Place place, const PartitionCut* cut, Offset end) {
+    const auto keeps_cut = [cut](const auto& batch) {
+        const auto marker = record::read_end_marker(batch.bytes);
+        return marker && marker->is_commit != excludes(*cut, marker->producer_id.value);
+    };
+    for (Offset next(cut->end); next < end;) {
+        const auto page = co_await reader_.read(place, next, ReadKind::kProbe);
         if (!page && page.error().code == protocol::ErrorCode::kOffsetOutOfRange) co_return false;
         if (!page) co_return unexpected(page.error());
-        if (page->batches.empty() || !std::ranges::all_of(page->batches, is_marker))
+        if (page->batches.empty() || !std::ranges::all_of(page->batches, keeps_cut)) {
             co_return false;
-        range.start = page->next;
+        }
+        next = page->next;
     }
-    co_return true;
+    co_return end.value >= cut->end;
 }
 
 /// Commits the topic's visible transactions. Returns true if all partitions end at their cuts.
@@ -123,17 +133,16 @@ port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence, const Topi
         const auto index = static_cast<std::size_t>(open.partition);
         if (index >= count) continue;
         const PartitionCut& cut = topic->partitions[index];
-        const bool is_excluded = std::ranges::count(cut.excluded_producers, open.producer_id) > 0;
-        if (is_excluded || open.start.value >= cut.end || ends[index].value < cut.end) continue;
+        const bool is_visible = open.start.value < cut.end && !excludes(cut, open.producer_id);
+        if (!is_visible || ends[index].value < cut.end) continue;
         DLOG_CO_TRY(
             co_await append_commit_marker(&target_, open, fence->origin.text(), &ends[index]));
     }
     for (std::size_t i = 0; i < count; ++i) {
-        const Range tail{Offset(topic->partitions[i].end), ends[i]};
-        if (tail.end < tail.start) co_return false;
         const Place place{topic->name, topic->target_id, static_cast<std::int32_t>(i)};
-        DLOG_CO_TRY_ASSIGN(const bool is_at_cut, co_await has_only_markers(place, tail));
-        if (!is_at_cut) co_return false;
+        DLOG_CO_TRY_ASSIGN(const bool is_exact,
+                           co_await is_at_cut(place, &topic->partitions[i], ends[i]));
+        if (!is_exact) co_return false;
     }
     co_return true;
 }
@@ -152,7 +161,7 @@ void RollForward::report(const std::vector<std::string>& tables) const {
     std::map<std::int64_t, std::vector<std::string>, std::greater<>> by_time;
     for (const auto& [name, time] : times_) by_time[time].push_back(name);
     for (const auto& [time, names] : by_time) {
-        const std::string when = utc_text(Timestamp{time / 1'000'000});
+        const std::string when = utc_text(timestamp_of(HybridTime(time)));
         sites_.say(time == by_time.begin()->first
                        ? "the tables are at the source's snapshot of " + when
                        : "warning: these tables are at the earlier snapshot of " + when +

@@ -4,8 +4,7 @@
 /// 1. Fence all topics. A running mirror starts no round with a fenced topic once it has opened its
 ///    journal again.
 /// 2. Open each journal, which completes its committed round and closes it for that mirror. No
-/// later
-///    round can include the topics, so a repeated failover finds the same cuts.
+///    later round can include the topics, so a repeated failover finds the same cuts.
 /// 3. Commit the open transactions that the cuts do not exclude: their markers are beyond the cuts.
 ///
 /// The promotion of the topics then aborts the other open transactions.

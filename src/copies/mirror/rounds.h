@@ -4,11 +4,11 @@
 /// A round has these steps:
 ///
 /// 1. Take a new snapshot of the source. Sequences get a second, later one, because a value is
-///    reserved before its row is written, but may have the greater timestamp.
+///    reserved before its row is written, but has the greater timestamp if another node or a Kafka
+///    producer writes that row.
 /// 2. Stage each partition's batches up to its cut in the journal (journal.h).
 /// 3. If compaction had removed any of them, the records that superseded them may be beyond the
-/// cut.
-///    They are not beyond that of a later snapshot, so continue with step 1.
+///    cut. They are not beyond that of a later snapshot, so continue with step 1.
 /// 4. Commit the round, which appends the batches to the mirror topics.
 ///
 /// After an error at the source, the next attempt keeps the staged batches and takes a new

@@ -284,6 +284,45 @@ TEST_CASE("a forced failover names a table that was copied without snapshots") {
     CHECK(two.has_said("not at a snapshot of the source: t"));
 }
 
+TEST_CASE("a forced failover names a table whose later markers commit an excluded transaction") {
+    ClusterPair two;
+    two.create(two.east, "a");
+    Application& application = two.add_application(two.east, "billing");
+    REQUIRE(two.run(open_transaction(&application, "a", "excluded")));
+    REQUIRE(two.write(two.east, "a", {"later"}));
+    CHECK(two.mirror_once(two.east, two.west, config_with_rounds()).all_problems() == Values());
+    REQUIRE(two.run(application.producer.transactions().commit(kNever)).has_value());
+    two.world.run_for(seconds(1));
+    CHECK(two.mirror_once(two.east, two.west, {.uses_snapshots = false}).all_problems() ==
+          Values());
+    two.run_process(two.east, two.west, [](Sites& sites) -> Task<void> {
+        CHECK((co_await promote_all(sites, Values(1, "a"), true)).has_value());
+    });
+    CHECK(two.read(two.west, "a").committed == Values{"excluded", "later"});
+    CHECK_FALSE(two.has_said("the tables are at the source's snapshot of"));
+}
+
+TEST_CASE("an append that was staged for a deleted mirror topic does not reach its successor") {
+    ClusterPair two;
+    two.create(two.east, "a");
+    CHECK(two.mirror_once(two.east, two.west, config_with_rounds()).all_problems() == Values());
+    two.run_process(two.east, two.west, [](Sites& sites) -> Task<void> {
+        const Survey found = (co_await survey(sites, Selection())).value();
+        Link link(sites, true);
+        Journal journal(link.target, link.writer, journal_name(found.clusters.source, ""));
+        CHECK((co_await journal.open(false)).has_value());
+        const Place deleted{"a", TopicId{1, 2}, 0};
+        client::CopyAppend append{.from = Offset{0}, .to = Offset{1}};
+        append.batches = batch_at(0, as_bytes("stale"));
+        CHECK((co_await journal.stage(deleted, std::move(append))).has_value());
+        RoundCommit round = journal.last_round();
+        round.topics.at(0).partitions.at(0).end = 1;
+        CHECK((co_await journal.commit(round)).has_value());
+        co_await link.close();
+    });
+    CHECK(two.read(two.west, "a").committed.empty());
+}
+
 TEST_CASE("a planned failover beside a running mirror loses no transaction of the tables") {
     ClusterPair two;
     Transfers transfers(two);
@@ -305,10 +344,10 @@ TEST_CASE("the remainder of a staged append starts at the end of the log") {
     const Buffer first = batch_at(5, as_bytes("a"));
     const Buffer second = batch_at(8, as_bytes("b"));
     const std::string both = std::string(as_text(first.view())).append(as_text(second.view()));
-    const StagedAppend staged{"t", 0, 5, 10, -1, as_bytes(both)};
+    const StagedAppend staged{"t", 0, 5, 10, -1, as_bytes(both), 0, {}};
     CHECK_FALSE(remainder_of(staged, Offset{4}).has_value());
     CHECK(remainder_of(staged, Offset{5}) == staged);
-    CHECK(remainder_of(staged, Offset{7}) == StagedAppend{"t", 0, 7, 10, -1, second.view()});
+    CHECK(remainder_of(staged, Offset{7}) == StagedAppend{"t", 0, 7, 10, -1, second.view(), 0, {}});
     CHECK(remainder_of(staged, Offset{9}).value().batches.empty());
     CHECK_FALSE(remainder_of(staged, Offset{10}).has_value());
 }
@@ -317,9 +356,9 @@ TEST_CASE("a journal rejects records that no mirror writes") {
     const auto is_valid = [](const JournalEntry& entry) {
         return decode_entries(batch_at(0, encode_entry(entry).view()).view()).has_value();
     };
-    CHECK(is_valid(StagedAppend{"t", 0, 1, 2, -1, {}}));
-    CHECK_FALSE(is_valid(StagedAppend{"t", -1, 1, 2, -1, {}}));
-    CHECK_FALSE(is_valid(StagedAppend{"t", 0, 2, 1, -1, {}}));
+    CHECK(is_valid(StagedAppend{"t", 0, 1, 2, -1, {}, 0, {}}));
+    CHECK_FALSE(is_valid(StagedAppend{"t", -1, 1, 2, -1, {}, 0, {}}));
+    CHECK_FALSE(is_valid(StagedAppend{"t", 0, 2, 1, -1, {}, 0, {}}));
     CHECK_FALSE(is_valid(RoundCommit{{{"b", {}, {}, 1, {}}, {"a", {}, {}, 1, {}}}}));
     CHECK_FALSE(decode_entries(batch_at(0, as_bytes("text")).view()).has_value());
 }
