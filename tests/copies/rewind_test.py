@@ -167,6 +167,25 @@ def test_aborted_records_and_forgotten_values_do_not_come_back(node):
     assert state(node, "private") == {"bob": "Oslo"}
 
 
+def test_a_transaction_that_commits_after_the_time_is_undone_as_a_whole(node):
+    create(node, "spanning")
+    write(node, "spanning", "a:1 b:1 c:1")
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "spanning"})
+    producer.init_transactions(PATIENCE_S)
+    producer.list_topics("spanning", PATIENCE_S)
+    producer.begin_transaction()
+    producer.produce("spanning", "2", "a")
+    producer.produce("spanning", "2", "c")
+    producer.flush(PATIENCE_S)
+    write(node, "spanning", "c:3")
+    then = moment()
+    producer.produce("spanning", "2", "b")
+    producer.commit_transaction(PATIENCE_S)
+    assert ": 1 key to restore" in rewind(node, "spanning", "--to", then, "--record-time", "--dry-run")
+    assert "rewound by 2 records" in rewind(node, "spanning", "--to", then, "--yes")
+    assert state(node, "spanning") == {"a": "1", "b": "1", "c": "3"}
+
+
 def test_a_write_to_a_planned_key_fails_the_whole_rewind_and_other_writes_stay(node):
     create(node, "busy", partitions=2)
     write(node, "busy", "a:1 b:1 c:1 d:1 e:1")

@@ -183,6 +183,9 @@ Command topic_rewind_command() {
               .value_name = "TIME",
               .documentation =
                   "The target time: 2026-11-22T20:00:00Z, or relative to now: -90s, -15m, -1h."},
+             {.name = "record-time",
+              .documentation = "Compare --to with record timestamps instead of commit timestamps. "
+                               "This can divide a transaction."},
              {.name = "to-offset",
               .value_name = "OFFSET",
               .documentation = "Undo the record at this offset and all later ones."},

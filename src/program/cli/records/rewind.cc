@@ -38,6 +38,7 @@ std::expected<RewindPoint, std::string> read_point(const Invocation& invocation,
         return unexpected("specify either --to TIME or --to-offset OFFSET");
     }
     RewindPoint point;
+    point.uses_record_time = invocation.is_on("record-time");
     if (invocation.is_given("partition")) {
         DLOG_TRY_ASSIGN(const std::int64_t partition,
                         whole_number("partition", invocation.option("partition"), 0, INT32_MAX));
@@ -48,6 +49,7 @@ std::expected<RewindPoint, std::string> read_point(const Invocation& invocation,
         if (*point.time <= now) return point;
         return unexpected(utc_text(*point.time) + " is in the future: now it is " + utc_text(now));
     }
+    if (point.uses_record_time) return unexpected("--record-time needs --to");
     if (invocation.arguments.size() > 1) {
         return unexpected("--to-offset applies to one topic; use --to for several");
     }
@@ -109,6 +111,11 @@ std::vector<std::string> rewind_warnings(const Rewind& rewind) {
             warnings.push_back(topic.topic +
                                " had no records at that point, so the rewind deletes every key: is "
                                "that too far back?");
+        }
+        if (topic.lacks_commit_times) {
+            warnings.push_back(topic.topic +
+                               " has no commit timestamps of that time, so record timestamps are "
+                               "used, which can divide a transaction");
         }
         if (topic.trusts_start) {
             warnings.push_back(topic.topic +

@@ -59,7 +59,6 @@ Fingerprint fingerprint_of(const record::Record& record) {
 }
 
 void RewindPlan::add_later(const record::Record& record) {
-    DLOG_ASSERT(record.offset >= cut_, record.offset, cut_);
     if (!record.key) return;  // The record predates the topic's compact cleanup policy.
     Key& key = keys_[std::string(as_text(*record.key))];
     DLOG_ASSERT(key.earlier == kNoOffset, key.earlier);

@@ -38,8 +38,8 @@ struct KeyChange {
 enum class HistoryLoss : std::uint8_t { kNone, kCompaction, kRetention };
 
 /// The rewind plan for one partition. The target state is defined by the records in [`log_start`,
-/// `cut`). First add the committed records from `cut` onward, then those before it, each in offset
-/// order.
+/// `cut`), without the transactions that committed later. First add the committed records from the
+/// first one that it lacks onward, then its own, each in offset order.
 class RewindPlan {
   public:
     RewindPlan(Offset log_start, Offset cut) : log_start_(log_start), cut_(cut) {}

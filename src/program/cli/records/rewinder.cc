@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hybrid_conversions.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "cli/deliveries.h"
@@ -121,10 +122,14 @@ Task<Result<void>> fence(client::Cluster* cluster, std::string transactional_id)
     co_return fenced;
 }
 
+Offset stable_end_of(const client::RangeResponse& cut) {
+    return Offset(cut.excluded.empty() ? cut.end : cut.excluded.front().first_offset);
+}
+
 /// Returns the cuts of a snapshot once they include everything written before the call. If a
 /// transaction is open, first fences `fenced_id`, unless it is empty.
-Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, client::TopicSizes sizes,
-                                                 std::string fenced_id) {
+Task<Result<client::Cuts>> settled_cuts(client::Cluster* cluster, client::TopicSizes sizes,
+                                        std::string fenced_id) {
     std::map<std::string, std::vector<client::ListedOffset>> written;
     for (const auto& [topic, count] : sizes) {
         DLOG_CO_TRY_ASSIGN(written[topic], co_await client::list_offsets(
@@ -141,11 +146,11 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
         for (const auto& [topic, ends] : written) {
             for (const client::ListedOffset& end : ends) {
                 const auto& cut = cuts.ranges.at(topic).at(static_cast<std::size_t>(end.partition));
-                const auto stable = cut.excluded.empty() ? cut.end : cut.excluded[0].first_offset;
-                if (stable < end.offset.value) open = client::partition_text(topic, end.partition);
+                if (stable_end_of(cut) < end.offset)
+                    open = client::partition_text(topic, end.partition);
             }
         }
-        if (open.empty()) co_return std::move(cuts.ranges);
+        if (open.empty()) co_return cuts;
         if (!fenced_id.empty()) {
             DLOG_CO_TRY(co_await fence(cluster, std::exchange(fenced_id, {})));
             continue;
@@ -156,6 +161,23 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
                              "list` and `dlog txn abort`");
         }
     }
+}
+
+/// Returns the cuts at the rewind point, or none if commit timestamps do not decide it. `now` is
+/// the time of the current snapshot.
+Task<Result<client::TopicRanges>> past_cuts(client::Cluster* cluster, client::TopicSizes sizes,
+                                            RewindPoint point, HybridTime now) {
+    if (!point.time || point.uses_record_time || now == HybridTime{}) {
+        co_return client::TopicRanges();
+    }
+    // The time 0 would request a snapshot without a timestamp.
+    const HybridTime time = last_hybrid_time_in(std::max(*point.time, Timestamp{0}));
+    const client::Snapshot snapshot{.time = std::min(time, now)};
+    auto cuts = co_await client::list_cuts(*cluster, std::move(sizes), snapshot,
+                                           cluster->default_deadline());
+    if (cuts) co_return std::move(cuts->ranges);
+    if (cuts.error().code != client::kSnapshotInGap) co_return unexpected(cuts.error());
+    co_return reject(cuts.error().detail + "\n  --record-time rewinds to an approximate state");
 }
 
 /// Returns the offset of the first record at or after `time_ms`, as SQL does, capped at `end`.
@@ -192,14 +214,21 @@ std::string history_loss_text(HistoryLoss loss, const RewoundPartition& place, O
            std::string(kBackupHint);
 }
 
+/// `past` is the partition's cut at the rewind point, or null.
 Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
-                                  const client::RangeResponse* range, RewindPoint point) {
+                                  const client::RangeResponse* range,
+                                  const client::RangeResponse* past, RewindPoint point) {
     client::Cluster* const cluster = &rewind->cluster;
     const RewoundPartition place{topic->topic, range->partition_index, client::filter_of(*range)};
     const Offset start(range->first);
     const Offset end(range->end);
     Offset cut = point.offset;
-    if (point.time) {
+    RewoundPartition past_place = place;
+    const bool is_by_commit_time = past != nullptr && past->has_commit_times;
+    if (is_by_commit_time) {
+        past_place.cut = client::filter_of(*past);
+        cut = std::min(Offset(past->end), end);
+    } else if (point.time) {
         DLOG_CO_TRY_ASSIGN(cut, co_await first_at(cluster, &place, point.time->ms + 1, end));
     } else if (cut > end) {
         co_return reject(place.text() + " ends at offset " + std::to_string(end.value));
@@ -217,10 +246,12 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
         plan.add_earlier(one);
         return {};
     };
-    DLOG_CO_TRY(co_await read_records(rewind, &place, cut, end, add_later));
+    const Offset first_later =
+        is_by_commit_time ? std::clamp(stable_end_of(*past), start, cut) : cut;
+    DLOG_CO_TRY(co_await read_records(rewind, &place, first_later, end, add_later));
     rewind->memory_bytes_left -= plan.memory_bytes();
     if (plan.has_later_records()) {
-        DLOG_CO_TRY(co_await read_records(rewind, &place, start, cut, add_earlier));
+        DLOG_CO_TRY(co_await read_records(rewind, &past_place, start, cut, add_earlier));
     }
     // Check for gaps last, to also detect a compaction that ran during the reads.
     DLOG_CO_TRY(co_await find_gap(rewind, &place, start, cut, &plan));
@@ -233,6 +264,7 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     }
     std::vector<KeyChange> changes = plan.take_changes();
     if (changes.empty()) co_return {};
+    if (past != nullptr && !is_by_commit_time) topic->lacks_commit_times = true;
     if (changes.front().kind == KeyChange::Kind::kDelete) {
         if (plan.has_earlier_gap()) topic->trusts_lag = true;
         if (start > Offset(0)) topic->trusts_start = true;
@@ -378,12 +410,16 @@ Task<Result<void>> plan_rewind(Rewind* rewind, std::vector<std::string> topics, 
         DLOG_CO_TRY_ASSIGN(sizes[name], co_await add_rewind_topic(rewind, name, point));
     }
     const std::string fenced_id = rewind->is_dry ? "" : transactional_id_of(*rewind);
-    DLOG_CO_TRY_ASSIGN(const client::TopicRanges ranges,
-                       co_await settled_ranges(&rewind->cluster, std::move(sizes), fenced_id));
+    DLOG_CO_TRY_ASSIGN(const client::Cuts now,
+                       co_await settled_cuts(&rewind->cluster, sizes, fenced_id));
+    DLOG_CO_TRY_ASSIGN(const client::TopicRanges past,
+                       co_await past_cuts(&rewind->cluster, sizes, point, now.snapshot.time));
     for (TopicRewind& topic : rewind->topics) {
-        for (const client::RangeResponse& range : ranges.at(topic.topic)) {
+        for (const client::RangeResponse& range : now.ranges.at(topic.topic)) {
             if (point.partition && point.partition != range.partition_index) continue;
-            DLOG_CO_TRY(co_await plan_partition(rewind, &topic, &range, point));
+            const auto index = static_cast<std::size_t>(range.partition_index);
+            const auto* const then = past.empty() ? nullptr : &past.at(topic.topic).at(index);
+            DLOG_CO_TRY(co_await plan_partition(rewind, &topic, &range, then, point));
         }
     }
     rewind->planning_time = clock.now() - begin;
@@ -404,7 +440,7 @@ Task<Result<void>> write_rewind(Rewind* rewind) {
     for (const TopicRewind& topic : rewind->topics) {
         if (!topic.partitions.empty()) sizes[topic.topic] = topic.partitions.back().partition + 1;
     }
-    (void)co_await settled_ranges(&rewind->cluster, std::move(sizes), "");
+    (void)co_await settled_cuts(&rewind->cluster, std::move(sizes), "");
     co_return {};
 }
 

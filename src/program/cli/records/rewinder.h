@@ -17,10 +17,12 @@
 
 namespace dlog::cli {
 
-/// The point to rewind to: a record timestamp, or an offset in one partition, as in
+/// The point to rewind to: a time, like SQL's AT (TIMESTAMP), or an offset in one partition, like
 /// AT (VERSION).
 struct RewindPoint {
     std::optional<Timestamp> time;
+    /// Compares `time` with record timestamps, even where there are commit timestamps.
+    bool uses_record_time = false;
     Offset offset = kNoOffset;
     std::optional<std::int32_t> partition;  ///< Optional if the topic has one partition.
 };
@@ -39,6 +41,8 @@ struct TopicRewind {
     bool trusts_lag = false;
     /// True if a key to delete may have had a value before the log start offset.
     bool trusts_start = false;
+    /// True if the cluster has commit timestamps, but a changed partition has none of that time.
+    bool lacks_commit_times = false;
     /// False if the rewind point precedes the first record of every partition.
     bool had_records = false;
 };
