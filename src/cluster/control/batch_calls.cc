@@ -9,8 +9,7 @@
 #include "control/messages/batch_calls.h"
 #include "node/core.h"
 #include "peers/links.h"
-#include "port/spawn.h"
-#include "port/sync.h"
+#include "port/run_all.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
@@ -51,8 +50,8 @@ node::InternalAppended failed_batches_call(NodeId node, peers::CallError error) 
 }
 
 port::Task<void> append_called_batch(node::Core* core, LocalAppend append,
-                                     node::InternalAppend wanted, BatchesReply::BatchResult* result,
-                                     port::Gate::Hold /*hold*/) {
+                                     node::InternalAppend wanted,
+                                     BatchesReply::BatchResult* result) {
     node::InternalAppended done = co_await append(core, &wanted);
     *result = {.is_declined = done.is_declined,
                .error_code = done.error,
@@ -116,7 +115,7 @@ port::Task<std::optional<Buffer>> serve_batches_call(node::Core* core, Buffer re
                                 .is_owner = call->is_owner};
     BatchesReply reply;
     reply.results.resize(call->batches.size());
-    port::Gate appends;
+    std::vector<port::Task<void>> appends;
     for (std::size_t i = 0; i < call->batches.size(); ++i) {
         const BatchesCall::CalledBatch& one = call->batches[i];
         node::InternalAppend wanted{.caller = caller,
@@ -126,10 +125,9 @@ port::Task<std::optional<Buffer>> serve_batches_call(node::Core* core, Buffer re
                                     .batch = Buffer::copy_of(one.batch),
                                     .transactional_id = call->transactional_id,
                                     .above = HybridTime(one.above)};
-        core->ports.spawn.spawn(append_called_batch(core, append, std::move(wanted),
-                                                    &reply.results[i], appends.enter()));
+        appends.push_back(append_called_batch(core, append, std::move(wanted), &reply.results[i]));
     }
-    while (appends.held() > 0) co_await appends.left().wait();
+    co_await port::run_all(&core->ports.spawn, std::move(appends));
     co_return replicas::encode_body(std::move(reply));
 }
 

@@ -10,6 +10,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/commit_times.h"
+#include "port/run_all.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
@@ -27,13 +28,6 @@ namespace {
 constexpr Duration kBatchTimesTimeout = seconds(2);
 constexpr Duration kBatchTimesCallTimeout = milliseconds(500);
 constexpr Duration kBatchTimesRetryPause = milliseconds(20);
-
-/// Collects the responses of concurrent requests.
-struct BatchTimesPoll {
-    HybridTime latest;
-    bool is_complete = true;
-    port::Gate requests;
-};
 
 /// Runs on the partitions' core. A leader with a lease has every acknowledged batch.
 std::optional<HybridTime> latest_on_core(node::Core& owner, const std::vector<LogPlace>& places) {
@@ -79,15 +73,14 @@ Task<std::optional<HybridTime>> send_batch_times_call(node::Core* home, NodeId n
     co_return HybridTime(reply->latest);
 }
 
+/// Raises `latest` to the node's response, or resets it if there is none.
 Task<void> poll_batch_times(node::Core* home, NodeId node, std::vector<LogPlace> places,
-                            BatchTimesPoll* poll) {
-    const port::Gate::Hold hold = poll->requests.enter();
+                            std::optional<HybridTime>* latest) {
     auto request = node == home->config.node_id
                        ? latest_on_node(home, std::move(places))
                        : send_batch_times_call(home, node, std::move(places));
     const std::optional<HybridTime> time = co_await std::move(request);
-    poll->latest = std::max(poll->latest, time.value_or(HybridTime{}));
-    poll->is_complete = poll->is_complete && time.has_value();
+    *latest = time && *latest ? std::max(time, *latest) : std::nullopt;
 }
 
 Task<std::optional<HybridTime>> latest_at_leaders(node::Core* home, std::vector<LogPlace> places) {
@@ -97,12 +90,13 @@ Task<std::optional<HybridTime>> latest_at_leaders(node::Core* home, std::vector<
         if (!leaders[i]) co_return std::nullopt;
         by_node[*leaders[i]].push_back(places[i]);
     }
-    BatchTimesPoll poll;
+    std::optional<HybridTime> latest = HybridTime{};
+    std::vector<Task<void>> polls;
     for (auto& [node, share] : by_node) {
-        home->ports.spawn.spawn(poll_batch_times(home, node, std::move(share), &poll));
+        polls.push_back(poll_batch_times(home, node, std::move(share), &latest));
     }
-    while (poll.requests.held() > 0) co_await poll.requests.left().wait();
-    co_return poll.is_complete ? std::optional(poll.latest) : std::nullopt;
+    co_await port::run_all(&home->ports.spawn, std::move(polls));
+    co_return latest;
 }
 
 }  // namespace

@@ -9,9 +9,9 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/hybrid_clock.h"
+#include "port/run_all.h"
 #include "snapshots/messages/snapshot_calls.h"
 #include "snapshots/node_call.h"
-#include "snapshots/run_all.h"
 
 namespace dlog::snapshots {
 
@@ -53,7 +53,7 @@ Task<ClockReply> read_node_clock(node::Core* home, ClockCall call) {
     for (node::Core* const core : home->shared.cores) {
         reads.push_back(read_core_clock(home, core, call, &reply));
     }
-    co_await run_all(&home->ports.spawn, std::move(reads));
+    co_await port::run_all(&home->ports.spawn, std::move(reads));
     co_return reply;
 }
 
@@ -85,7 +85,7 @@ Task<PollResult> poll_nodes(node::Core* home, ClockCall call) {
         if (home->shared.cluster == nullptr || node == home->config.node_id) continue;
         polls.push_back(poll_node(home, node, call, &result));
     }
-    co_await run_all(&home->ports.spawn, std::move(polls));
+    co_await port::run_all(&home->ports.spawn, std::move(polls));
     co_return result;
 }
 

@@ -7,9 +7,9 @@
 #include "coordinators/transaction_calls.h"
 #include "node/core.h"
 #include "partition/hybrid_clock.h"
+#include "port/run_all.h"
 #include "snapshots/leader_cuts.h"
 #include "snapshots/node_call.h"
-#include "snapshots/run_all.h"
 #include "snapshots/snapshots.h"
 
 namespace dlog::snapshots {
@@ -70,7 +70,7 @@ Task<void> cut_missing(node::Core* home, const CutsRequest* request, CutResults*
     for (auto& [leader, share] : by_leader) {
         shares.push_back(cut_share(home, leader, request, std::move(share), results));
     }
-    co_await run_all(&home->ports.spawn, std::move(shares));
+    co_await port::run_all(&home->ports.spawn, std::move(shares));
 }
 
 /// The remedies for an error, from the mildest on.
@@ -85,7 +85,6 @@ Remedy remedy_for(const Error& error) {
         case kNotCovered:
             return Remedy::kNewSnapshot;
         case ErrorCode::kUnknownTopicOrPartition:
-        case ErrorCode::kCorruptMessage:
             return Remedy::kNone;
         default:
             return Remedy::kRetry;

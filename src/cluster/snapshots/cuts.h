@@ -19,7 +19,9 @@ struct CutsRequest {
     /// The caller checks privileges.
     std::vector<PartitionRef> partitions;
     /// May come from a client. Without one, or if its time is in the future, a new snapshot is
-    /// taken, which includes every write that was acknowledged or read before the call.
+    /// taken, which includes every write that was acknowledged or read before the call. Compare
+    /// the returned time: that of an earlier snapshot is in the future if only a failed node had
+    /// it.
     std::optional<Snapshot> snapshot = {};
     /// By default, a new snapshot has the time of the latest write, so that reads of an idle
     /// cluster write nothing. Set this if the time is shown or stored as a point in time.

@@ -11,11 +11,11 @@
 #include "node/cross_core.h"
 #include "node/errors.h"
 #include "partition/commit_times.h"
+#include "port/run_all.h"
 #include "port/time_slice.h"
 #include "snapshots/coverage.h"
 #include "snapshots/node_call.h"
 #include "snapshots/push.h"
-#include "snapshots/run_all.h"
 #include "snapshots/snapshots.h"
 
 namespace dlog::snapshots {
@@ -28,6 +28,9 @@ namespace {
 /// A push is repeated while its coordinator is unavailable, and while a marker is awaited, because
 /// the decision may have been lost in a failover.
 constexpr Duration kPushInterval = milliseconds(50);
+/// Every coordinator may look up every producer of a push, and its core does nothing else
+/// meanwhile.
+constexpr std::size_t kPushedProducersMax = 1024;
 
 std::string gap_text(const storage::CommitGap& gap) {
     constexpr std::int64_t kMillisecond = milliseconds(1).ns;
@@ -51,7 +54,8 @@ bool has_uncommitted_marker(const partition::Partition& log, const storage::Part
 }
 
 Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, NodeId self) {
-    // Readers then need no overlay, and the record count is known.
+    // This shows the same records, but readers need no overlay, and the record count is known. It
+    // depends on the end of the log, so two cuts at one timestamp may differ in this form.
     if (!cut.excluded.empty() && log.commit_times().has_only_open_transactions_from(cut.stable)) {
         cut.end = cut.stable;
         cut.excluded.clear();
@@ -73,8 +77,8 @@ struct CutSlot {
     /// Set while the cut is being determined.
     partition::PartitionPtr log = {};
     LeaderEpoch epoch = kNoEpoch;
-    /// A coordinator that the cut depends on did not respond to the last push.
-    bool lacks_coordinator = false;
+    /// The start of an excluded transaction whose coordinator did not respond to the last push.
+    std::optional<Offset> unconfirmed = {};
 };
 
 /// Runs the steps in the header for one request, on the partitions' core.
@@ -88,7 +92,10 @@ class CoreCutter {
   private:
     Task<void> advance(CutSlot* slot);
     Task<void> try_cut(CutSlot* slot);
-    /// Returns true if no excluded transaction can be visible. Adds the others to `doubtful_`.
+    /// Pushes some of `doubtful_`, and removes them from it.
+    Task<void> push_some();
+    /// Returns true if no excluded transaction can be visible. Adds those that may be to
+    /// `doubtful_`.
     bool are_exclusions_final(CutSlot& slot, const storage::PartitionCut& cut);
     void fail(CutSlot& slot, ErrorCode code, const std::string& problem);
     void fail(CutSlot& slot, partition::Error error);
@@ -104,7 +111,7 @@ Task<void> CoreCutter::run(std::vector<CutSlot> slots) {
     port::Clock& clock = owner_.ports.clock;
     std::vector<Task<void>> advances;
     for (CutSlot& slot : slots) advances.push_back(advance(&slot));
-    co_await run_all(&owner_.ports.spawn, std::move(advances));
+    co_await port::run_all(&owner_.ports.spawn, std::move(advances));
     port::TimeSlice slice;
     for (std::optional<Instant> next_push;;) {
         doubtful_.clear();
@@ -119,23 +126,31 @@ Task<void> CoreCutter::run(std::vector<CutSlot> slots) {
             (void)co_await slots.front().log->progress().wait_until(clock, *next_push);
             continue;
         }
-        if (!doubtful_.empty()) {
-            ++owner_.part<Snapshots>().counters().pushes;
-            for (const auto& [id, fate] :
-                 co_await push(&owner_, &snapshot_, doubtful_, deadline_)) {
-                fates_[id] = fate;
-            }
+        while (!doubtful_.empty()) {
+            co_await push_some();
+            co_await slice.yield_if_due(owner_.ports);
         }
         next_push = std::min(clock.now() + kPushInterval, deadline_);
     }
     for (CutSlot& slot : slots) {
-        if (slot.lacks_coordinator) {
+        if (slot.unconfirmed) {
             fail(slot, ErrorCode::kCoordinatorNotAvailable,
-                 "has a transaction whose coordinator is unavailable");
+                 "has a transaction from offset " + std::to_string(slot.unconfirmed->value) +
+                     " whose coordinator is unavailable");
         } else {
             fail(slot, ErrorCode::kRequestTimedOut, "lacks the marker of a committed transaction");
         }
     }
+}
+
+Task<void> CoreCutter::push_some() {
+    std::set<ProducerId> producers;
+    while (!doubtful_.empty() && producers.size() < kPushedProducersMax) {
+        producers.insert(doubtful_.extract(doubtful_.begin()));
+    }
+    ++owner_.part<Snapshots>().counters().pushes;
+    const auto fates = co_await push(&owner_, &snapshot_, std::move(producers), deadline_);
+    for (const auto& [id, fate] : fates) fates_[id] = fate;
 }
 
 Task<void> CoreCutter::advance(CutSlot* slot) {
@@ -171,7 +186,7 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
 }
 
 bool CoreCutter::are_exclusions_final(CutSlot& slot, const storage::PartitionCut& cut) {
-    slot.lacks_coordinator = false;
+    slot.unconfirmed.reset();
     // A copied transaction has no coordinator in this cluster, and ends at its marker.
     if (slot.log->config().is_copy) return true;
     bool are_final = true;
@@ -184,7 +199,7 @@ bool CoreCutter::are_exclusions_final(CutSlot& slot, const storage::PartitionCut
         const bool is_confirmed = snapshot_.unpolled_nodes.empty() || fate == Fate::kCommitted;
         if (is_confirmed && !slot.log->commit_times().is_open(excluded)) continue;
         doubtful_.insert(excluded.producer_id);
-        slot.lacks_coordinator = slot.lacks_coordinator || fate == Fate::kUnknown;
+        if (fate == Fate::kUnknown) slot.unconfirmed = excluded.first_offset;
         are_final = false;
     }
     return are_final;
@@ -199,7 +214,6 @@ void CoreCutter::fail(CutSlot& slot, partition::Error error) {
     const ErrorCode code = node::error_code_of(error);
     if (code == ErrorCode::kNotLeaderOrFollower) return fail(slot, code, "has no leader");
     if (code == ErrorCode::kRequestTimedOut) return fail(slot, code, "cannot reach a write quorum");
-    if (code == ErrorCode::kCorruptMessage) return fail(slot, code, "has a corrupt commit index");
     fail(slot, code, "cannot be read, because its leader's disk fails or is full");
 }
 
@@ -224,7 +238,7 @@ Task<std::vector<Result<Cut>>> cut_on_node(node::Core* home, const Snapshot* sna
             return cut_on_core(&there, snapshot, std::move(share.second), deadline);
         }));
     }
-    co_await run_all(&home->ports.spawn, std::move(cores));
+    co_await port::run_all(&home->ports.spawn, std::move(cores));
     co_return results;
 }
 

@@ -9,9 +9,9 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/commit_times.h"
+#include "port/run_all.h"
 #include "snapshots/coverage.h"
 #include "snapshots/node_call.h"
-#include "snapshots/run_all.h"
 
 namespace dlog::snapshots {
 
@@ -83,7 +83,7 @@ Task<PushReply> push_on_node(node::Core* home, PushCall call) {
         pushes.push_back(push_on_core(home, &home->other(topic->owner(number)),
                                       {topic->topic->id, PartitionId(number)}, &call, &reply));
     }
-    co_await run_all(&home->ports.spawn, std::move(pushes));
+    co_await port::run_all(&home->ports.spawn, std::move(pushes));
     co_return reply;
 }
 
@@ -114,7 +114,7 @@ Task<PushResults> send_pushes(node::Core* home, std::vector<coordinators::LogPla
     std::vector<Task<void>> sends;
     for (auto& [node, one] : calls)
         sends.push_back(send_push(home, node, std::move(one), &results));
-    co_await run_all(&home->ports.spawn, std::move(sends));
+    co_await port::run_all(&home->ports.spawn, std::move(sends));
     co_return results;
 }
 
@@ -149,7 +149,8 @@ Task<std::map<ProducerId, Fate>> push(node::Core* owner, const Snapshot* snapsho
                                       std::set<ProducerId> producers, Instant deadline) {
     std::map<ProducerId, Fate> fates;
     for (const ProducerId id : producers) fates[id] = Fate::kUnknown;
-    // The metadata may lag, so a missing topic does not prove that there is no coordinator.
+    // The metadata may lag, so a missing topic does not prove that there is no coordinator. Only
+    // the controller can tell. It creates the topic only if a copy has left a transaction open.
     if (owner->view->find(kTransactionsTopicName) == nullptr) {
         (void)co_await coordinators::ensure_transactions_topic(*owner);
     }

@@ -43,8 +43,8 @@ inline constexpr protocol::ErrorCode kInGap = protocol::ErrorCode::kSnapshotNotF
 inline constexpr protocol::ErrorCode kNotCovered = protocol::ErrorCode::kInconsistentVoterSet;
 
 struct Error {
-    /// `kInGap`, `kNotCovered`, kUnknownTopicOrPartition, kCorruptMessage, or the reason why a
-    /// leader or coordinator was unavailable.
+    /// `kInGap`, `kNotCovered`, kUnknownTopicOrPartition, or the reason why a leader or
+    /// coordinator was unavailable.
     protocol::ErrorCode code = protocol::ErrorCode::kNone;
     /// One sentence that names the partition, without a full stop.
     std::string message;
