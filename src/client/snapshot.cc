@@ -1,6 +1,7 @@
 #include "client/snapshot.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "base/result.h"
@@ -32,6 +33,15 @@ protocol::ListRangesRequest cuts_request(const TopicSizes& topics,
     return request;
 }
 
+/// Kafka's descriptions of these codes are about something else, so the error has only `message`.
+Error snapshot_error(protocol::ErrorCode code, std::string message) {
+    return {.kind = ErrorKind::kRefused, .code = code, .detail = std::move(message)};
+}
+
+bool needs_new_snapshot(protocol::ErrorCode code) {
+    return code == kSnapshotInGap || code == kSnapshotNotCovered;
+}
+
 /// Returns the time 0 and no ranges if the cluster assigns no timestamps.
 port::Task<Result<Cuts>> request_cuts(Cluster& cluster, protocol::ListRangesRequest request,
                                       std::optional<NodeId> broker, Instant deadline) {
@@ -47,11 +57,8 @@ port::Task<Result<Cuts>> request_cuts(Cluster& cluster, protocol::ListRangesRequ
     const Instant until = std::min(deadline, now + wait + kCutsResponseMargin);
     DLOG_CO_TRY_ASSIGN(auto response,
                        co_await connection->call(std::move(request), {.deadline = until}));
-    if (response->error_code == kSnapshotInGap || response->error_code == kSnapshotNotCovered) {
-        // Kafka's descriptions of these codes are about something else.
-        co_return unexpected(Error{.kind = ErrorKind::kRefused,
-                                   .code = response->error_code,
-                                   .detail = std::move(response->error_message)});
+    if (needs_new_snapshot(response->error_code)) {
+        co_return unexpected(snapshot_error(response->error_code, response->error_message));
     }
     if (response->error_code != protocol::ErrorCode::kNone) {
         co_return unexpected(broker_error(response->error_code, response->error_message));
@@ -79,8 +86,14 @@ port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
     for (int tries = 1; !snapshot || snapshot->time > HybridTime{}; ++tries) {
         auto cuts =
             co_await request_cuts(cluster, cuts_request(topics, snapshot), broker, deadline);
+        if (cuts && snapshot && cuts->snapshot.time != snapshot->time) {
+            co_return unexpected(snapshot_error(
+                kSnapshotNotCovered, "no reachable node's clock has reached the snapshot"));
+        }
         if (cuts && cuts->snapshot.time == HybridTime{}) break;
-        if (cuts || !cuts.error().is_retriable()) co_return cuts;
+        if (cuts) co_return cuts;
+        const bool takes_another = !snapshot && needs_new_snapshot(cuts.error().code);
+        if (!takes_another && !cuts.error().is_retriable()) co_return cuts;
         // A partition that was just added may be unknown for a moment.
         const bool is_absent = cuts.error().code == protocol::ErrorCode::kUnknownTopicOrPartition;
         if (is_absent && tries >= cluster.config().unknown_topic_tries) co_return cuts;
@@ -88,7 +101,7 @@ port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
         // The broker may be cut off from the rest of the cluster.
         const std::vector<NodeId> brokers = cluster.known_brokers();
         broker.reset();
-        if (cuts.error().kind == ErrorKind::kBroker && !brokers.empty()) {
+        if ((takes_another || cuts.error().kind == ErrorKind::kBroker) && !brokers.empty()) {
             broker = brokers[cluster.random().below(brokers.size())];
         }
     }

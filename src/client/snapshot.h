@@ -31,14 +31,14 @@ struct Cuts {
 };
 
 /// The broker errors for a timestamp that a crash has lost in some partition, and for a snapshot
-/// that may lack a write of its unpolled nodes. A new snapshot fails with neither.
+/// that may lack a write of its unpolled nodes, or whose time no reachable node has reached.
 inline constexpr protocol::ErrorCode kSnapshotInGap = protocol::ErrorCode::kSnapshotNotFound;
 inline constexpr protocol::ErrorCode kSnapshotNotCovered =
     protocol::ErrorCode::kInconsistentVoterSet;
 
-/// Returns the cuts at `snapshot`. Without one, or if its time is in the future, it takes a new
-/// snapshot, which includes every write that was acknowledged before the call. It never waits for
-/// an open transaction. The markers of the visible transactions are below the high watermarks.
+/// Returns the cuts at `snapshot`. Without one, it takes a new snapshot, which includes every write
+/// that was acknowledged before the call. It never waits for an open transaction. The markers of
+/// the visible transactions are below the high watermarks.
 ///
 /// A cluster below feature level 14 has no timestamps. The result then has the time 0, and ranges
 /// that end at the last stable offsets and divide no transaction.

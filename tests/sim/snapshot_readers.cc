@@ -90,8 +90,7 @@ Task<bool> StepSnapshotReader::read_once() {
     if (random_.chance(1, 3)) {
         co_await port::sleep_for(clients_.ports.clock, milliseconds(random_.between(0, 200)));
         const auto again = co_await cuts_at(cuts->snapshot);
-        // If the node with the greatest clock is down, the time is in the future for the others.
-        if (again && again->snapshot.time == cuts->snapshot.time) {
+        if (again) {
             const auto repeated = co_await read_tails(&*again);
             if (repeated && *repeated != *tails) {
                 clients_.history.fail("two reads at one snapshot differ");

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "contract/node.h"
+#include "contract/transaction_snapshot.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "schema/live.h"
@@ -56,11 +57,13 @@ InputCuts cuts_in_round(MaterializedView& view, const live::Round& round) {
     for (const TopicPtr& input : view.plan().inputs)
         (is_input_view(input) ? views : tables).push_back(input);
     CutsById cuts;
-    // Below feature level 14, engines cannot share a snapshot. Each one takes a later one.
-    const auto snapshot =
-        round.snapshot.time_ns == 0 ? std::nullopt : std::optional(round.snapshot);
-    if (!tables.empty())
-        add_cuts(cuts, tables, value_or_raise(log.ranges_at(tables, snapshot)).ranges);
+    if (!tables.empty()) {
+        // Below feature level 14, engines cannot share a snapshot. Each one takes a later one.
+        add_cuts(cuts, tables,
+                 round.snapshot.time_ns == 0
+                     ? value_or_raise(log.ranges_at(tables, std::nullopt)).ranges
+                     : value_or_raise(contract::exact_cuts_at(log, tables, round.snapshot)));
+    }
     if (!views.empty()) add_cuts(cuts, views, value_or_raise(log.ranges(views)));
     for (const TopicPtr& input : views) {
         contract::OffsetRange& cut = cuts.at(input->id).at(0);

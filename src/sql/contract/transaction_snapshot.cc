@@ -9,13 +9,19 @@
 
 namespace dlog::contract {
 
+Result<TopicCuts> exact_cuts_at(Log& log, std::span<const TopicPtr> topics,
+                                const Snapshot& snapshot) {
+    DLOG_TRY_ASSIGN(SnapshotRanges found, log.ranges_at(topics, snapshot));
+    if (found.snapshot.time_ns == snapshot.time_ns) return std::move(found.ranges);
+    return fail(sqlstate::kSerializationFailure,
+                "could not serialize access: the snapshot depends on a node that has failed",
+                "Run the transaction again.");
+}
+
 Result<TopicCuts> TransactionSnapshot::cut(std::span<const TopicPtr> topics, SnapshotKind kind) {
     const std::lock_guard lock(mutex_);
     if (kind == SnapshotKind::kLatest) return untimed_.latest(topics);
-    if (has_timestamp()) {
-        DLOG_TRY_ASSIGN(SnapshotRanges found, log_.ranges_at(topics, snapshot_));
-        return std::move(found.ranges);
-    }
+    if (has_timestamp()) return exact_cuts_at(log_, topics, *snapshot_);
     const bool is_first = early_topics_.empty();
     if (is_first && kind == SnapshotKind::kLasting) {
         if (!snapshot_) {
@@ -75,10 +81,16 @@ Result<std::optional<std::vector<OffsetRange>>> TransactionSnapshot::cut_at(cons
     if (!has_timestamp()) return std::nullopt;
     // The timestamp 0 would request no cut.
     const Snapshot past{.time_ns = std::max<std::int64_t>(time_ns, 1)};
-    DLOG_TRY_ASSIGN(SnapshotRanges found,
-                    log_.ranges_at({&topic, 1}, time_ns < snapshot_->time_ns ? past : *snapshot_));
-    std::vector<OffsetRange>& cuts = found.ranges.at(0);
-    if (!std::ranges::all_of(cuts, &OffsetRange::has_commit_times)) return std::nullopt;
+    const Snapshot& at = time_ns < snapshot_->time_ns ? past : *snapshot_;
+    DLOG_TRY_ASSIGN(TopicCuts found, exact_cuts_at(log_, {&topic, 1}, at));
+    std::vector<OffsetRange>& cuts = found.at(0);
+    // Records without commit times precede all that have one, also those of other partitions.
+    const auto shows_commit = [](const OffsetRange& cut) {
+        return cut.has_commit_times && cut.first < cut.end;
+    };
+    if (!std::ranges::all_of(cuts, &OffsetRange::has_commit_times) &&
+        std::ranges::none_of(cuts, shows_commit))
+        return std::nullopt;
     return std::move(cuts);
 }
 

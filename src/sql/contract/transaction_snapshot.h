@@ -20,6 +20,11 @@
 
 namespace dlog::contract {
 
+/// Returns the cuts at exactly `snapshot`. Fails with 40001 where `Log::ranges_at` would lower it,
+/// which happens if only a node that has since failed had reached its timestamp.
+[[nodiscard]] Result<TopicCuts> exact_cuts_at(Log& log, std::span<const TopicPtr> topics,
+                                              const Snapshot& snapshot);
+
 enum class SnapshotKind : std::uint8_t {
     kLasting,
     kStatement,

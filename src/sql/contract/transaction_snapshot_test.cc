@@ -59,6 +59,22 @@ TEST_CASE_FIXTURE(ThreeTables, "a late table makes a snapshot stale if an early 
     CHECK(!snapshot.is_stale());
 }
 
+TEST_CASE("a snapshot that the log replaces by another fails") {
+    struct ForgetfulLog : TestingLog {
+        Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
+                                         const std::optional<Snapshot>& /*snapshot*/) override {
+            return TestingLog::ranges_at(topics, std::nullopt);
+        }
+    } log;
+    log.add_topic({.name = "a"});
+    const TopicPtr topic = *log.find("a");
+    TransactionSnapshot snapshot(log);
+    REQUIRE(snapshot.fix());
+    log.append("a", 0, "later");
+    CHECK(snapshot.cut({&topic, 1}, SnapshotKind::kLasting).error().sqlstate == "40001");
+    CHECK(snapshot.cut_at(topic, INT64_MAX).error().sqlstate == "40001");
+}
+
 TEST_CASE_FIXTURE(ThreeTables, "time travel never goes beyond the snapshot") {
     const TopicPtr topic = *log.find("a");
     log.append("a", 0, "first");
@@ -71,6 +87,24 @@ TEST_CASE_FIXTURE(ThreeTables, "time travel never goes beyond the snapshot") {
     CHECK(snapshot.cut_at(topic, INT64_MAX)->value().at(0).end == 2);
     log.mark_copied("a");
     CHECK(!*snapshot.cut_at(topic, then));
+}
+
+TEST_CASE("a partition without writes since the upgrade does not disable commit times") {
+    struct UpgradedLog : TestingLog {
+        Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
+                                         const std::optional<Snapshot>& snapshot) override {
+            auto found = TestingLog::ranges_at(topics, snapshot);
+            for (auto& cuts : found->ranges) cuts.at(0).has_commit_times = false;
+            return found;
+        }
+    } log;
+    log.add_topic({.name = "t", .partition_count = 2});
+    log.append("t", 0, "old");
+    const std::int64_t before = log.now_ns();
+    log.append("t", 1, "new");
+    TransactionSnapshot snapshot(log);
+    CHECK(!*snapshot.cut_at(*log.find("t"), before));
+    CHECK(*snapshot.cut_at(*log.find("t"), log.now_ns()));
 }
 
 TEST_CASE_FIXTURE(ThreeTables, "without timestamps, a lasting snapshot covers all keyed tables") {
