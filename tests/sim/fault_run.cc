@@ -39,6 +39,12 @@ RunResult FaultRun::run() {
     for (std::uint64_t round = 0; round < rounds && level_.history.failures().empty(); ++round) {
         world_.run_for(
             milliseconds(level_.random.between(level_.quiet_min.ms(), level_.quiet_max.ms())));
+        // The first faults hit the old programs, and the later ones hit the upgrade.
+        if (round > 0 && level_.awaits_restarts()) {
+            heal();
+            restart_in_turn();
+            world_.run_for(milliseconds(level_.random.between(0, level_.quiet_max.ms())));
+        }
         disturb();
     }
     converge();

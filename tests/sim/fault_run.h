@@ -58,6 +58,8 @@ class Level {
     virtual void stop_writing() = 0;
     /// All that was written is acknowledged.
     [[nodiscard]] virtual bool is_quiet() const = 0;
+    /// True if the run checks little until each node has restarted with the new program.
+    [[nodiscard]] virtual bool awaits_restarts() const { return false; }
     /// After every event.
     virtual void check() {}
     /// Everything is read whole and checked, on nodes that are ready.

@@ -259,6 +259,7 @@ class NodeLevel final : public Level {
             nodes_[at]->boot([this, config, canary = options.canary](sim::Host& host) mutable {
                 const bool is_restarted = host.life() > 1 && clients_->may_upgrade;
                 const bool is_old = !clients_->is_upgraded && !is_restarted;
+                if (!is_old) new_programs_.insert(&host);
                 config.feature_level = is_old ? old_level() : metadata::kLatestFeatureLevel;
                 return std::make_unique<BrokerProgram>(host, config, canary,
                                                        times_ ? &*times_ : nullptr);
@@ -303,6 +304,9 @@ class NodeLevel final : public Level {
 
     void stop_writing() override { clients_->is_producing = false; }
     [[nodiscard]] bool is_quiet() const override { return clients_->busy_producers == 0; }
+    [[nodiscard]] bool awaits_restarts() const override {
+        return applications_ && clients_->may_upgrade && new_programs_.size() < nodes_.size();
+    }
 
     void begin_readings() override {
         clients_->readings_missing =
@@ -485,6 +489,7 @@ class NodeLevel final : public Level {
     std::vector<GroupPlan> groups_made_;
     StepHistory steps_{history};
     std::optional<ApplicationsPlan> applications_;
+    std::set<const sim::Host*> new_programs_;
     std::optional<TimeHistory> times_;
     CounterHistory counter_history_{history};
     std::optional<CountersPlan> counters_;

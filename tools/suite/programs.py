@@ -260,7 +260,9 @@ def canary(name: str) -> Outcome:
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
               "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "push", "hasty"]}
     level = next((level for level, names in levels.items() if name in names), "node")
-    words = ["--seeds", 0, 100, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
+    # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
+    count = 400 if name in ("early", "poll", "push", "hasty") else 100
+    words = ["--seeds", 0, count, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
     code, output = execute([program, *words], 600)
     if code == 0 and "the canary was caught" in output:
         return Outcome(1)
