@@ -146,4 +146,5 @@ nav:
           - decisions/0041-snapshots.md
           - decisions/0042-copies-at-a-snapshot.md
           - decisions/0043-column-ids.md
+          - decisions/0044-versioned-catalog.md
   - FAQ: faq.md

@@ -62,8 +62,11 @@ inline constexpr std::int16_t kSqlOwnersLevel = 13;
 /// Adds timestamps: commit indexes, clock files, and commit timestamps in transaction markers.
 inline constexpr std::int16_t kCommitTimesLevel = 14;
 
+/// Adds the versioned catalog: definition versions, atomic DDL, and renamed and hidden topics.
+inline constexpr std::int16_t kCatalogLevel = 15;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 14;
+inline constexpr std::int16_t kLatestFeatureLevel = 15;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.
