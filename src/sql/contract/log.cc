@@ -8,6 +8,27 @@
 #include "base/trim.h"
 
 namespace dlog::contract {
+namespace {
+
+constexpr const char* kOutdatedDetail = "The statement was bound to an outdated definition.";
+
+std::unexpected<Error> no_catalog() {
+    return fail(sqlstate::kFeatureNotSupported, "this log has no versioned catalog");
+}
+
+}  // namespace
+
+Error outdated_definition(std::string_view topic) {
+    return {.sqlstate = sqlstate::kSerializationFailure,
+            .message = "could not serialize access: another transaction has altered or dropped \"" +
+                       std::string(topic) + '"',
+            .detail = kOutdatedDetail,
+            .hint = "Run the transaction again."};
+}
+
+bool is_outdated_definition(const Error& error) {
+    return error.sqlstate == sqlstate::kSerializationFailure && error.detail == kOutdatedDetail;
+}
 
 Topic changed_topic(Topic topic, const TopicChange& change) {
     if (change.fields) {
@@ -36,6 +57,22 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
 
 Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
     return fail(sqlstate::kFeatureNotSupported, "this log cannot detect concurrent writes");
+}
+
+Result<void> Writer::change_catalog(std::vector<CatalogChange> /*changes*/) {
+    return no_catalog();
+}
+
+Result<TopicPtr> Log::create_hidden(NewTopic /*topic*/) {
+    return no_catalog();
+}
+
+Result<TopicPtr> Log::find_at(std::string_view name, std::int64_t /*time_ns*/) {
+    return find(name);
+}
+
+Result<std::vector<TopicPtr>> Log::dropped_topics() {
+    return std::vector<TopicPtr>();
 }
 
 Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {

@@ -115,24 +115,6 @@ struct TopicEnds {
     std::vector<std::int64_t> ends;
 };
 
-/// The writes of one transaction. Destroying the writer without a commit aborts them.
-class Writer {
-  public:
-    virtual ~Writer() = default;
-    /// May block on backpressure, because large writes are sent before the commit.
-    [[nodiscard]] virtual Result<void> add(std::vector<NewRecord> records) = 0;
-    /// On success, all records are visible to every reader. On error, none are.
-    [[nodiscard]] virtual Result<void> commit() = 0;
-    /// Like `commit`, but fails with 40001 if other writers have appended records, committed or
-    /// not, past these end offsets. The check runs after this writer's records are in the log, so
-    /// at least one of two concurrent commits detects the other. Pass a snapshot's stable ends, so
-    /// that its excluded transactions count as changes.
-    [[nodiscard]] virtual Result<void> commit_if_unchanged(std::span<const TopicEnds> read);
-    /// Returns where a successful commit put the records. A topic is omitted unless the offsets
-    /// are known in all its partitions, and the caller must then read the records back.
-    [[nodiscard]] virtual std::span<const Appended> appended() const { return {}; }
-};
-
 struct NewTopic {
     std::string name;
     std::vector<Field> fields;
@@ -152,6 +134,56 @@ struct TopicChange {
 /// Returns the topic as it is after the change.
 [[nodiscard]] Topic changed_topic(Topic topic, const TopicChange& change);
 
+/// Everything that one transaction changes in the definition of one topic.
+struct CatalogChange {
+    enum class Removal : std::int8_t {
+        kNone,
+        kDrop,   ///< hides the topic, and keeps it for its history period
+        kPurge,  ///< deletes a visible or hidden topic
+    };
+
+    /// Gives the id, the `address()` and the expected version.
+    TopicPtr topic;
+    /// Renames a visible topic, or shows a hidden one (CREATE and UNDROP). Another change of the
+    /// same commit may free the name.
+    std::optional<std::string> name = {};
+    TopicChange alteration = {};
+    std::optional<std::string> owner = {};
+    /// TRUNCATE: replaces `Topic::start_offsets`, unless it is empty.
+    std::vector<std::int64_t> start_offsets = {};
+    /// If it is set, the fields above are empty, except for `topic`.
+    Removal removal = Removal::kNone;
+};
+
+/// The error 40001 for a cut, write or change whose `Topic::version` or id is no longer current.
+/// After it and `Log::forget_topics`, `Log::find` returns the newer definition.
+[[nodiscard]] Error outdated_definition(std::string_view topic);
+/// Looks only at the SQLSTATE and the detail, so that the error may cross processes.
+[[nodiscard]] bool is_outdated_definition(const Error& error);
+
+/// The writes of one transaction. Destroying the writer without a commit aborts them.
+class Writer {
+  public:
+    virtual ~Writer() = default;
+    /// May block on backpressure, because large writes are sent before the commit.
+    [[nodiscard]] virtual Result<void> add(std::vector<NewRecord> records) = 0;
+    /// Makes the commit apply these changes, at most one per topic, atomically with the records, of
+    /// which there may be none. Call it once, after the last `add`. Requires `Log::has_catalog`.
+    /// This call or the commit fails with 42P07 if a name is taken, or with `outdated_definition`.
+    /// After the commit, `Log::find` returns the new definitions.
+    [[nodiscard]] virtual Result<void> change_catalog(std::vector<CatalogChange> changes);
+    /// On success, all records are visible to every reader. On error, none are.
+    [[nodiscard]] virtual Result<void> commit() = 0;
+    /// Like `commit`, but fails with 40001 if other writers have appended records, committed or
+    /// not, past these end offsets. The check runs after this writer's records are in the log, so
+    /// at least one of two concurrent commits detects the other. Pass a snapshot's stable ends, so
+    /// that its excluded transactions count as changes.
+    [[nodiscard]] virtual Result<void> commit_if_unchanged(std::span<const TopicEnds> read);
+    /// Returns where a successful commit put the records. A topic is omitted unless the offsets
+    /// are known in all its partitions, and the caller must then read the records back.
+    [[nodiscard]] virtual std::span<const Appended> appended() const { return {}; }
+};
+
 class Locks;
 class Node;
 
@@ -160,6 +192,11 @@ enum class Privilege : std::int8_t { kDescribe, kRead, kWrite, kAlter, kSession 
 
 /// The log as seen by one user. Privileges are enforced here (42501), so no statement can bypass
 /// them. Thread-safe; calls block.
+///
+/// Calls refer to a topic by `Topic::address()`. With `has_catalog`, cuts and commits fail with
+/// `outdated_definition` unless the given `Topic` has the current id and version, or `kAnyVersion`.
+/// A cut starts at the `start_offsets` of the given `Topic`, so an earlier definition reads the
+/// rows that a later TRUNCATE has removed.
 class Log {
   public:
     virtual ~Log() = default;
@@ -168,6 +205,13 @@ class Log {
     [[nodiscard]] virtual Result<std::vector<TopicPtr>> topics() = 0;
     /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<TopicPtr> find(std::string_view name) = 0;
+
+    /// Like `find`, at a commit timestamp. If the definition has changed since, the result has
+    /// `kAnyVersion`. Fails with 72000 if the definition of that time is no longer kept.
+    [[nodiscard]] virtual Result<TopicPtr> find_at(std::string_view name, std::int64_t time_ns);
+    /// Returns the dropped topics that the user may restore, under their last names. `defined_ns`
+    /// is the time of the drop.
+    [[nodiscard]] virtual Result<std::vector<TopicPtr>> dropped_topics();
 
     /// Returns the cut of each partition of each topic, in a new snapshot that includes every write
     /// that was acknowledged before the call. It is cheaper than `ranges_at`, but has no timestamp,
@@ -207,6 +251,13 @@ class Log {
     /// Returns an empty lock set for a new transaction, without contacting the node. Null if this
     /// log has no locks, in which case conflicting commits fail.
     [[nodiscard]] virtual std::shared_ptr<Locks> begin_locks() { return nullptr; }
+    /// Whether the feature level allows `Writer::change_catalog` and `create_hidden`.
+    [[nodiscard]] virtual Result<bool> has_catalog() { return false; }
+    /// Creates a topic that accepts records, but that no listing shows until a `CatalogChange`
+    /// names it. Privileges are checked for `topic.name`, which may be in use. The result has that
+    /// name and a `log_name`. `drop` deletes the topic, and so does the log if it is abandoned.
+    [[nodiscard]] virtual Result<TopicPtr> create_hidden(NewTopic topic);
+    // These take effect immediately, outside any transaction.
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;
     [[nodiscard]] virtual Result<void> drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> alter(const TopicPtr& topic, TopicChange change) = 0;
@@ -218,6 +269,8 @@ class Log {
     [[nodiscard]] virtual Result<void> check_create(const NewTopic& topic) = 0;
     [[nodiscard]] virtual Result<void> check_drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> check_alter(const TopicPtr& topic, TopicChange change) = 0;
+    /// Checks the privileges for a new name or owner, but not whether the name is free.
+    [[nodiscard]] virtual Result<void> check_change(const CatalogChange& /*change*/) { return {}; }
     /// Invalidates cached topic metadata, so that `find` returns fresh results.
     virtual void forget_topics() {}
     /// Whether the feature level allows `Field::member_clause` and `Topic::dropped`.

@@ -60,6 +60,9 @@ struct Live {
     bool operator==(const Live&) const = default;
 };
 
+/// A value of `Topic::version` that the log does not check.
+constexpr std::int64_t kAnyVersion = -1;
+
 struct Topic {
     std::string name;
     std::int32_t partition_count = 1;
@@ -106,7 +109,21 @@ struct Topic {
     /// records that compaction has removed.
     std::int64_t cleanup_generation = 0;
     DroppedColumns dropped = {};
+    /// Every change of the definition raises it (docs/decisions/0044-versioned-catalog.md).
+    std::int64_t version = 0;
+    /// The commit timestamp of that change, in nanoseconds since 1970. 0 if it is unknown.
+    std::int64_t defined_ns = 0;
+    /// A user name. Empty if the topic is older than the versioned catalog.
+    std::string owner = {};
+    /// The offset in each partition before which TRUNCATE has removed the rows. May be shorter than
+    /// the partition count.
+    std::vector<std::int64_t> start_offsets = {};
+    /// The topic's present name in the log, if that is not `name`: the topic is hidden, the
+    /// definition is an earlier one, or a transaction is renaming it.
+    std::string log_name = {};
 
+    /// The name by which requests to the log refer to the topic.
+    [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }
     /// The id under which live queries store their read position in this topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
     [[nodiscard]] bool is_live() const { return !live.query.empty(); }
