@@ -135,13 +135,6 @@ port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
     return list_untorn(cluster, std::move(topics), Isolation::kReadCommitted, deadline);
 }
 
-port::Task<Result<TopicRanges>> list_ranges_of(Cluster& cluster, TopicSizes topics,
-                                               std::int32_t partition, Instant deadline) {
-    co_return co_await query_ranges(
-        cluster, {.topics = topics, .only_partition = static_cast<std::size_t>(partition)},
-        deadline);
-}
-
 port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster, TopicSizes topics,
                                                     Instant deadline) {
     return list_untorn(cluster, std::move(topics), Isolation::kReadUncommitted, deadline);

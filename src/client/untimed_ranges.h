@@ -2,7 +2,6 @@
 /// level 14, where `list_cuts` (snapshot.h) falls back to it.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -16,12 +15,6 @@ namespace dlog::client {
 /// cannot be distinguished.)
 [[nodiscard]] port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
                                                           Instant deadline);
-
-/// Like `list_ranges`, but queries only the partitions with this number, and leaves the other
-/// entries empty. It does not wait for transactions.
-[[nodiscard]] port::Task<Result<TopicRanges>> list_ranges_of(Cluster& cluster, TopicSizes topics,
-                                                             std::int32_t partition,
-                                                             Instant deadline);
 
 /// Like `list_ranges`, but each `end` is the high watermark. An open transaction therefore hides no
 /// other records, and a transaction's markers are inside all ranges or none.

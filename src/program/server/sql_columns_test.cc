@@ -130,6 +130,22 @@ bool is(const FromNode& told) {
     return std::holds_alternative<Message>(told.message);
 }
 
+TEST_CASE("background reads take a snapshot only if they request one") {
+    ColumnNode node;
+    ipc::FindRanges request;
+    request.topics = {"t"};
+    request.ids = {node.create("t", {{"columns", "always"}})};
+    node.wait(10);
+    for (const bool needs_snapshot : {false, true}) {
+        request.needs_snapshot = needs_snapshot;
+        const FromNode response = node.ask_log(request);
+        const auto& list = std::get<ipc::RangeList>(response.message);
+        CHECK((list.snapshot_time > 0) == needs_snapshot);
+        CHECK(list.topics.at(0).partitions.at(0).end == 4);
+        CHECK(list.topics.at(0).partitions.at(0).has_commit_times);
+    }
+}
+
 TEST_CASE("an engine runs without sessions as long as a topic always has column files") {
     ColumnNode node;
     node.create("t", {{"schema", "id BIGINT"}});

@@ -1,5 +1,4 @@
 #include "supervisor/engine_lane.h"
-#include "supervisor/shared_services.h"
 
 #include <algorithm>
 #include <string_view>
@@ -17,6 +16,7 @@
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_session.h"
 #include "supervisor/privileges.h"
+#include "supervisor/shared_services.h"
 
 namespace dlog::supervisor {
 

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "metadata/features.h"
 #include "snapshots/cuts.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
@@ -22,6 +23,8 @@ namespace {
 
 /// How long a statement waits for the leaders of its partitions.
 constexpr Duration kCutsTimeout = seconds(30);
+/// Far more than a cluster has. Each RPC repeats the list, which a statement can supply.
+constexpr std::size_t kSnapshotNodesMax = 1024;
 
 /// Fails unless the user may read the topics, and they are still those that the engine knows.
 contract::Result<std::vector<const node::TopicView*>> requested_topics(
@@ -63,28 +66,37 @@ contract::Error cuts_error(const NodeLog& log, snapshots::Error error) {
                 .detail = "It was waiting to retry after: " + error.message};
     }
     if (error.code == snapshots::kInGap) {
-        return {.sqlstate = sqlstate::kSnapshotTooOld, .message = std::move(error.message)};
+        return {.sqlstate = sqlstate::kSnapshotTooOld,
+                .message = std::move(error.message),
+                .hint =
+                    "Other partitions may have lost a longer period. For an approximate state "
+                    "at that time, SET time_travel_by = record_time."};
     }
     if (error.code == snapshots::kNotCovered) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "could not serialize access: " + error.message,
                 .hint = "Run the transaction again."};
     }
-    if (error.code == protocol::ErrorCode::kUnknownTopicOrPartition ||
-        error.code == protocol::ErrorCode::kCorruptMessage) {
-        const bool is_corrupt = error.code == protocol::ErrorCode::kCorruptMessage;
-        return {.sqlstate = is_corrupt ? sqlstate::kDataCorrupted : sqlstate::kUndefinedTable,
-                .message = std::move(error.message)};
+    if (error.code == protocol::ErrorCode::kUnknownTopicOrPartition) {
+        return {.sqlstate = sqlstate::kUndefinedTable, .message = std::move(error.message)};
     }
+    const bool lacks_coordinator = error.code == protocol::ErrorCode::kCoordinatorNotAvailable;
     return {.sqlstate = sqlstate::kCannotConnectNow,
             .message = "cannot take a snapshot: " + error.message,
-            .hint = "See dlog cluster status."};
+            .hint = lacks_coordinator
+                        ? "A partition of __transaction_state has no leader: see dlog cluster "
+                          "status. If its replicas are lost, use dlog txn abort --start-offset."
+                        : "See dlog cluster status."};
 }
 
 }  // namespace
 
 port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
                                                                    const ipc::FindRanges* request) {
+    if (request->unpolled_nodes.size() > kSnapshotNodesMax) {
+        co_return contract::fail(sqlstate::kProgramLimitExceeded,
+                                 "the snapshot names too many unreachable nodes");
+    }
     node::Core& core = log->core();
     // The topics point into this metadata.
     const node::MetadataPtr view = core.view;
@@ -115,7 +127,8 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
         co_return std::unexpected(cuts_error(*log, std::move(found).error()));
     }
     if (found->snapshot.time == HybridTime{}) {
-        co_return co_await find_untimed_ranges(log, topics, request->partition);
+        co_return co_await find_untimed_ranges(log, topics, request->partition,
+                                               UntimedUse::kSnapshot);
     }
     DLOG_ASSERT(found->cuts.size() == count, found->cuts.size(), count);
     contract::SnapshotRanges cuts;
@@ -130,6 +143,17 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
         }
     }
     co_return cuts;
+}
+
+port::Task<contract::Result<contract::SnapshotRanges>> find_background_ranges(
+    NodeLog* log, const ipc::FindRanges* request) {
+    const node::MetadataPtr view = log->core().view;
+    if (request->needs_snapshot || view->state().feature_level() < metadata::kCommitTimesLevel) {
+        co_return co_await find_ranges(log, request);
+    }
+    DLOG_CO_TRY_ASSIGN(const auto topics, requested_topics(*log, *request));
+    co_return co_await find_untimed_ranges(log, topics, request->partition,
+                                           UntimedUse::kBackground);
 }
 
 }  // namespace dlog::supervisor

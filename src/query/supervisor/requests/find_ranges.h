@@ -14,4 +14,10 @@ namespace dlog::supervisor {
 [[nodiscard]] port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(
     NodeLog* log, const ipc::FindRanges* request);
 
+/// Serves the maintenance session. Row stores and column files follow each partition's stable end
+/// periodically, and a snapshot would poll all nodes and renew read leases each time. So only
+/// `ranges_at` takes one there.
+[[nodiscard]] port::Task<contract::Result<contract::SnapshotRanges>> find_background_ranges(
+    NodeLog* log, const ipc::FindRanges* request);
+
 }  // namespace dlog::supervisor

@@ -141,7 +141,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckPrivilege request
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindRanges question) {
-    const auto cuts = co_await find_ranges(&log_, &question);
+    const auto find = session_ == ipc::kMaintenanceSession ? find_background_ranges : find_ranges;
+    const auto cuts = co_await find(&log_, &question);
     if (!cuts) co_return fail(call, cuts.error());
     committer_.observed().observe(core_.id(), HybridTime(cuts->snapshot.time_ns));
     tell(call, ipc::to_message(*cuts));

@@ -10,7 +10,8 @@
 namespace dlog::supervisor {
 
 port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
-    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition) {
+    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition,
+    UntimedUse use) {
     client::TopicSizes sizes;
     for (const node::TopicView* const topic : topics) {
         sizes[topic->topic->name] = topic->partition_count();
@@ -20,9 +21,11 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const Instant deadline = cluster.default_deadline();
-    const auto found = co_await (
-        partition < 0 ? client::list_ranges(cluster, std::move(sizes), deadline)
-                      : client::list_ranges_of(cluster, std::move(sizes), partition, deadline));
+    client::RangesQuery query{.topics = sizes};
+    if (partition >= 0) query.only_partition = static_cast<std::size_t>(partition);
+    const auto found = co_await (use == UntimedUse::kSnapshot && partition < 0
+                                     ? client::list_ranges(cluster, sizes, deadline)
+                                     : client::query_ranges(cluster, query, deadline));
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     contract::SnapshotRanges cuts;
     for (const node::TopicView* const topic : topics) {
@@ -45,7 +48,7 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
                               .epoch = range.epoch,
                               .is_remote = !is_led_here,
                               .compacted_end = range.compacted_end,
-                              .has_commit_times = false});
+                              .has_commit_times = use == UntimedUse::kBackground});
             if (range.record_count >= 0) ranges.back().record_count = range.record_count;
         }
     }

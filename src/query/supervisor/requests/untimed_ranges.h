@@ -1,4 +1,4 @@
-/// Serves feature levels below 14, at which a snapshot has no timestamp.
+/// Ranges up to the last stable offsets, which involve only the partitions' leaders.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,14 @@
 
 namespace dlog::supervisor {
 
-/// Returns ranges that end at the last stable offsets and divide no transaction. A negative
-/// `partition` means all partitions.
+enum class UntimedUse : std::uint8_t {
+    kSnapshot,    ///< Serves feature levels below 14. The ranges divide no transaction.
+    kBackground,  ///< From level 14 on. Each partition is independent of the others.
+};
+
+/// A negative `partition` means all partitions.
 [[nodiscard]] port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
-    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition);
+    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition,
+    UntimedUse use);
 
 }  // namespace dlog::supervisor
