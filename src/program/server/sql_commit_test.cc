@@ -21,6 +21,7 @@
 #include "metadata/features.h"
 #include "node/engine_directories.h"
 #include "partition/commit_times.h"
+#include "partition/hybrid_clock.h"
 #include "protocol/messages/list_transactions.h"
 #include "sim/run_task.h"
 #include "supervisor/commits/committer.h"
@@ -252,6 +253,35 @@ TEST_CASE("a commit is stamped above what its node has read, whichever node lead
         CHECK(commit.appended.runs.size() == 1);
         CHECK(has_passed(read, number));
         CHECK(cluster.observed.latest() > read);
+    }
+}
+
+TEST_CASE("a commit is observed although its coordinator is on another node") {
+    for (std::uint64_t seed = 1;; ++seed) {
+        REQUIRE(seed < 10);
+        CommitterCluster cluster(seed, {{"transaction.state.log.num.partitions", "1"},
+                                        {"transaction.state.log.replication.factor", "1"}});
+        if (!cluster.producers_on(1).empty()) continue;
+        cluster.create("u", 3);
+        CommitterCluster::Partitions local;
+        for (const std::string name : {"t", "u"}) {
+            const node::TopicView& topic = *cluster.core().view->find(std::string_view(name));
+            for (const std::int32_t number : {0, 1, 2}) {
+                node::Core& owner = cluster.core().other(topic.owner(number));
+                if (owner.shard.find(topic.topic->id, PartitionId(number))->leadership().is_here)
+                    local.emplace_back(name, number);
+            }
+        }
+        REQUIRE(local.size() > 1);
+        // The commit timestamp is then far above the batches.
+        const HybridTime ahead = cluster.observed.latest() + seconds(60).ns;
+        for (const std::int32_t node : {2, 3}) {
+            for (node::Core* const core : cluster.nodes.program(node).node->cores())
+                core->shard.hybrid_clock().observe(ahead);
+        }
+        REQUIRE(cluster.finish(cluster.start("row", local)) == "done");
+        CHECK(cluster.observed.latest() > ahead);
+        return;
     }
 }
 

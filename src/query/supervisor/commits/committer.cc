@@ -103,6 +103,7 @@ port::Task<Committer::Committed> Committer::commit_batch(CommitContext* context,
     if (!coordination::transaction::is_exhausted(producer.epoch)) idempotent_.push_back(producer);
     if (!done) co_return std::unexpected(std::move(done).error().error);
     ++batch_commits_;
+    if (!batch.span.time) co_await observe_snapshot(context, &observed_);
     const WrittenSpans written = {{batch.destination, batch.span}};
     if (batch.span.is_keyed && !batch.span.is_stable &&
         !co_await snapshots::are_snapshots_enabled(&context->core())) {

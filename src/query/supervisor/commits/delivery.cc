@@ -14,6 +14,7 @@
 #include "control/batch_calls.h"
 #include "metadata/features.h"
 #include "protocol/messages/produce.h"
+#include "snapshots/cuts.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
@@ -265,6 +266,13 @@ port::Task<CommitAttempt> deliver_batches(CommitContext* context, ObservedTimes*
                 .error = context->error_of(*failed->error, is_unknown), .is_retriable = is_late});
         }
     }
+}
+
+port::Task<void> observe_snapshot(CommitContext* context, ObservedTimes* observed) {
+    node::Core& core = context->core();
+    // Without partitions, this cannot fail. Below feature level 14 it does nothing.
+    const auto found = co_await snapshots::find_cuts(&core, {.partitions = {}, .deadline = kNever});
+    if (found) observed->observe(core.id(), found->snapshot.time);
 }
 
 }  // namespace dlog::supervisor

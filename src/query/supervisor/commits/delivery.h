@@ -29,4 +29,8 @@ namespace dlog::supervisor {
                                                         std::string transactional_id,
                                                         Instant give_up);
 
+/// Call it after a commit whose timestamp is unknown, because Kafka's responses do not report it.
+/// It takes a snapshot, which includes the commit, so that later commits are stamped above it.
+[[nodiscard]] port::Task<void> observe_snapshot(CommitContext* context, ObservedTimes* observed);
+
 }  // namespace dlog::supervisor

@@ -19,6 +19,7 @@
 #include "protocol/messages/add_partitions_to_txn.h"
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/init_producer_id.h"
+#include "supervisor/commits/delivery.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
@@ -237,6 +238,9 @@ port::Task<CommitAttempt> LastingProducer::commit(CommitContext* context, Observ
                                        .batches_until = batches_until},
                       context->now() + kCommitStepTimeout);
     observed->observe(context->core().id(), reply.commit_time);
+    if (!reply.error && reply.commit_time == HybridTime{}) {
+        co_await observe_snapshot(context, observed);
+    }
     // The reply has a new producer id if the epochs of the old one are exhausted.
     if (!reply.error) identity_ = reply.producer;
     if (!reply.error || !reply.may_be_executed) co_return reply.attempt(*context);

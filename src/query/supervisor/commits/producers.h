@@ -47,7 +47,7 @@ class LastingProducer {
                                                 bool is_first, Instant give_up);
     /// Returns when the decision is durable. The markers follow. An unknown outcome is 08007.
     /// Without `batches_until`, the coordinator requests it from the leaders. Adds the commit
-    /// timestamp to `observed`, if a coordinator on this node reports it.
+    /// timestamp, or a later one, to `observed`.
     [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context, ObservedTimes* observed,
                                                    std::optional<HybridTime> batches_until);
 
