@@ -150,6 +150,25 @@ std::size_t corruption_blocks(TestingLog& log, const TablesDirectory& dir,
     return read_anew;
 }
 
+TEST_CASE("the history in a file counts only as far as the log still has it") {
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t",
+                    .fields = {{"id", "BIGINT", true}, {"n", "BIGINT"}},
+                    .history_ms = 3'600'000});
+    for (int n = 0; n < 100; ++n)
+        log->append("t", 0, {{.key = "1", .value = "{\"n\":" + std::to_string(n) + '}'}});
+    const TablesDirectory dir;
+    const auto at = [&](const std::string& version) {
+        return query_new_engine(log, dir, "SELECT n FROM t AT (VERSION => " + version + ')');
+    };
+    CHECK(at("5") == "4\n");
+    CHECK(at("5") == "4\n");
+    // A file of an earlier release may have been built after this.
+    log->compact("t", 0, 50);
+    CHECK(at("5").starts_with("72000 "));
+    CHECK(at("50") == "49\n");
+}
+
 TEST_CASE("the next process reads only what is new, unless the file is damaged") {
     const auto log = std::make_shared<TestingLog>();
     const TablesDirectory dir;

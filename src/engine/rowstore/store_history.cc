@@ -45,7 +45,8 @@ std::optional<std::vector<std::int64_t>> history_starts(contract::Log& log,
 bool may_lack_tombstones(const StoreReader& reader, std::int32_t partition, std::int64_t first) {
     const contract::TopicPtr& topic = reader.topic;
     const auto i = static_cast<std::size_t>(partition);
-    const std::int64_t now = now_ms();
+    // Rounded up, because commit times are finer.
+    const std::int64_t now = now_ms() + 1;
     const std::int64_t expired_ms = now - std::min(topic->deletions_ms.value(), now);
     const auto range = value_or_raise(reader.shared_log.range_of(topic, partition));
     if (range.compacted_end > first) {

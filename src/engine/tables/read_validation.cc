@@ -209,8 +209,8 @@ void ReadValidation::check_shared_rows(contract::StagedLog& log, contract::Log& 
 void ReadValidation::check_reader(contract::StagedLog& log, contract::Log& present,
                                   bool is_serializable) const {
     for (const bool is_shared : {false, true}) check_locked_rows(log, present, is_shared);
-    // Within one partition, transactions appear in commit order. With several partitions, one may
-    // already show a later transaction while another does not yet show an earlier one.
+    // A snapshot follows the order of commits, which can differ from the serial order if two
+    // writers commit at once. That is tolerated for one partition (docs/limitations.md).
     std::int64_t partition_count = 0;
     for (const auto& [id, use] : topics_) partition_count += use.topic->partition_count;
     contract::CommitRequest request{.unchanged_since = locked_tables()};
