@@ -130,6 +130,15 @@ TEST_CASE("a crash leaves a short gap in a quiet partition, and the clock never 
     CHECK(node.append() > gap.latest);
 }
 
+TEST_CASE("a crash soon after a partition's first append leaves the earlier times readable") {
+    TimedNode node;
+    const HybridTime first = node.append();
+    node.world.run_for(milliseconds(200));
+    node.append();
+    node.crash();
+    CHECK(node.cut(first - 1).value().end == Offset(0));
+}
+
 TEST_CASE("a log whose checkpoint was deleted has no cut at its old timestamps") {
     TimedNode node;
     const HybridTime old = node.append();

@@ -186,12 +186,17 @@ Task<void> LogWriter::sync_loop() {
         if (generation == log_.generation() && marked_ != target.segments.back()) {
             co_await mark(target.segments.back());
         }
+        // Without a checkpointed timestamp, a crash leaves a gap that reaches back to the time 0.
+        const bool has_first_timestamps = log_.persisted_offset() == times_.index().start() &&
+                                          times_.index().latest() > HybridTime{};
         if (generation == log_.generation()) log_.persisted(target);
         const Offset visible = state_.high_watermark;
         note_stored();
         // Under write.caching the high watermark does not move on a sync, so wake the waiters here.
         if (visible == state_.high_watermark) state_.progress.notify_all();
-        if (log_.checkpoint_need() == storage::CheckpointNeed::kNow) start_checkpoint();
+        if (has_first_timestamps || log_.checkpoint_need() == storage::CheckpointNeed::kNow) {
+            start_checkpoint();
+        }
         if (state_.config().write_caching) break;
     }
     is_syncing_ = false;
