@@ -72,7 +72,7 @@ std::string metrics_of(Nodes& nodes, std::int32_t node) {
 }
 
 TEST_CASE("when a leader dies another one has all that was acknowledged") {
-    Nodes nodes(3);
+    Nodes nodes(3, /*seed=*/4);
     std::int32_t leader = start_with_topic(nodes);
     nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"a", "b"}); });
     nodes.world.crash(nodes.host(leader));

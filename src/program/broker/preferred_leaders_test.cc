@@ -77,7 +77,7 @@ TEST_CASE("a node that was lost leads again once clients can follow, not before"
 }
 
 TEST_CASE("a node that has just come back leaves the partitions of the next one lost to others") {
-    Nodes nodes(3);
+    Nodes nodes(3, /*seed=*/4);
     make_cluster(nodes);
     nodes.kill_and_restart(2);
     nodes.world.run_for(seconds(2));

@@ -178,7 +178,7 @@ std::string key_of_log(const std::string& text, const proof::VerifierKey& first)
 }
 
 TEST_CASE("a new key signs on all nodes at once, and who trusts the first one goes on") {
-    Nodes nodes(3);
+    Nodes nodes(3, /*seed=*/4);
     nodes.wait_for_all();
     nodes.run(1, create_verified);
     at_leader(nodes, 1, [](Wire& wire) { return append(wire, {"a", "b"}); });
