@@ -335,7 +335,7 @@ TEST_CASE("files serve a renamed column, but not after its type has changed") {
     lake.keep();
     REQUIRE(lake.plain("ALTER TABLE t RENAME first TO second") == "");
     CHECK(lake.compare("SELECT sum(second) FROM t") == 0);
-    REQUIRE(lake.plain("ALTER TABLE t ALTER second TYPE SMALLINT") == "");
+    REQUIRE(lake.plain("ALTER TABLE t ALTER second TYPE INTEGER") == "");
     CHECK(lake.compare("SELECT sum(second) FROM t") == 3000);
 }
 

@@ -265,7 +265,7 @@ TEST_CASE_FIXTURE(LockingSessions, "a migration that waited for a writer commits
     // What an earlier statement has read is still validated.
     run_all(bob, {"BEGIN", "SELECT count(*) FROM t"});
     run_all(ann, {"BEGIN", "UPDATE t SET n = 12 WHERE id = 1"});
-    CHECK(after_wait("ALTER TABLE t ALTER n TYPE BIGINT USING n * 2") == "");
+    CHECK(after_wait("ALTER TABLE t ALTER n TYPE INT USING n * 2") == "");
     CHECK(state_after(bob, "COMMIT") == "40001");
 }
 
