@@ -198,7 +198,8 @@ def test_records_are_counted_by_their_times_and_an_erased_past_is_gone(node):
     assert times == {"from_ms": (hour - 7 * 3600) * 1000, "step_ms": 3_600_000, "records": [0, 0, 2, 0, 0, 1, 0, 0]}
     earlier = f"at={time_text(hour - 6 * 3600)}"
     assert [visitor.status(f"/v1/proofs/t/0/receipt/{offset}?{earlier}") for offset in (0, 1)] == [200, 404]
-    assert visitor.rows("SELECT count(*) FROM t", f"/v1/sql?{earlier}") == [[1]]
+    # SQL goes by commit time, and nothing had been committed then.
+    assert visitor.rows("SELECT count(*) FROM t", f"/v1/sql?{earlier}") == [[0]]
     dlog(node, "topic", "erase", "t", "--before", "1")
     earliest = time_text(hour - 5 * 3600 + 1)
     gone = visitor.ask("GET", f"/v1/topics/t/live?{earlier}")

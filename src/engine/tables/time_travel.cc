@@ -67,6 +67,14 @@ std::optional<PartitionCuts> cut_at_microsecond(contract::TransactionSnapshot& s
     return value_or_raise(snapshot.cut_at(topic, time_us * 1000 + 999));
 }
 
+bool has_records_before(contract::Log& log, const contract::TopicPtr& topic, std::int64_t time_ms) {
+    const auto ends = value_or_raise(log.first_at(topic, time_ms));
+    const auto cuts = value_or_raise(log.ranges({&topic, 1})).at(0);
+    for (std::size_t i = 0; i < std::min(ends.size(), cuts.size()); ++i)
+        if (std::min(ends[i], cuts[i].end) > cuts[i].first) return true;
+    return false;
+}
+
 struct RecordPlace {
     std::size_t partition = 0;
     std::int64_t offset = 0;
@@ -173,8 +181,10 @@ PointInTime point_of(duckdb::ClientContext& context, const duckdb::BoundAtClause
     const bool is_offset = duckdb::StringUtil::CIEquals(at.Unit(), "version");
     if (!is_offset && !duckdb::StringUtil::CIEquals(at.Unit(), "timestamp"))
         raise(sqlstate::kSyntaxError, "AT takes TIMESTAMP or VERSION, not " + at.Unit());
+    // DuckDB evaluates the clause when it prepares the statement, where a parameter is NULL.
     if (at.GetValue().IsNull())
-        raise(sqlstate::kNullValueNotAllowed, "the value of AT cannot be NULL");
+        raise(sqlstate::kNullValueNotAllowed, "the value of AT cannot be NULL",
+              "It cannot be a parameter either. Write a literal instead.");
     const duckdb::LogicalType& given = at.GetValue().type();
     if (is_offset && given.id() == duckdb::LogicalTypeId::LIST)
         return {.is_offset = true, .offsets = offsets_in_version(at.GetValue())};
@@ -209,6 +219,10 @@ std::optional<PointInTime> as_of(duckdb::ClientContext& context) {
 }
 
 bool travels_by_record_time(duckdb::ClientContext& context) {
+    // A PostgreSQL connection keeps the setting with its others, so that ROLLBACK and DISCARD undo
+    // a change. Other sessions use DuckDB's option.
+    contract::Client* const client = client_of(context);
+    if (client != nullptr && client->setting(kClockSetting) == kRecordTime) return true;
     duckdb::Value name;
     return context.TryGetCurrentSetting(kClockSetting, name) && name.ToString() == kRecordTime;
 }
@@ -232,7 +246,7 @@ std::optional<PartitionCuts> cut_by_commit_time(duckdb::ClientContext& context, 
     if (topic->model == "facts" && (time_us % 1000 == 0 || time_us % 1000 == 999))
         cuts = include_changes_at(log, snapshot, topic, time_us, *std::move(cuts));
     if (contract::sum_of_ends(*cuts) == 0 && client_of(context) != nullptr &&
-        std::ranges::max(value_or_raise(log.first_at(topic, time_us / 1000))) > 0)
+        has_records_before(log, topic, time_us / 1000))
         warn_client(context,
                     '"' + topic->name +
                         "\" was empty at that time, but has records with earlier timestamps",
