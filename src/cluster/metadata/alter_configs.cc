@@ -10,7 +10,10 @@
 
 #include "base/assert.h"
 #include "base/nearest.h"
+#include "base/result.h"
 #include "base/trim.h"
+#include "metadata/catalog/changes.h"
+#include "metadata/catalog/history.h"
 #include "metadata/controller.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
@@ -161,6 +164,7 @@ class ConfigAlteration {
         : state_(state),
           replaces_all_(request.replaces_all),
           author_(request.author),
+          now_(request.now),
           rules_(rules),
           broker_(broker_configs(state, rules.node, rules.at_start)) {}
 
@@ -183,6 +187,57 @@ class ConfigAlteration {
                           ": only topics (2), brokers (4) and groups (32) can be altered.");
     }
     [[nodiscard]] std::vector<Record> take_records() { return std::move(records_); }
+
+    /// Returns the topic's validated settings after the changes.
+    [[nodiscard]] std::expected<ConfigMap, Rejection> next_settings(
+        const TopicState& topic, const AlteredResource& resource) const {
+        const auto find = [&](std::string_view name) -> std::optional<Setting> {
+            const TopicConfigDefinition* entry = find_topic_config(name);
+            if (entry == nullptr) return std::nullopt;
+            return Setting{entry->definition.type,
+                           describe_topic_config(*entry, topic.configs, broker_).value};
+        };
+        auto next = changed(settings_before_changes(topic), resource, find);
+        if (!next) return std::unexpected(std::move(next.error()));
+        if (auto check = set_managed(topic.configs, *next); !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (auto check = check_replication(*next, smallest_factor(topic), rules_.is_clustered);
+            !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (auto check = check_new_quorum(topic.configs, *next, smallest_factor(topic)); !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (sets_unclean_election(*next)) {
+            std::string fault =
+                feature_level_error(state_, kCopiesLevel, "An unclean leader election");
+            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
+        }
+        if (auto check =
+                check_internal_topic(topic.catalog.current.name, *next, broker_.effective());
+            !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (auto check = check_immutable(topic.configs, *next); !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (!mirror_source_of(*next).empty()) {
+            std::string fault =
+                feature_level_error(state_, kCopiesLevel, "Configuration mirror.source");
+            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
+        }
+        std::string reason = fault_of_new_settings(state_, topic.configs, *next);
+        if (reason.empty()) {
+            reason =
+                fault_of_keyed_partitions(state_, topic.configs, *next, topic.partitions.size());
+        }
+        if (!reason.empty()) return reject(ErrorCode::kInvalidConfig, std::move(reason));
+        return next;
+    }
 
   private:
     /// Preserves `mirror.origin`. Tools that replace all settings of a topic omit it or send its
@@ -222,57 +277,24 @@ class ConfigAlteration {
             return reject(ErrorCode::kUnknownTopicOrPartition,
                           "There is no topic named '" + resource.name + "'.");
         }
-        const auto find = [&](std::string_view name) -> std::optional<Setting> {
-            const TopicConfigDefinition* entry = find_topic_config(name);
-            if (entry == nullptr) return std::nullopt;
-            return Setting{entry->definition.type,
-                           describe_topic_config(*entry, topic->configs, broker_).value};
-        };
-        auto next = changed(settings_before_changes(*topic), resource, find);
-        if (!next) return std::unexpected(std::move(next.error()));
-        if (auto check = set_managed(topic->configs, *next); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_replication(*next, smallest_factor(*topic), rules_.is_clustered);
-            !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_new_quorum(topic->configs, *next, smallest_factor(*topic)); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (sets_unclean_election(*next)) {
-            std::string fault =
-                feature_level_error(state_, kCopiesLevel, "An unclean leader election");
-            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
-        }
-        if (auto check = check_internal_topic(topic->name, *next, broker_.effective()); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_immutable(topic->configs, *next); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (!mirror_source_of(*next).empty()) {
-            std::string fault =
-                feature_level_error(state_, kCopiesLevel, "Configuration mirror.source");
-            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
-        }
-        std::string reason = fault_of_new_settings(state_, topic->configs, *next);
-        if (reason.empty()) {
-            reason =
-                fault_of_keyed_partitions(state_, topic->configs, *next, topic->partitions.size());
-        }
-        if (!reason.empty()) return reject(ErrorCode::kInvalidConfig, std::move(reason));
-        // Tables created by earlier versions may have conflicting names. They are tolerated, but
-        // must not become views.
-        if (is_relation(*next) && (next->contains("view") || !is_relation(topic->configs))) {
-            if (auto check = RelationNames(state_).check(topic->name, *next); !check) {
+        DLOG_TRY(check_alterable(*topic));
+        DLOG_TRY_ASSIGN(const ConfigMap next, next_settings(*topic, resource));
+        if (needs_name_check(topic->configs, next)) {
+            if (auto check = RelationNames(state_).check(topic->name, next); !check) {
                 return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
             }
         }
-        record_difference(topic->configs, *next, [&](const std::string& name, auto value) {
+        bool is_redefined = false;
+        record_difference(topic->configs, next, [&](const std::string& name, const auto&) {
+            is_redefined = is_redefined || is_definition_setting(name);
+        });
+        if (is_redefined && state_.feature_level() >= kCatalogLevel) {
+            NextVersionRecord record;
+            record.topic_id = topic->id;
+            record.time = std::max(now_, topic->catalog.current.time + 1).value;
+            records_.emplace_back(record);
+        }
+        record_difference(topic->configs, next, [&](const std::string& name, auto value) {
             TopicConfigRecord record;
             record.topic_id = topic->id;
             record.name = name;
@@ -400,11 +422,19 @@ class ConfigAlteration {
         (target == kEveryNode ? candidate.every_node : candidate.own) = next;
         const ConfigMap effective = candidate.effective();
         if (auto check = check_topic_configs({}, effective); !check) return check;
+        const auto check_topic = [&](const Definition& definition, const ConfigMap& configs) {
+            auto check = check_topic_configs(configs, effective);
+            if (check) return check;
+            check.error() = "Topic '" + definition.name +
+                            "' conflicts with the new broker settings: " + check.error();
+            return check;
+        };
         for (const auto& [name, topic] : state_.topics()) {
-            if (auto check = check_topic_configs(topic->configs, effective); !check) {
-                return std::unexpected(
-                    "Topic '" + name +
-                    "' conflicts with the new broker settings: " + check.error());
+            DLOG_TRY(check_topic(topic->catalog.current, topic->configs));
+        }
+        for (const auto& [id, change] : state_.pending_changes()) {
+            for (const PendingTopic& topic : change->topics) {
+                DLOG_TRY(check_topic(topic.next.definition, topic.next.configs));
             }
         }
         if (!is_another) broker_ = std::move(candidate);
@@ -432,6 +462,7 @@ class ConfigAlteration {
     const State& state_;
     const bool replaces_all_;
     const Author& author_;
+    const HybridTime now_;
     const BrokerRules& rules_;
     BrokerConfigs broker_;
     std::vector<Record> records_;
@@ -465,6 +496,16 @@ Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& reque
     if (!request.validate_only) decision.records = alteration.take_records();
     DLOG_ASSERT(decision.reply.size() == request.resources.size(), decision.reply.size());
     return decision;
+}
+
+std::expected<ConfigMap, Rejection> altered_settings(const State& state, const TopicState& topic,
+                                                     std::vector<ConfigChange> changes,
+                                                     const Author& author,
+                                                     const BrokerRules& rules) {
+    const AlterConfigs request{.resources = {{.name = topic.name, .changes = std::move(changes)}},
+                               .author = author};
+    DLOG_TRY(check_changes(request.resources.front()));
+    return ConfigAlteration(state, request, rules).next_settings(topic, request.resources.front());
 }
 
 BrokerConfigs broker_configs(const State& state, NodeId node, const ConfigMap& at_start) {

@@ -14,6 +14,8 @@
 
 namespace dlog::metadata {
 
+struct TopicState;
+
 /// The values match the config_operation field of IncrementalAlterConfigs.
 enum class ConfigOperation : std::int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
@@ -50,6 +52,7 @@ struct AlterConfigs {
     bool replaces_all = false;
     bool validate_only = false;
     Author author = {};
+    HybridTime now = {};  ///< Set by the controller.
 };
 
 /// The controller node's startup settings, and the definitions of all broker settings.
@@ -66,6 +69,12 @@ using AlterConfigsReply = std::vector<Rejection>;
 /// Each resource is altered completely or not at all, independently of the others.
 [[nodiscard]] Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& request,
                                                  const BrokerRules& rules);
+
+/// Returns the topic's settings after incremental changes. Validates them as `decide` does, except
+/// against the names of other topics (relation_names.h).
+[[nodiscard]] std::expected<ConfigMap, Rejection> altered_settings(
+    const State& state, const TopicState& topic, std::vector<ConfigChange> changes,
+    const Author& author, const BrokerRules& rules);
 
 /// Returns the settings of `node`, given its startup settings `at_start`.
 [[nodiscard]] BrokerConfigs broker_configs(const State& state, NodeId node,

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "metadata/catalog/stored_form.h"
 
 namespace dlog::metadata {
 
@@ -122,6 +123,9 @@ void record_topic(std::vector<Record>& records, const TopicState& topic) {
         config.name = name;
         config.value = value;
         records.emplace_back(std::move(config));
+    }
+    if (needs_entry_record(topic.catalog)) {
+        records.emplace_back(entry_record(topic.id, topic.catalog));
     }
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "access/caller_text.h"
 #include "metadata/features.h"
 #include "metadata/state.h"
 #include "schema/authors.h"
@@ -48,6 +49,13 @@ schema::Authors written_by(const Author& writer, schema::Authors named) {
 }
 
 }  // namespace
+
+std::string Author::principal() const {
+    const auto caller = access::parse_caller(user);
+    // Otherwise anonymous clients would own the topics that were created before the first ACL.
+    if (!caller || (caller->is_owner && caller->principal.is_anonymous())) return {};
+    return caller->principal.text();
+}
 
 std::expected<void, std::string> record_authors(const State& state, const Author& author,
                                                 const ConfigMap& present, ConfigMap& next) {

@@ -22,6 +22,9 @@ struct Author {
     bool may_add_others = false;
     /// If true, the authors that the request names are recorded instead of the requesting user.
     bool is_super = false;
+
+    /// For example "User:ann". Empty if `user` names no principal.
+    [[nodiscard]] std::string principal() const;
 };
 
 /// Sets `sql.authors` in `next`: who wrote each stored SQL definition, such as a column default.

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "consensus/quorum/configuration.h"
 #include "metadata/authors.h"
@@ -75,7 +76,8 @@ struct NewTopic {
 struct CreateTopics {
     std::vector<NewTopic> topics;
     bool validate_only = false;
-    Author author = {};
+    Author author = {};   ///< Becomes the owner.
+    HybridTime now = {};  ///< Set by the controller.
 };
 
 struct CreatedTopic {

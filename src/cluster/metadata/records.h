@@ -17,7 +17,8 @@ using Record =
                  RemoveTopicRecord, ProducerIdsRecord, BrokerConfigRecord, ClientQuotaRecord,
                  GroupConfigRecord, FeatureLevelRecord, SnapshotRecord, AclRecord,
                  ScramCredentialRecord, RoleRecord, RoleMemberRecord, SecretRecord,
-                 DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord>;
+                 DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord, CatalogEntryRecord,
+                 NextVersionRecord, PrepareRecord, FinishRecord, ExpireHistoryRecord>;
 
 /// Encodes a record value for the log: the record's id and version as unsigned varints, then its
 /// fields.

@@ -14,12 +14,22 @@ bool is_relation(const ConfigMap& topic) {
     return is_set("view") || is_set(schema::kSetting) || topic.contains(schema::kLiveQuerySetting);
 }
 
+bool needs_name_check(const ConfigMap& present, const ConfigMap& next) {
+    return is_relation(next) && (next.contains("view") || !is_relation(present));
+}
+
 std::set<std::string>& RelationNames::relations() {
     if (relations_) return *relations_;
     relations_.emplace();
     for (const auto& [name, topic] : state_.topics()) {
-        if (!topic->configs.empty() && is_relation(topic->configs))
+        if (!topic->configs.empty() && is_relation(topic->configs) && !leaving_.contains(topic->id))
             relations_->insert(lower_ascii(name));
+    }
+    for (const auto& [change_id, change] : state_.pending_changes()) {
+        for (const auto& [id, next] : change->topics) {
+            if (next.definition.visibility == Visibility::kVisible && is_relation(next.configs))
+                relations_->insert(lower_ascii(next.definition.name));
+        }
     }
     return *relations_;
 }
@@ -27,14 +37,23 @@ std::set<std::string>& RelationNames::relations() {
 const std::multiset<std::string>& RelationNames::topics() {
     if (topics_) return *topics_;
     topics_.emplace();
-    for (const auto& [name, topic] : state_.topics()) topics_->insert(lower_ascii(name));
+    for (const auto& [name, topic] : state_.topics()) {
+        if (!leaving_.contains(topic->id)) topics_->insert(lower_ascii(name));
+    }
+    for (const auto& [change_id, change] : state_.pending_changes()) {
+        for (const auto& [id, next] : change->topics) {
+            if (next.definition.visibility == Visibility::kVisible)
+                topics_->insert(lower_ascii(next.definition.name));
+        }
+    }
     return *topics_;
 }
 
 std::expected<void, std::string> RelationNames::check(std::string_view name,
                                                       const ConfigMap& configs) {
     const std::string small = lower_ascii(name);
-    const std::size_t own_count = state_.topics().find(name) != state_.topics().end() ? 1 : 0;
+    const TopicPtr own = state_.topic(name);
+    const std::size_t own_count = own != nullptr && !leaving_.contains(own->id) ? 1 : 0;
     const bool has_twin = is_relation(configs)
                               ? added_.contains(small) || topics().count(small) > own_count
                               : relations().contains(small);

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "metadata/config_definition.h"
 #include "metadata/state.h"
@@ -16,10 +17,17 @@ namespace dlog::metadata {
 /// Returns true for a view, and for a topic with declared columns.
 [[nodiscard]] bool is_relation(const ConfigMap& topic);
 
-/// Validates the topic names of one request. `state` must outlive this object.
+/// True if a change of settings needs a check of the topic's name. Tables of earlier versions may
+/// have conflicting names. They are tolerated, but must not become views.
+[[nodiscard]] bool needs_name_check(const ConfigMap& present, const ConfigMap& next);
+
+/// Validates the topic names of one request, against existing topics and the results of pending
+/// changes. `state` must outlive this object.
 class RelationNames {
   public:
-    explicit RelationNames(const State& state) : state_(state) {}
+    /// The topics in `leaving` give up their names.
+    explicit RelationNames(const State& state, std::set<TopicId> leaving = {})
+        : state_(state), leaving_(std::move(leaving)) {}
 
     /// Returns an error message if a topic with these settings may not have this name.
     [[nodiscard]] std::expected<void, std::string> check(std::string_view name,
@@ -32,6 +40,7 @@ class RelationNames {
     [[nodiscard]] const std::multiset<std::string>& topics();
 
     const State& state_;
+    const std::set<TopicId> leaving_;
     // All names are stored in lowercase.
     std::optional<std::multiset<std::string>> topics_;
     std::optional<std::set<std::string>> relations_;

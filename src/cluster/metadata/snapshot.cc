@@ -9,6 +9,8 @@
 
 #include "metadata/acls.h"
 #include "metadata/assignment.h"
+#include "metadata/catalog/history.h"
+#include "metadata/catalog/stored_form.h"
 #include "metadata/client_quotas.h"
 #include "metadata/delegation_tokens.h"
 #include "metadata/imported_secrets.h"
@@ -133,6 +135,16 @@ void add_access(std::vector<Record>& records, const State& state) {
     });
 }
 
+/// Must follow the topics.
+void add_changes(std::vector<Record>& records, const State& state) {
+    for (const FinishedChange& change : state.finished_changes()) {
+        records.emplace_back(finish_record(change));
+    }
+    for (const auto& [id, change] : state.pending_changes()) {
+        records.emplace_back(prepare_record(*change));
+    }
+}
+
 /// The lengths, deltas and attributes of a record in a batch.
 constexpr std::int64_t kRecordFramingBytes = 12;
 /// The framing plus the type, version, topic id and field lengths of a topic-related record.
@@ -147,7 +159,19 @@ std::int64_t setting_bytes(const std::string& name, const std::string& value) {
     return kTopicRecordBytes + std::ssize(name) + std::ssize(value);
 }
 
-/// Sums the bytes that the records of one change add to a snapshot.
+std::int64_t entry_bytes(const CatalogEntry& entry) {
+    if (!needs_entry_record(entry)) return 0;
+    // The time of creation, and the creator.
+    constexpr std::int64_t kFieldBytes = 16;
+    std::int64_t bytes = kTopicRecordBytes + kFieldBytes + std::ssize(entry.first_name) +
+                         stored_size(entry.current, {});
+    for (const auto& [definition, configs] : entry.history)
+        bytes += stored_size(definition, configs);
+    return bytes;
+}
+
+/// Sums the bytes that the records of one change add to a snapshot. History is not charged, so that
+/// a topic can always be dropped or shrunk. It has its own budget (catalog/sweep.h).
 struct Growth {
     const State& state;
     std::int64_t bytes = 0;
@@ -174,6 +198,17 @@ struct Growth {
         if (topic == nullptr) return replace({}, record);
         is_by_tenant = true;
         replace(topic->configs, record);
+    }
+    void operator()(const CatalogEntryRecord& record) { bytes += stored_bytes(record); }
+    /// A change is charged when it is prepared, because finishing it must not fail.
+    void operator()(const PrepareRecord& record) {
+        is_by_tenant = true;
+        for (const auto& [id, next] : pending_change_of(record).topics) {
+            const TopicPtr topic = state.topic(id);
+            if (topic == nullptr) continue;
+            bytes += stored_size(next.definition, next.configs) -
+                     stored_size(topic->catalog.current, topic->configs);
+        }
     }
     void operator()(const GroupConfigRecord& record) {
         is_by_tenant = true;
@@ -209,12 +244,13 @@ std::int64_t snapshot_bytes(const State& state) {
     add_configs(records, state);
     add_quotas(records, state);
     add_access(records, state);
+    add_changes(records, state);
     std::int64_t bytes = 0;
     for (const Record& record : records) bytes += stored_bytes(record);
     // Topics make up most of the state, so their size is estimated without copying and encoding
     // them.
     for (const auto& [name, topic] : state.topics()) {
-        bytes += kTopicRecordBytes + std::ssize(name);
+        bytes += kTopicRecordBytes + std::ssize(name) + entry_bytes(topic->catalog);
         for (const auto& [key, value] : topic->configs) bytes += setting_bytes(key, value);
         for (const PartitionState& partition : topic->partitions) {
             // The partition number, revision and quorum, plus the node ids.
@@ -251,6 +287,7 @@ std::vector<Record> snapshot_records(const State& state) {
     const std::span changes(state.membership());
     add_membership(records, changes.first(state.founding_changes()));
     for (const auto& [name, topic] : state.topics()) record_topic(records, *topic);
+    add_changes(records, state);
     add_membership(records, changes.subspan(state.founding_changes()));
     add_nodes(records, state);
     add_quotas(records, state);

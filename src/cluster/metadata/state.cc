@@ -181,6 +181,7 @@ void State::fold(const TopicRecord& record) {
     topic->name = record.name;
     topic->id = record.topic_id;
     topic->cleanup_generation = record.cleanup_generation;
+    topic->catalog = {.first_name = record.name, .current = {.name = record.name}};
     names_.set(record.topic_id, record.name);
     unshared_.insert(record.topic_id);
     if (may_collide(record.name)) collisions_.set(collision_key(record.name), record.name);

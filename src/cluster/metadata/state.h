@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_set>
@@ -13,6 +14,7 @@
 #include "base/ids.h"
 #include "base/shared_map.h"
 #include "consensus/raft/unclean_recovery.h"
+#include "metadata/catalog/definition.h"
 #include "metadata/client_quotas.h"
 #include "metadata/config_definition.h"
 #include "metadata/delegation_tokens.h"
@@ -128,6 +130,7 @@ struct PartitionState {
 };
 
 struct TopicState {
+    /// Unique. For a hidden topic, this is its reserved name.
     std::string name;
     TopicId id;
     /// Indexed by partition number.
@@ -137,6 +140,7 @@ struct TopicState {
     /// Incremented on each change of cleanup.policy, so that readers can detect that compaction was
     /// turned on and off again.
     std::int64_t cleanup_generation = 0;
+    CatalogEntry catalog = {};
 
     bool operator==(const TopicState&) const = default;
 };
@@ -206,6 +210,13 @@ class State {
     [[nodiscard]] const DelegationTokens& delegation_tokens() const { return delegation_tokens_; }
     [[nodiscard]] std::int64_t next_producer_id() const { return next_producer_id_; }
     [[nodiscard]] std::size_t partition_count() const { return partition_count_; }
+    [[nodiscard]] const SharedMap<ChangeId, PendingChangePtr>& pending_changes() const {
+        return pending_changes_;
+    }
+    /// The most recently finished changes, oldest first.
+    [[nodiscard]] std::span<const FinishedChange> finished_changes() const;
+    /// True if a pending change gives a topic this name, or one that collides with it.
+    [[nodiscard]] bool is_reserved(std::string_view name) const;
 
   private:
     State(const State&) = default;
@@ -230,6 +241,13 @@ class State {
     void fold(const DelegationTokenRecord& record);
     void fold(const LogKeyRecord& record);
     void fold(const AdoptedKeyRecord& record);
+    // These are in catalog/apply.cc.
+    void fold(const CatalogEntryRecord& record);
+    void fold(const NextVersionRecord& record);
+    void fold(const PrepareRecord& record);
+    void fold(const FinishRecord& record);
+    void fold(const ExpireHistoryRecord& record);
+    void commit(const PendingChange& change, HybridTime time);
     /// Discards everything that was known before the snapshot.
     void fold(const SnapshotRecord& record);
     void note_membership(NodeId node, const NodeState* before, const NodeState* after);
@@ -267,6 +285,10 @@ class State {
     DelegationTokens delegation_tokens_;
     LogKeysPtr log_keys_;
     AdoptedKeys adopted_keys_;
+    SharedMap<ChangeId, PendingChangePtr> pending_changes_;
+    /// Keyed by the collision key of the name.
+    SharedMap<std::string, ChangeId> reserved_names_;
+    std::shared_ptr<const std::vector<FinishedChange>> finished_changes_;
 };
 
 }  // namespace dlog::metadata

@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "metadata/catalog/hidden_names.h"
 
 namespace dlog::metadata {
 
@@ -40,6 +41,11 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
                                ", which is an internal topic.");
     }
     return {};
+}
+
+std::expected<void, std::string> check_name_for_new_topic(std::string_view name) {
+    if (!is_hidden_name(name)) return check_topic_name(name);
+    return std::unexpected("The name " + std::string(name) + " is reserved for a hidden topic.");
 }
 
 bool may_collide(std::string_view name) {

@@ -25,6 +25,9 @@ inline constexpr std::string_view kPendingSpansTopicName = "__pending_spans";
 /// Returns an error message if `name` is not a legal topic name.
 [[nodiscard]] std::expected<void, std::string> check_topic_name(std::string_view name);
 
+/// Also rejects the names that are reserved for hidden topics.
+[[nodiscard]] std::expected<void, std::string> check_name_for_new_topic(std::string_view name);
+
 /// True when `name` has a '.' or a '_', which metric names cannot tell apart.
 [[nodiscard]] bool may_collide(std::string_view name);
 

@@ -3,18 +3,24 @@
 #include "metadata/controller.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string_view>
 
 #include "base/assert.h"
+#include "base/result.h"
 #include "codec/crc32c.h"
 #include "metadata/assignment.h"
+#include "metadata/catalog/changes.h"
+#include "metadata/catalog/hidden_names.h"
+#include "metadata/catalog/stored_form.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "metadata/gated_settings.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
+#include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"
@@ -28,17 +34,9 @@ using protocol::ErrorCode;
 
 namespace {
 
-std::expected<void, Rejection> check_new_topic_name(const State& state, const std::string& name) {
-    if (auto check = check_topic_name(name); !check) {
+std::expected<void, Rejection> check_new_topic_name(const std::string& name) {
+    if (auto check = check_name_for_new_topic(name); !check) {
         return reject(ErrorCode::kInvalidTopicException, std::move(check.error()));
-    }
-    if (state.topic(name) != nullptr) {
-        return reject(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
-    }
-    if (const std::string_view other = state.collision_of(name); !other.empty()) {
-        return reject(ErrorCode::kInvalidTopicException,
-                      "Topic '" + name + "' collides with existing topic '" + std::string(other) +
-                          "': names that differ only in '.' and '_' cannot exist together.");
     }
     return {};
 }
@@ -146,12 +144,17 @@ std::int32_t partitions_wanted(const NewTopic& topic, const Defaults& defaults) 
     return topic.partition_count == -1 ? defaults.num_partitions : topic.partition_count;
 }
 
-bool exceeds_request_limit(const CreateTopics& request, const Defaults& defaults) {
+template <class Topics, class Projection = std::identity>
+std::expected<void, Rejection> check_request_size(const Topics& topics, const Defaults& defaults,
+                                                  Projection new_topic = {}) {
     std::int64_t total = 0;
-    for (const NewTopic& topic : request.topics) {
-        total += std::max(0, partitions_wanted(topic, defaults));
+    for (const auto& topic : topics) {
+        total += std::max(0, partitions_wanted(std::invoke(new_topic, topic), defaults));
     }
-    return total > kPartitionsPerRequestMax;
+    if (total <= kPartitionsPerRequestMax) return {};
+    return reject(ErrorCode::kPolicyViolation, "A request can create at most " +
+                                                   std::to_string(kPartitionsPerRequestMax) +
+                                                   " partitions.");
 }
 
 PartitionState new_partition(const std::vector<NodeId>& replicas, const TopicConfig& config) {
@@ -169,10 +172,28 @@ void record_partitions(std::vector<Record>& records, const TopicState& topic,
     }
 }
 
+CatalogEntry first_entry(const std::string& name, const Author& author, HybridTime time) {
+    return {.first_name = name,
+            .created_at = time,
+            .current = {.time = time, .name = name, .owner = author.principal()}};
+}
+
+CatalogEntry entry_of_created(const State& state, const CreateTopics& request,
+                              const CreatedTopic& created) {
+    if (state.feature_level() < kCatalogLevel) return {};
+    // A copy's records are older than the topic, and time travel must reach them.
+    const bool is_copy = !mirror_source_of(created.configs).empty();
+    return first_entry(created.name, request.author, is_copy ? HybridTime{} : request.now);
+}
+
 void record_created_topic(std::vector<Record>& records, const CreatedTopic& created,
-                          const Assignments& assignments, const ConfigMap& broker) {
-    TopicState topic{
-        .name = created.name, .id = created.id, .partitions = {}, .configs = created.configs};
+                          CatalogEntry entry, const Assignments& assignments,
+                          const ConfigMap& broker) {
+    TopicState topic{.name = entry.is_hidden() ? hidden_name(created.id) : created.name,
+                     .id = created.id,
+                     .partitions = {},
+                     .configs = created.configs,
+                     .catalog = std::move(entry)};
     const TopicConfig config = effective_topic_config(created.configs, broker);
     for (const auto& replicas : assignments) {
         topic.partitions.push_back(new_partition(replicas, config));
@@ -225,16 +246,11 @@ std::string fault_of_configs(const State& state, const ConfigMap& configs,
     return {};
 }
 
-std::expected<std::pair<CreatedTopic, Assignments>, Rejection> check_topic(
-    const State& state, const NewTopic& topic, const Author& author, const AcceptedNames& names,
-    const Defaults& defaults, Placer& placer) {
-    if (auto check = check_new_topic_name(state, topic.name); !check) {
-        return std::unexpected(std::move(check.error()));
-    }
-    if (names.collides(topic.name)) {
-        return reject(ErrorCode::kInvalidTopicException,
-                      "Topic '" + topic.name + "' collides with another topic of this request.");
-    }
+using CheckedTopic = std::expected<std::pair<CreatedTopic, Assignments>, Rejection>;
+
+/// Checks everything but the name, and places the replicas.
+CheckedTopic check_contents(const State& state, const NewTopic& topic, const Author& author,
+                            const Defaults& defaults, Placer& placer) {
     auto layout = layout_of(state, topic, defaults, placer);
     if (!layout) return std::unexpected(std::move(layout.error()));
     auto configs = topic_configs(topic, defaults.broker);
@@ -264,6 +280,47 @@ std::expected<std::pair<CreatedTopic, Assignments>, Rejection> check_topic(
     return std::pair{std::move(created), std::move(assignments)};
 }
 
+CheckedTopic check_topic(const State& state, const NewTopic& topic, const Author& author,
+                         const AcceptedNames& names, const Defaults& defaults, Placer& placer) {
+    DLOG_TRY(check_new_topic_name(topic.name));
+    DLOG_TRY(check_name_is_free(state, topic.name));
+    if (names.collides(topic.name)) {
+        return reject(ErrorCode::kInvalidTopicException,
+                      "Topic '" + topic.name + "' collides with another topic of this request.");
+    }
+    return check_contents(state, topic, author, defaults, placer);
+}
+
+std::expected<std::vector<Record>, Rejection> hidden_topic_records(const State& state,
+                                                                   const CreateHidden& request,
+                                                                   const Defaults& defaults) {
+    if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
+        return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
+    }
+    DLOG_TRY(check_request_size(request.topics, defaults, &HiddenTopic::topic));
+    Placer placer(state, defaults.scatter_width);
+    std::vector<Record> records;
+    std::set<TopicId> ids;
+    for (const auto& [id, topic] : request.topics) {
+        const TopicPtr known = state.topic(id);
+        const bool is_retry = known != nullptr && known->catalog.first_name == topic.name;
+        if (is_retry) continue;
+        if (id.high == 0 || known != nullptr || !ids.insert(id).second) {
+            return reject(ErrorCode::kInvalidRequest, "A new topic needs an unused id.");
+        }
+        DLOG_TRY(check_new_topic_name(topic.name));
+        DLOG_TRY_ASSIGN(auto checked,
+                        check_contents(state, topic, request.author, defaults, placer));
+        checked.first.id = id;
+        CatalogEntry entry = first_entry(topic.name, request.author, request.now);
+        entry.current.visibility = Visibility::kNew;
+        entry.creator = request.creator;
+        record_created_topic(records, checked.first, std::move(entry), checked.second,
+                             defaults.broker);
+    }
+    return records;
+}
+
 Rejection check_topic_deletion(const State& state, const TopicReference& topic, TopicPtr& found) {
     const bool has_id = !topic.id.is_zero();
     if (topic.name.empty() == !has_id) {
@@ -280,6 +337,7 @@ Rejection check_topic_deletion(const State& state, const TopicReference& topic, 
 
 std::expected<Assignments, Rejection> place_more(const State& state, const TopicState& topic,
                                                  const MorePartitions& more, Placer& placer) {
+    DLOG_TRY(check_alterable(topic));
     const auto current = static_cast<std::int32_t>(topic.partitions.size());
     if (more.count <= current) {
         return reject(ErrorCode::kInvalidPartitions,
@@ -330,7 +388,7 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
     Decision<CreateTopicsReply> decision;
     std::map<std::string_view, int> times_named;
     for (const NewTopic& topic : request.topics) ++times_named[topic.name];
-    const bool is_too_large = exceeds_request_limit(request, defaults);
+    const auto fits = check_request_size(request.topics, defaults);
     AcceptedNames accepted;
     RelationNames relation_names(state);
     Placer placer(state, defaults.scatter_width);
@@ -343,10 +401,8 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
             add_rejection(ErrorCode::kInvalidRequest, "The topic is named twice in the request.");
             continue;
         }
-        if (is_too_large) {
-            add_rejection(ErrorCode::kPolicyViolation,
-                          "A request can create at most " +
-                              std::to_string(kPartitionsPerRequestMax) + " partitions.");
+        if (!fits) {
+            add_rejection(fits.error().code, fits.error().message);
             continue;
         }
         auto checked = check_topic(state, topic, request.author, accepted, defaults, placer);
@@ -363,11 +419,21 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
         accepted.add(topic.name);
         if (!request.validate_only) {
             created.id = ids[i];
-            record_created_topic(decision.records, created, assignments, defaults.broker);
+            record_created_topic(decision.records, created,
+                                 entry_of_created(state, request, created), assignments,
+                                 defaults.broker);
         }
         decision.reply.emplace_back(topic.name, std::move(created));
     }
     return decision;
+}
+
+Decision<Rejection> decide(const State& state, const CreateHidden& request,
+                           const Defaults& defaults) {
+    auto records = hidden_topic_records(state, request, defaults);
+    if (!records) return {{}, std::move(records.error())};
+    if (request.validate_only) return {};
+    return {*std::move(records), {}};
 }
 
 Decision<DeleteTopicsReply> decide(const State& state, const DeleteTopics& request) {
@@ -389,9 +455,7 @@ Decision<DeleteTopicsReply> decide(const State& state, const DeleteTopics& reque
             } else {
                 deleted.name = found->name;
                 deleted.id = found->id;
-                RemoveTopicRecord record;
-                record.topic_id = found->id;
-                decision.records.emplace_back(std::move(record));
+                decision.records.emplace_back(removal_record(found->id));
             }
         }
         decision.reply.push_back(std::move(deleted));

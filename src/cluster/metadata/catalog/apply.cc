@@ -1,0 +1,141 @@
+// The members of State that apply the catalog's records.
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "metadata/catalog/changes.h"
+#include "metadata/catalog/hidden_names.h"
+#include "metadata/catalog/history.h"
+#include "metadata/catalog/stored_form.h"
+#include "metadata/state.h"
+#include "metadata/topic_name.h"
+
+namespace dlog::metadata {
+
+namespace {
+
+/// Appends the current definition to the history, and enforces the history's limits.
+void archive_definition(TopicState& topic) {
+    std::vector<TopicVersion>& history = topic.catalog.history;
+    history.push_back({topic.catalog.current, topic.configs});
+    std::size_t kept = 0;
+    std::int64_t bytes = 0;
+    for (auto at = history.rbegin(); at != history.rend() && kept < kHistoryVersionsMax; ++at) {
+        bytes += stored_size(at->definition, at->configs);
+        if (kept > 0 && bytes > kHistoryBytesMax) break;
+        ++kept;
+    }
+    history.erase(history.begin(), history.end() - static_cast<std::ptrdiff_t>(kept));
+}
+
+void install_definition(TopicState& topic, const TopicVersion& next, HybridTime time) {
+    CatalogEntry& entry = topic.catalog;
+    DLOG_ASSERT(time > entry.current.time, topic.name, time, entry.current.time);
+    if (entry.current.visibility == Visibility::kNew) {
+        entry.created_at = time;
+        entry.creator = {};
+    } else {
+        archive_definition(topic);
+    }
+    entry.current = next.definition;
+    entry.current.time = time;
+    const auto policy = topic.configs.find("cleanup.policy");
+    if (policy != topic.configs.end()) {
+        const auto next_policy = next.configs.find(policy->first);
+        if (next_policy == next.configs.end() || *next_policy != *policy)
+            ++topic.cleanup_generation;
+    }
+    topic.configs = next.configs;
+    topic.name = entry.is_hidden() ? hidden_name(topic.id) : entry.current.name;
+}
+
+}  // namespace
+
+std::span<const FinishedChange> State::finished_changes() const {
+    if (finished_changes_ == nullptr) return {};
+    return *finished_changes_;
+}
+
+bool State::is_reserved(std::string_view name) const {
+    return !reserved_names_.empty() && reserved_names_.contains(collision_key(name));
+}
+
+void State::fold(const CatalogEntryRecord& record) {
+    TopicState* const topic = change(record.topic_id);
+    if (topic != nullptr && !record.versions.empty()) topic->catalog = entry_of(record);
+}
+
+void State::fold(const NextVersionRecord& record) {
+    TopicState* const topic = change(record.topic_id);
+    if (topic == nullptr) return;
+    archive_definition(*topic);
+    ++topic->catalog.current.version;
+    topic->catalog.current.time = HybridTime(record.time);
+}
+
+void State::fold(const PrepareRecord& record) {
+    if (pending_changes_.contains(record.change_id)) return;
+    auto pending = std::make_shared<const PendingChange>(pending_change_of(record));
+    for (const auto& [id, next] : pending->topics) {
+        if (next.definition.visibility == Visibility::kVisible) {
+            reserved_names_.set(collision_key(next.definition.name), pending->id);
+        }
+        if (TopicState* const topic = change(id)) topic->catalog.pending = pending->id;
+    }
+    pending_changes_.set(record.change_id, std::move(pending));
+}
+
+void State::fold(const FinishRecord& record) {
+    auto kept = finished_changes();
+    if (kept.size() == kFinishedChangesMax) kept = kept.subspan(1);
+    std::vector<FinishedChange> finished(kept.begin(), kept.end());
+    finished.push_back({record.change_id, record.is_committed, HybridTime(record.time)});
+    finished_changes_ = std::make_shared<const std::vector<FinishedChange>>(std::move(finished));
+
+    const auto found = pending_changes_.find(record.change_id);
+    if (found == pending_changes_.end()) return;
+    const PendingChangePtr pending = found->second;
+    pending_changes_.erase(record.change_id);
+    for (const auto& [id, next] : pending->topics) {
+        if (next.definition.visibility == Visibility::kVisible) {
+            reserved_names_.erase(collision_key(next.definition.name));
+        }
+        TopicState* const topic = change(id);
+        if (topic == nullptr) continue;
+        topic->catalog.pending = {};
+        // Otherwise the rows of a discarded change could still pass a leader's version check.
+        if (!record.is_committed) ++topic->catalog.current.version;
+    }
+    if (record.is_committed) commit(*pending, HybridTime(record.time));
+}
+
+void State::commit(const PendingChange& change, HybridTime time) {
+    // Topics may swap names, so all of them give up their names before any takes one.
+    std::vector<std::shared_ptr<TopicState>> changed;
+    for (const auto& [id, next] : change.topics) {
+        const TopicPtr before = topic(id);
+        if (before == nullptr) continue;
+        topics_.erase(before->name);
+        if (may_collide(before->name)) collisions_.erase(collision_key(before->name));
+        install_definition(*changed.emplace_back(std::make_shared<TopicState>(*before)), next,
+                           time);
+    }
+    for (const std::shared_ptr<TopicState>& after : changed) {
+        if (may_collide(after->name)) collisions_.set(collision_key(after->name), after->name);
+        names_.set(after->id, after->name);
+        topics_.set(after->name, after);
+    }
+    DLOG_ASSERT(names_.size() == topics_.size(), names_.size(), topics_.size());
+}
+
+void State::fold(const ExpireHistoryRecord& record) {
+    TopicState* const topic = change(record.topic_id);
+    if (topic == nullptr) return;
+    std::erase_if(topic->catalog.history, [&](const TopicVersion& earlier) {
+        return earlier.definition.version < record.first_version;
+    });
+}
+
+}  // namespace dlog::metadata

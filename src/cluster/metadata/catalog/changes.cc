@@ -1,0 +1,264 @@
+// Prepare, Finish and Purge. CreateHidden shares the checks of CreateTopics, in topics.cc.
+
+#include "metadata/catalog/changes.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "metadata/catalog/stored_form.h"
+#include "metadata/features.h"
+#include "metadata/internal_topics.h"
+#include "metadata/nodes.h"
+#include "metadata/relation_names.h"
+#include "metadata/state.h"
+#include "metadata/topic_name.h"
+
+namespace dlog::metadata {
+
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr std::size_t kTopicsPerChangeMax = 10'000;
+constexpr std::size_t kOwnerBytesMax = 1024;
+
+const FinishedChange* find_finished(const State& state, ChangeId id) {
+    const auto finished = state.finished_changes();
+    const auto found = std::ranges::find(finished, id, &FinishedChange::id);
+    return found == finished.end() ? nullptr : &*found;
+}
+
+bool keeps_name(const TopicState& topic, const Definition& next) {
+    return next.visibility == Visibility::kVisible && next.name == topic.name;
+}
+
+std::expected<void, Rejection> check_version(const TopicState* topic, const TopicChange& change) {
+    if (topic == nullptr) return reject(kCatalogConflict, "A topic of this change was deleted.");
+    if (topic->catalog.is_pending()) return std::unexpected(pending_conflict(*topic));
+    if (topic->catalog.current.version == change.expected_version) return {};
+    return reject(kCatalogConflict,
+                  "Topic '" + topic->catalog.current.name + "' was changed concurrently.");
+}
+
+std::expected<Visibility, Rejection> next_visibility(const Definition& current, Visibility wanted) {
+    if (wanted == Visibility::kVisible || wanted == Visibility::kDeleted) return wanted;
+    if (wanted == Visibility::kDropped && current.visibility == Visibility::kVisible) return wanted;
+    if (wanted == Visibility::kDropped && current.visibility == Visibility::kNew) {
+        return Visibility::kDeleted;
+    }
+    return reject(ErrorCode::kInvalidRequest,
+                  "Topic '" + current.name + "' cannot be dropped twice, or become new again.");
+}
+
+std::expected<Definition, Rejection> next_definition(const TopicState& topic,
+                                                     const TopicChange& change) {
+    Definition next = topic.catalog.current;
+    ++next.version;
+    next.time = {};
+    DLOG_TRY_ASSIGN(next.visibility, next_visibility(topic.catalog.current, change.visibility));
+    if (!change.name.empty()) next.name = change.name;
+    if (change.owner) next.owner = *change.owner;
+    if (change.owner && next.owner.size() > kOwnerBytesMax) {
+        return reject(ErrorCode::kInvalidRequest, "The owner's name is longer than " +
+                                                      std::to_string(kOwnerBytesMax) + " bytes.");
+    }
+    if (change.start_offsets.empty()) return next;
+    if (change.start_offsets.size() != topic.partitions.size()) {
+        return reject(kCatalogConflict, "The partition count of '" + next.name + "' has changed.");
+    }
+    next.start_offsets.resize(topic.partitions.size(), Offset(0));
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+        next.start_offsets[i] = std::max(next.start_offsets[i], change.start_offsets[i]);
+    }
+    return next;
+}
+
+/// The checks of a topic's next name that do not depend on other topics.
+std::expected<void, Rejection> check_renaming(const TopicState& topic, const TopicVersion& next,
+                                              const ConfigMap& broker) {
+    for (const std::string& name : {topic.name, next.definition.name}) {
+        if (!is_internal_topic(name) && !is_for_super_users(name)) continue;
+        return reject(ErrorCode::kInvalidTopicException,
+                      "SQL cannot create, rename or drop the internal topic " + name + ".");
+    }
+    const bool is_renamed = next.definition.name != topic.catalog.current.name;
+    if (!is_renamed && next.definition.visibility != Visibility::kVisible) return {};
+    if (auto check = check_name_for_new_topic(next.definition.name); !check) {
+        return reject(ErrorCode::kInvalidTopicException, std::move(check.error()));
+    }
+    if (auto check = check_internal_topic(next.definition.name, next.configs, broker); !check) {
+        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+    }
+    return {};
+}
+
+/// Checks the names that the topics have after the change. `leaving` give up their present ones.
+std::expected<void, Rejection> check_next_names(const State& state, const PendingChange& change,
+                                                const std::set<TopicId>& leaving) {
+    RelationNames relations(state, leaving);
+    std::set<std::string> taken;
+    for (const auto& [id, next] : change.topics) {
+        if (next.definition.visibility != Visibility::kVisible) continue;
+        const std::string& name = next.definition.name;
+        const bool is_new_name = leaving.contains(id);
+        if (is_new_name) {
+            DLOG_TRY(check_name_is_free(state, name, leaving));
+            if (!taken.insert(collision_key(name)).second) {
+                return reject(ErrorCode::kTopicAlreadyExists,
+                              "Two topics of this change would have the name '" + name +
+                                  "', or names that differ only in '.' and '_'.");
+            }
+        }
+        const ConfigMap& present = state.topic(id)->configs;
+        if (!is_new_name && (present == next.configs || !needs_name_check(present, next.configs))) {
+            continue;
+        }
+        if (auto check = relations.check(name, next.configs); !check) {
+            return reject(ErrorCode::kInvalidTopicException, std::move(check.error()));
+        }
+        relations.add(name, next.configs);
+    }
+    return {};
+}
+
+std::expected<PendingChange, Rejection> plan_change(const State& state, const Prepare& request,
+                                                    const BrokerRules& rules) {
+    if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
+        return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
+    }
+    if (request.id.is_zero() || request.topics.size() > kTopicsPerChangeMax) {
+        return reject(ErrorCode::kInvalidRequest, "A change needs an id, and can have at most " +
+                                                      std::to_string(kTopicsPerChangeMax) +
+                                                      " topics.");
+    }
+    if (find_finished(state, request.id) != nullptr) {
+        return reject(kCatalogConflict, "The change has already finished.");
+    }
+    const ConfigMap broker = broker_configs(state, rules.node, rules.at_start).effective();
+    PendingChange pending{request.id, request.committer, request.now, {}};
+    std::set<TopicId> seen;
+    std::set<TopicId> leaving;
+    for (const TopicChange& change : request.topics) {
+        if (!seen.insert(change.id).second) {
+            return reject(ErrorCode::kInvalidRequest, "A topic is named twice in the change.");
+        }
+        const TopicPtr topic = state.topic(change.id);
+        DLOG_TRY(check_version(topic.get(), change));
+        TopicVersion next{.definition = {}, .configs = topic->configs};
+        DLOG_TRY_ASSIGN(next.definition, next_definition(*topic, change));
+        if (!change.settings.empty()) {
+            DLOG_TRY_ASSIGN(next.configs, altered_settings(state, *topic, change.settings,
+                                                           request.author, rules));
+        }
+        if (!keeps_name(*topic, next.definition)) {
+            DLOG_TRY(check_renaming(*topic, next, broker));
+            leaving.insert(change.id);
+        }
+        pending.prepared_at = std::max(pending.prepared_at, topic->catalog.current.time);
+        pending.topics.push_back({change.id, std::move(next)});
+    }
+    DLOG_TRY(check_next_names(state, pending, leaving));
+    return pending;
+}
+
+}  // namespace
+
+Decision<PrepareReply> decide(const State& state, const Prepare& request,
+                              const BrokerRules& rules) {
+    const auto known = state.pending_changes().find(request.id);
+    if (known != state.pending_changes().end()) return {{}, known->second->prepared_at};
+    auto pending = plan_change(state, request, rules);
+    if (!pending) return {{}, std::unexpected(std::move(pending.error()))};
+    if (request.validate_only) return {{}, pending->prepared_at};
+    return {{prepare_record(*pending)}, pending->prepared_at};
+}
+
+Decision<FinishReply> decide(const State& state, const Finish& request) {
+    if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
+        return {{}, reject(ErrorCode::kUnsupportedVersion, std::move(fault))};
+    }
+    if (const FinishedChange* known = find_finished(state, request.id)) return {{}, *known};
+    FinishedChange outcome{.id = request.id, .is_committed = request.commits};
+    const auto found = state.pending_changes().find(request.id);
+    if (found == state.pending_changes().end()) {
+        if (!request.commits) return {{finish_record(outcome)}, outcome};
+        return {{},
+                reject(ErrorCode::kInvalidTxnState,
+                       "The change is not pending, and its outcome is no longer known.")};
+    }
+    const PendingChange& pending = *found->second;
+    if (request.commits) {
+        const HybridTime wanted = request.time == HybridTime{} ? request.now : request.time;
+        outcome.time = std::max(wanted, pending.prepared_at + 1);
+    }
+    Decision<FinishReply> decision{{finish_record(outcome)}, outcome};
+    for (const auto& [id, next] : pending.topics) {
+        const TopicPtr topic = state.topic(id);
+        if (topic == nullptr) continue;
+        DLOG_ASSERT(topic->catalog.pending == request.id, topic->name);
+        const bool is_deleted = request.commits
+                                    ? next.definition.visibility == Visibility::kDeleted
+                                    : topic->catalog.current.visibility == Visibility::kNew;
+        if (is_deleted) decision.records.emplace_back(removal_record(id));
+    }
+    return decision;
+}
+
+Decision<Rejection> decide(const State& state, const Purge& request) {
+    Decision<Rejection> decision;
+    for (const TopicId id : request.topics) {
+        const TopicPtr topic = state.topic(id);
+        if (topic == nullptr) continue;
+        if (topic->catalog.is_pending()) return {{}, pending_conflict(*topic)};
+        if (!topic->catalog.is_hidden()) {
+            return rejection(kCatalogConflict, "Topic '" + topic->name + "' is not dropped.");
+        }
+        decision.records.emplace_back(removal_record(id));
+    }
+    for (const auto& [id, first_version] : request.histories) {
+        const TopicPtr topic = state.topic(id);
+        if (topic == nullptr || topic->catalog.history.empty()) continue;
+        decision.records.emplace_back(expiry_record(id, first_version));
+    }
+    return decision;
+}
+
+Rejection pending_conflict(const TopicState& topic) {
+    return {kCatalogConflict,
+            "A transaction is changing topic '" + topic.catalog.current.name + "'; retry shortly."};
+}
+
+std::expected<void, Rejection> check_alterable(const TopicState& topic) {
+    if (topic.catalog.is_pending()) return std::unexpected(pending_conflict(topic));
+    if (!topic.catalog.is_hidden()) return {};
+    return reject(ErrorCode::kInvalidRequest,
+                  "Topic '" + topic.catalog.current.name +
+                      "' cannot be altered: it is dropped, or its creation is not committed.");
+}
+
+std::expected<void, Rejection> check_name_is_free(const State& state, const std::string& name,
+                                                  const std::set<TopicId>& leaving) {
+    TopicPtr holder = state.topic(name);
+    if (holder == nullptr) holder = state.topic(state.collision_of(name));
+    if (holder != nullptr && leaving.contains(holder->id)) return {};
+    if (holder == nullptr) {
+        if (!state.is_reserved(name)) return {};
+        return reject(kCatalogConflict,
+                      "A transaction is creating a topic named '" + name + "'; retry shortly.");
+    }
+    if (holder->name == name) {
+        return reject(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
+    }
+    return reject(ErrorCode::kInvalidTopicException,
+                  "Topic '" + name + "' collides with existing topic '" + holder->name +
+                      "': names that differ only in '.' and '_' cannot exist together.");
+}
+
+bool has_ended(const State& state, const NodeProcess& process) {
+    return !state.nodes().contains(process.node) || state.epoch_of(process.node) > process.epoch;
+}
+
+}  // namespace dlog::metadata
