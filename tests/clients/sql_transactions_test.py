@@ -198,7 +198,7 @@ def test_serializable_holds_between_nodes(tmp_path):
 
 
 @pytest.mark.full
-def test_a_kill_during_a_commit_with_ddl_loses_no_rows(tmp_path):
+def test_a_kill_during_a_commit_with_ddl_applies_all_or_nothing(tmp_path):
     """The transaction copies one table and drops it, and replaces another by a copy of itself."""
 
     def count(connection: psycopg.Connection, table: str) -> int | None:
@@ -236,17 +236,18 @@ def test_a_kill_during_a_commit_with_ddl_loses_no_rows(tmp_path):
                 is_acknowledged = outcome.result()
             node.start()
             with connect(node) as connection:
-                tables = (old, new, same, f"{same}__replacement")
 
-                def has_rows(connection=connection, tables=tables) -> bool:
-                    counts = [count(connection, table) for table in tables]
-                    return 100 in counts[:2] and 100 in counts[2:]
+                def state(connection=connection, tables=(old, new, same)) -> tuple:
+                    with contextlib.suppress(psycopg.errors.SerializationFailure), connection.transaction():
+                        connection.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+                        names = {name for (name,) in rows(connection, "SELECT tablename FROM pg_tables")}
+                        return tuple(count(connection, table) if table in names else None for table in tables)
+                    return ()
 
-                # The node first ends the transaction that it had begun.
-                eventually(has_rows, "the rows")
-                counts = tuple(count(connection, table) for table in tables)
-            assert set(counts) <= {None, 0, 100}
-            assert not is_acknowledged or counts == (None, 100, 100, None)
+                # The node first finishes the commit that it had begun.
+                counts = eventually(state, "the outcome")
+            assert counts in [(100, None, 100), (None, 100, 100)]
+            assert not is_acknowledged or counts == (None, 100, 100)
             seen.add(counts)
     print(seen)
     assert len(seen) > 1

@@ -170,8 +170,8 @@ def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
 
 def test_a_definition_that_a_tenant_writes_again_has_no_privilege_until_it_is_adopted(users):
     with users.connect("root") as root, users.connect("eve") as eve:
-        root.execute("CREATE SEQUENCE eve_numbers; CREATE TABLE eve_old (n INT DEFAULT nextval('eve_numbers'), m INT)")
-        eventually(lambda: not error_of(eve, "ALTER TABLE eve_old RENAME TO eve_new"), "it is renamed")
+        root.execute("CREATE SEQUENCE eve_numbers; CREATE TABLE eve_new (n INT DEFAULT nextval('eve_numbers'), m INT PRIMARY KEY)")
+        eventually(lambda: not error_of(eve, "ALTER TABLE eve_new DROP CONSTRAINT eve_new_pkey"), "its topic is recreated")
         insert = "INSERT INTO eve_new (m) VALUES (1)"
         with pytest.raises(psycopg.errors.InsufficientPrivilege, match="is unknown") as denied:
             eve.execute(insert)

@@ -7,6 +7,7 @@
 #include "base/sqlstate.h"
 #include "commands/index_statement.h"
 #include "contract/client.h"
+#include "contract/staged_log.h"
 #include "ddl/statement.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -60,6 +61,13 @@ class SessionDatabase : public ddl::Database {
     Result<TopicPtr> find(const std::string& name) override {
         return in_transaction([&] { return transaction().find(name); });
     }
+    Result<TopicPtr> lock(const std::string& name) override {
+        return in_transaction(
+            [&] { return transaction().locks().lock_definition(transaction(), name); });
+    }
+    Result<std::vector<TopicPtr>> dropped_topics() override {
+        return in_transaction([&] { return value_or_raise(staged().dropped_topics()); });
+    }
     contract::Error missing(const std::string& name) override {
         const duckdb::EntryLookupInfo lookup(CatalogType::TABLE_ENTRY, name);
         return in_transaction([&] { explain_missing(transaction().log(), lookup); }).error();
@@ -73,10 +81,7 @@ class SessionDatabase : public ddl::Database {
     }
     Done create(contract::NewTopic topic) override {
         return in_transaction([&] {
-            if (is_builtin_entry(context_, CatalogType::TABLE_ENTRY, topic.name))
-                raise(sqlstate::kDuplicateTable,
-                      "a built-in object named " + ddl::quoted(topic.name) + " already exists",
-                      "Choose another name.");
+            expect_not_builtin(topic.name);
             value_or_raise(transaction().log().create(std::move(topic)));
         });
     }
@@ -86,6 +91,25 @@ class SessionDatabase : public ddl::Database {
     }
     Done drop(const TopicPtr& topic) override {
         return in_transaction([&] { value_or_raise(transaction().log().drop(topic)); });
+    }
+    Result<bool> has_catalog() override { return session_.state().log->has_catalog(); }
+    Done purge(const TopicPtr& topic) override {
+        return in_transaction([&] { value_or_raise(staged().purge(topic)); });
+    }
+    Done rename(const TopicPtr& topic, const std::string& name) override {
+        return in_transaction([&] {
+            expect_not_builtin(name);
+            value_or_raise(staged().rename(topic, name));
+        });
+    }
+    Done restore(const TopicPtr& topic, const std::string& name) override {
+        return in_transaction([&] {
+            expect_not_builtin(name);
+            value_or_raise(staged().restore(topic, name));
+        });
+    }
+    Done set_owner(const TopicPtr& topic, const std::string& owner) override {
+        return in_transaction([&] { value_or_raise(staged().set_owner(topic, owner)); });
     }
 
     Result<std::optional<std::string>> ask(const std::string& sql) override {
@@ -167,9 +191,6 @@ class SessionDatabase : public ddl::Database {
                 {.sqlstate = sqlstate::kSuccessfulCompletion, .message = std::move(message)});
     }
 
-    Result<ddl::SequenceValue> value_of(const TopicPtr& sequence) override {
-        return in_transaction([&] { return sequence_value(context_, sequence); });
-    }
     Done set_value(const TopicPtr& sequence, ddl::SequenceValue value) override {
         return in_transaction([&] { set_sequence_value(context_, sequence, value); });
     }
@@ -215,6 +236,14 @@ class SessionDatabase : public ddl::Database {
 
   private:
     LogTransaction& transaction() { return LogTransaction::of(context_); }
+    contract::StagedLog& staged() { return transaction().staged(); }
+
+    void expect_not_builtin(const std::string& name) {
+        if (is_builtin_entry(context_, CatalogType::TABLE_ENTRY, name))
+            raise(sqlstate::kDuplicateTable,
+                  "a built-in object named " + ddl::quoted(name) + " already exists",
+                  "Choose another name.");
+    }
 
     /// Converts exceptions to errors, because the `ddl` module uses no exceptions. Errors get no
     /// position, since the SQL is not the client's.

@@ -41,7 +41,10 @@ class TruncateOperator : public duckdb::PhysicalOperator {
     duckdb::SinkFinalizeType Finalize(duckdb::Pipeline& /*pipeline*/, duckdb::Event& /*event*/,
                                       duckdb::ClientContext& context,
                                       duckdb::OperatorSinkFinalizeInput& /*input*/) const override {
-        value_or_raise(LogTransaction::of(context, table_.catalog).log().truncate(table_.topic()));
+        auto& transaction = LogTransaction::of(context, table_.catalog);
+        value_or_raise(transaction.log().truncate(table_.topic()));
+        // The new definition would make the commits of concurrent writers fail, so wait for them.
+        transaction.locks().request_table(table_.topic(), {});
         return duckdb::SinkFinalizeType::READY;
     }
 

@@ -53,6 +53,15 @@ bool is_ready(const std::shared_ptr<RowStore>& view) {
     return view && view->is_ready();
 }
 
+/// Returns the topic's present definition, even if it was renamed. Null if it was dropped.
+contract::TopicPtr find_by_id(contract::Log& log, const contract::Topic& known) {
+    contract::TopicPtr named = value_or_raise(log.find(known.name));
+    if (named && named->id == known.id) return named;
+    const std::vector<contract::TopicPtr> all = value_or_raise(log.topics());
+    const auto found = std::ranges::find(all, known.id, &contract::Topic::id);
+    return found == all.end() ? nullptr : *found;
+}
+
 }  // namespace
 
 bool have_same_rows(const contract::Topic& one, const contract::Topic& other) {
@@ -165,7 +174,7 @@ bool RowStores::fold(const RowStore::Reader& reader) {
     const contract::Topic& known = *reader.topic;
     const Views views = find_ready(known);
     if (std::ranges::none_of(views, is_ready)) return false;
-    const contract::TopicPtr topic = value_or_raise(reader.log.find(known.name));
+    const contract::TopicPtr topic = find_by_id(reader.log, known);
     if (!topic || !have_same_rows(*topic, known)) {
         // The topic was dropped or its columns changed, so no new statement will read these row
         // stores.

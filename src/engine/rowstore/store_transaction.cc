@@ -18,8 +18,13 @@ std::shared_ptr<RowStore> StoreTransaction::rows_of(duckdb::ClientContext& conte
     const TopicPtr& topic = table.topic();
     RowStores& stores = *SessionState::of(context)->views;
     const TopicPtr committed = staged().committed(topic);
-    if (committed && have_same_rows(*committed, *topic))
+    if (contract::is_past(*topic)) {
+        // An earlier definition must not replace the shared row store.
+        auto shared = stores.find(*topic, partition);
+        if (shared && !shared->is_broken()) return shared;
+    } else if (committed && have_same_rows(*committed, *topic)) {
         return stores.of(context, table, partition);
+    }
     const Partition place(topic->id, partition);
     for (auto [at, end] = own_stores_.equal_range(place); at != end; ++at) {
         const auto& [known, store] = at->second;

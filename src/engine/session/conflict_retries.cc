@@ -85,6 +85,8 @@ void run_autocommit(DuckSession& session, const StatementAttempt& once) {
         if (!state.locks.end_attempt()) {
             const bool is_corruption = session.corruption_count() > damages && run == 1;
             if (run == kRunsMax || !(is_conflict(*error) || is_corruption)) error->Throw();
+            if (contract::is_outdated_definition(error_from(*error, {})))
+                state.log->forget_topics();
             if (!is_corruption) pause_after(run);
             ++run;
         }

@@ -27,6 +27,9 @@ using CommandKind = TransactionCommand::Kind;
 /// JDBC's autosave sets a savepoint for every statement and never releases it.
 constexpr std::size_t kSavepointsMax = 1'000'000;
 
+/// A restart binds the latest definitions, so it fails again only if more DDL has committed.
+constexpr int kRebindsMax = 10;
+
 class TransactionStatement final : public contract::Statement {
   public:
     TransactionStatement(DuckSession& session, TransactionCommand command)
@@ -337,7 +340,7 @@ void TransactionBlock::run_statement(const std::function<void()>& body) {
                                : can_restart ? transaction.set_savepoint()
                                              : 0;
     try {
-        for (;; state.statement.prepare_rerun()) {
+        for (int rebinds = 0;; state.statement.prepare_rerun()) {
             // Ends a query whose rows were not all read.
             context.CancelTransaction();
             if (session_.interrupt_count() != interrupts) throw duckdb::InterruptException();
@@ -347,8 +350,12 @@ void TransactionBlock::run_statement(const std::function<void()>& body) {
                 body();
                 state.locks.acquire(transaction);
                 break;
-            } catch (const std::exception&) {
-                if (!state.locks.end_attempt() || !can_restart) throw;
+            } catch (const std::exception& thrown) {
+                const bool is_stale = state.locks.end_attempt();
+                const bool is_outdated =
+                    contract::is_outdated_definition(error_from(duckdb::ErrorData(thrown), {}));
+                if (is_outdated) state.log->forget_topics();
+                if (!can_restart || !(is_stale || (is_outdated && rebinds++ < kRebindsMax))) throw;
             }
             context.CancelTransaction();
             undo(step);
@@ -391,6 +398,46 @@ void check_dump(contract::Client* client, const contract::Topic& table) {
          .hint = "dlog backup saves a table with its settings."});
 }
 
+std::vector<contract::TopicPtr> tables_to_lock(duckdb::ClientContext& context,
+                                               const TransactionCommand& command) {
+    std::vector<contract::TopicPtr> topics;
+    for (const auto& [schema, name] : command.tables) {
+        const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
+        const auto& entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup);
+        if (const auto* const table = dynamic_cast<const LogTable*>(&entry))
+            topics.push_back(table->topic());
+        else if (command.excludes_writers() && entry.type == duckdb::CatalogType::VIEW_ENTRY)
+            reject("a view cannot be locked in this mode", "Lock the tables that it reads.");
+    }
+    return topics;
+}
+
+/// If `may_rebind` is true, returns the definitions as they are after the wait for the locks.
+std::vector<contract::TopicPtr> lock_latest(duckdb::ClientContext& context,
+                                            const TransactionCommand& command, bool may_rebind) {
+    auto& transaction = LogTransaction::of(context);
+    const auto wait = command.is_nowait ? contract::LockWait::kFail : contract::LockWait::kBlock;
+    std::vector<contract::TopicPtr> topics = tables_to_lock(context, command);
+    for (int rebinds = 0; command.lock_mode; ++rebinds) {
+        contract::Result<void> locked;
+        // A materialized view's lock belongs to its refreshes, which this transaction may request.
+        for (const contract::TopicPtr& topic : topics)
+            if (locked && !topic->is_live())
+                locked = transaction.locks().try_lock_table(transaction, topic,
+                                                            {*command.lock_mode, wait});
+        const bool is_last = !may_rebind || rebinds == kRebindsMax;
+        if (!locked && (is_last || !contract::is_outdated_definition(locked.error())))
+            raise(locked.error());
+        if (is_last) break;
+        transaction.session().log->forget_topics();
+        transaction.staged().expire_topics();
+        const auto seen = std::exchange(topics, tables_to_lock(context, command));
+        constexpr auto kId = &contract::Topic::id;
+        if (locked && std::ranges::equal(seen, topics, {}, kId, kId)) break;
+    }
+    return topics;
+}
+
 }  // namespace
 
 /// Kafka producers do not wait for the locks, so a mode that excludes writers also makes COMMIT
@@ -400,22 +447,8 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
     duckdb::ClientContext& context = session_.context();
     context.RunFunctionInTransaction([&] {
         auto& transaction = LogTransaction::of(context);
-        std::vector<contract::TopicPtr> topics;
-        for (const auto& [schema, name] : command.tables) {
-            const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
-            const auto& entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup);
-            if (const auto* const table = dynamic_cast<const LogTable*>(&entry))
-                topics.push_back(table->topic());
-            else if (command.excludes_writers() && entry.type == duckdb::CatalogType::VIEW_ENTRY)
-                reject("a view cannot be locked in this mode", "Lock the tables that it reads.");
-        }
-        const auto wait =
-            command.is_nowait ? contract::LockWait::kFail : contract::LockWait::kBlock;
-        // A materialized view's lock belongs to its refreshes, which this transaction may request.
-        for (const contract::TopicPtr& topic : topics)
-            if (command.lock_mode && !topic->is_live())
-                transaction.locks().lock_table(transaction, topic, {*command.lock_mode, wait});
         const bool has_snapshot = !is_read_committed() && transaction.has_read();
+        const auto topics = lock_latest(context, command, !has_snapshot);
         if (has_snapshot)
             for (const contract::TopicPtr& topic : topics) transaction.will_read(topic);
         contract::StagedLog& log = transaction.staged();

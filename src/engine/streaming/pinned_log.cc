@@ -76,8 +76,8 @@ RecordPosition record_position(const RowImage& row) {
 /// Whether a plan made for one topic is valid for the other.
 bool plans_alike(const contract::Topic& one, const contract::Topic& other) {
     const auto parts = [](const contract::Topic& topic) {
-        return std::tie(topic.id, topic.partition_count, topic.fields, topic.model, topic.secrecy,
-                        topic.view, topic.history_ms, topic.live.error);
+        return std::tie(topic.id, topic.version, topic.partition_count, topic.fields, topic.model,
+                        topic.secrecy, topic.view, topic.history_ms, topic.live.error);
     };
     return parts(one) == parts(other);
 }

@@ -191,7 +191,21 @@ class SubscriptionRows final : public contract::Rows {
                   "the columns of the subscription's query have changed");
     }
 
+    /// Plans again if DDL commits between the check of the definitions and the cuts.
     void refresh_once(bool tells) {
+        constexpr int kPlansMax = 10;
+        for (int plans = 1;; ++plans) {
+            try {
+                return try_refresh(tells);
+            } catch (const std::exception& thrown) {
+                const contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+                if (plans == kPlansMax || !contract::is_outdated_definition(error)) throw;
+                session_.log().forget_topics();
+            }
+        }
+    }
+
+    void try_refresh(bool tells) {
         const std::int64_t began_ms = steady_ms();
         if (session_.pinned().is_outdated()) {
             const bool only_added = plan_.only_adds();

@@ -375,6 +375,24 @@ void add_address_functions(ClientContext& context) {
         [](Ends ends) { return optional_number(ends.server_port); });
 }
 
+NodeRows dropped_table_rows(ClientContext& context) {
+    NodeRows rows;
+    for (const auto& topic : value_or_raise(SessionState::of(context)->log->dropped_topics()))
+        if (topic->sequence.empty() && (topic->view.empty() || !topic->fields.empty()))
+            rows.push_back({valid_text_value(topic->name), time_value(topic->defined_ns / 1000),
+                            optional_text(topic->owner), valid_text_value(topic->id)});
+    return rows;
+}
+
+void add_dropped_tables(duckdb::DatabaseInstance& database) {
+    add_node_table(database, {"dlog_dropped_tables",
+                              {{"table_name", LogicalType::VARCHAR},
+                               {"dropped_at", LogicalType::TIMESTAMP_TZ},
+                               {"owner", LogicalType::VARCHAR},
+                               {"topic_id", LogicalType::VARCHAR}},
+                              dropped_table_rows});
+}
+
 void add_session_tables(duckdb::DatabaseInstance& database) {
     const LogicalType oid = LogicalType::INTEGER;
     const LogicalType text = LogicalType::VARCHAR;
@@ -448,6 +466,7 @@ void add_channels_macro(ClientContext& context) {
 
 void add_session_functions(duckdb::DatabaseInstance& database) {
     add_session_tables(database);
+    add_dropped_tables(database);
     duckdb::Connection connection(database);
     ClientContext& context = *connection.context;
     context.RunFunctionInTransaction([&] {

@@ -12,6 +12,7 @@
 #include "tables/create_table_as.h"
 #include "tables/keyed_table.h"
 #include "tables/stored_view.h"
+#include "tables/time_travel.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
@@ -50,7 +51,10 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         if (catalog.Cast<LogCatalog>().is_reserved(lookup.GetEntryName())) return nullptr;
         auto& context = transaction.GetContext();
         auto& log = LogTransaction::of(context, catalog);
-        const auto topic = log.find(lookup.GetEntryName());
+        const auto clause = lookup.GetAtClause();
+        const auto at = clause ? point_of(context, *clause) : as_of(context);
+        const std::string& table = lookup.GetEntryName();
+        const auto topic = at ? log.find_at(table, *at) : log.find(table);
         if (!topic) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
             if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;

@@ -55,7 +55,10 @@ void expect_no_newer(contract::Log& log, const contract::Scan& scan, const Locke
 }  // namespace
 
 ReadValidation::Use& ReadValidation::use_of(const TopicPtr& topic) {
-    return topics_.try_emplace(topic->id, topic).first->second;
+    Use& use = topics_.try_emplace(topic->id, topic).first->second;
+    // Under READ COMMITTED, a later statement may have a newer definition.
+    if (topic->version > use.topic->version) use.topic = topic;
+    return use;
 }
 
 void ReadValidation::note_read(const TopicPtr& topic) {

@@ -203,8 +203,7 @@ TEST_CASE("an UPDATE keeps the undeclared members of a STRUCT that it does not c
 TEST_CASE("a table copy does not mistake a column for the record part of the same name") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE a AS SELECT 1 AS id, 'x' AS _value") == "");
-    for (const std::string change : {"RENAME TO c", "ADD PRIMARY KEY (id)"})
-        CHECK(sql("ALTER TABLE a " + change).contains("shadows the system column"));
+    CHECK(sql("ALTER TABLE a ADD PRIMARY KEY (id)").contains("shadows the system column"));
     REQUIRE(sql("CREATE TABLE b AS SELECT 1 AS id, 'x' AS _Timestamp, 2 AS _headers") == "");
     CHECK(sql("ALTER TABLE b RENAME TO c") == "");
     CHECK(sql("FROM c") == "1|x|2\n");
@@ -220,7 +219,7 @@ TEST_CASE("RENAME TO and ADD PRIMARY KEY keep undeclared members") {
         REQUIRE(sql("ALTER TABLE t RENAME TO u") == "");
         REQUIRE(sql("ALTER TABLE u ADD " + key) == "");
         REQUIRE(sql("ALTER TABLE u RENAME TO v") == "");
-        CHECK(*log->records("v").at(0).value ==
+        CHECK(*log->records("v").back().value ==
               (key.contains("id") ? R"({"n":7,"id":1,)" : R"({"n":7,)") + members);
     }
 }

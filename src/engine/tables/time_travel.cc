@@ -218,6 +218,10 @@ std::optional<PointInTime> as_of(duckdb::ClientContext& context) {
     return PointInTime{.is_offset = false, .value = duckdb::TimestampValue::Get(time).value};
 }
 
+std::int64_t commit_time_of(const PointInTime& at) {
+    return std::clamp<std::int64_t>(at.value, 0, INT64_MAX / 1000 - 1) * 1000 + 999;
+}
+
 bool travels_by_record_time(duckdb::ClientContext& context) {
     // A PostgreSQL connection keeps the setting with its others, so that ROLLBACK and DISCARD undo
     // a change. Other sessions use DuckDB's option.
@@ -231,7 +235,7 @@ std::optional<PartitionCuts> cut_by_commit_time(duckdb::ClientContext& context, 
                                                 contract::TransactionSnapshot& snapshot,
                                                 const contract::TopicPtr& topic,
                                                 const PointInTime& at) {
-    const std::int64_t time_us = std::clamp<std::int64_t>(at.value, 0, INT64_MAX / 1000 - 1);
+    const std::int64_t time_us = commit_time_of(at) / 1000;
     auto cuts = cut_at_microsecond(snapshot, topic, time_us);
     if (!cuts) {
         warn_client(

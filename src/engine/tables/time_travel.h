@@ -46,6 +46,8 @@ void add_time_travel_settings(duckdb::DBConfig& config);
 /// Returns the session's time travel point, or nothing if the session reads current data.
 std::optional<PointInTime> as_of(duckdb::ClientContext& context);
 
+/// Returns the last commit timestamp that the time `at` includes, in nanoseconds.
+std::int64_t commit_time_of(const PointInTime& at);
 /// Whether the session compares a time with the records' timestamps instead of their commit times.
 bool travels_by_record_time(duckdb::ClientContext& context);
 /// Returns the cuts at the time `at`. If the table has no commit times, it warns the client and

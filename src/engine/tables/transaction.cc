@@ -34,6 +34,14 @@ bool lists_topic(const std::vector<TopicPtr>& topics, const contract::Topic& top
     return std::ranges::any_of(topics, [&](const TopicPtr& one) { return one->id == topic.id; });
 }
 
+bool reads_alike(const contract::Topic& one, const contract::Topic& other) {
+    const auto parts = [](const contract::Topic& topic) {
+        return std::tie(topic.id, topic.name, topic.fields, topic.model, topic.view,
+                        topic.start_offsets);
+    };
+    return parts(one) == parts(other);
+}
+
 }  // namespace
 
 KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
@@ -102,6 +110,10 @@ struct LogTransaction::State {
     std::map<std::pair<std::string, std::int64_t>,
              std::optional<std::vector<contract::OffsetRange>>>
         past_cuts;
+    /// The results of `Log::find_at`, keyed by name and microseconds.
+    std::map<std::pair<std::string, std::int64_t>, TopicPtr> past_topics;
+    /// The ids of the topics that had another name, or none, at a time in microseconds.
+    std::set<std::pair<std::string, std::int64_t>> unnamed;
     /// Keyed by topic, timestamp and the staged log's version.
     std::map<std::tuple<TopicPtr, std::int64_t, std::uint64_t>, std::vector<std::int64_t>> first_at;
     std::set<std::shared_ptr<LogTable>> tables;
@@ -166,6 +178,28 @@ TopicPtr LogTransaction::find(const std::string& name) {
     return state_ ? value_or_raise(state_->log.find(name)) : nullptr;
 }
 
+TopicPtr LogTransaction::find_at(const std::string& name, const PointInTime& at) {
+    TopicPtr now = find(name);
+    if (!state_ || at.is_offset || travels_by_record_time(*context.lock())) return now;
+    const std::lock_guard lock(state_->mutex);
+    auto known = state_->past_topics.find({name, at.value});
+    if (known == state_->past_topics.end()) {
+        const std::int64_t time_ns = state_->snapshot.limit(commit_time_of(at));
+        TopicPtr then = value_or_raise(state_->shared_log.find_at(name, time_ns));
+        if (then) {
+            auto past = std::make_shared<contract::Topic>(*then);
+            past->version = contract::kAnyVersion;
+            // Column files have the present columns.
+            past->columns = contract::ColumnPolicy::kNever;
+            then = std::move(past);
+        }
+        known = state_->past_topics.emplace(std::pair(name, at.value), std::move(then)).first;
+    }
+    const TopicPtr& past = known->second;
+    if (!past && now) state_->unnamed.emplace(now->id, at.value);
+    return !past || (now && reads_alike(*now, *past)) ? now : past;
+}
+
 void LogTransaction::forget(const std::string& name) {
     staged().forget(name);
 }
@@ -208,6 +242,13 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
             past =
                 state_->past_cuts.emplace(std::pair(topic->id, at.value), std::move(found)).first;
         }
+        // A table is empty before its creation. One that had rows has been renamed since.
+        if (past->second && !contract::is_past(*topic) &&
+            state_->unnamed.contains({topic->id, at.value}) &&
+            contract::sum_of_ends(*past->second) > 0)
+            raise(sqlstate::kUndefinedTable,
+                  "table \"" + topic->name + "\" did not exist under this name at that time",
+                  "Use the name that it had then.");
         if (past->second) return *past->second;
     }
     std::vector<std::int64_t> ends;
@@ -242,6 +283,8 @@ void LogTransaction::renew_snapshot() {
     state_->snapshot.renew();
     state_->reads_latest = false;
     state_->past_cuts.clear();
+    state_->past_topics.clear();
+    state_->unnamed.clear();
     state_->first_at.clear();
     state_->lone_ranges.clear();
 }
@@ -304,7 +347,7 @@ Changes& LogTransaction::changes(const TopicPtr& topic) {
     // `nextval` can call this from any thread of a statement.
     const std::lock_guard lock(state_->changes_mutex);
     auto& [known, changes] = state_->changes[topic->id];
-    known = topic;
+    if (!known || !contract::is_past(*topic)) known = topic;
     changes.set_step(state_->log.step());
     return changes;
 }

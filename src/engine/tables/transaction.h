@@ -175,6 +175,9 @@ class LogTransaction : public duckdb::Transaction {
     /// Returns null if there is no such topic. Tolerates case, since PostgreSQL clients lowercase
     /// names.
     contract::TopicPtr find(const std::string& name);
+    /// Like `find`, as of a time. It returns the present definition if that reads the same, or if
+    /// no table had the name then. For any other result `contract::is_past` is true.
+    contract::TopicPtr find_at(const std::string& name, const PointInTime& at);
     /// Drops the cached metadata of a topic that changed outside the transaction, so `find` reloads
     /// it.
     void forget(const std::string& name);

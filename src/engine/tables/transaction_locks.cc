@@ -183,6 +183,30 @@ void TransactionLocks::lock_table(LogTransaction& transaction, const TopicPtr& t
     value_or_raise(try_lock_table(transaction, topic, kind));
 }
 
+TopicPtr TransactionLocks::lock_definition(LogTransaction& transaction, const std::string& name) {
+    contract::StagedLog& staged = transaction.staged();
+    SessionState& session = transaction.session();
+    for (TopicPtr topic = transaction.find(name);;) {
+        // A materialized view's lock belongs to its refreshes.
+        if (!topic || topic->is_live() || transaction.is_staged(*topic)) return topic;
+        // COMMIT detects every conflict, so DDL can go on without the lock if the user may not
+        // write to the table, or a partition has no leader.
+        const auto locked = try_lock_table(transaction, topic, {});
+        for (const char* const state :
+             {sqlstate::kLockNotAvailable, sqlstate::kDeadlockDetected, sqlstate::kQueryCanceled})
+            if (has_failed_with(locked, state)) raise(locked.error());
+        if (!session.statement.can_restart && transaction.has_read()) return topic;
+        session.log->forget_topics();
+        staged.expire_topics();
+        const TopicPtr seen = std::exchange(topic, transaction.find(name));
+        if (!topic || topic->id != seen->id || (!locked && topic->version != seen->version))
+            continue;
+        if (session.statement.can_restart && staged.note_locked(*topic))
+            transaction.renew_snapshot();
+        return topic;
+    }
+}
+
 // ---- Locking at the end of a statement
 
 void TransactionLocks::request_row(const TopicPtr& topic, LockKind kind, const std::string& key,
@@ -228,16 +252,13 @@ void TransactionLocks::acquire(LogTransaction& transaction) {
 }
 
 void TransactionLocks::check_definition(LogTransaction& transaction, const TopicPtr& topic) {
-    // In a transaction block, COMMIT checks the definition too, so one restart is enough to try.
+    // COMMIT checks the definition too, but cannot restart a statement of a transaction block.
     SessionState& session = transaction.session();
-    const bool is_autocommit = !session.block->is_open();
-    if (!session.statement.can_restart || (session.statement.is_rerun && !is_autocommit) ||
-        transaction.staged().is_definition_fixed(*topic))
-        return;
+    if (!session.statement.can_restart || transaction.staged().is_definition_fixed(*topic)) return;
     const TopicPtr now = value_or_raise(session.log->find(topic->name));
-    if (!now || now->id != topic->id || now->fields != topic->fields ||
-        now->constraints != topic->constraints)
-        reject_stale(*topic);
+    if (!now || now->id != topic->id || now->version != topic->version ||
+        now->fields != topic->fields || now->constraints != topic->constraints)
+        raise(contract::outdated_definition(topic->name));
 }
 
 void TransactionLocks::acquire_rows(LogTransaction& transaction, const Request& request,

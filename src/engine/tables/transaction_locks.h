@@ -85,6 +85,12 @@ class TransactionLocks {
                                                     std::span<const std::string> keys,
                                                     std::size_t grants_max);
     void lock_table(LogTransaction& transaction, const contract::TopicPtr& topic, LockKind kind);
+    [[nodiscard]] contract::Result<void> try_lock_table(LogTransaction& transaction,
+                                                        const contract::TopicPtr& topic,
+                                                        LockKind kind);
+    /// See `ddl::Database::lock`. No query may be running.
+    [[nodiscard]] contract::TopicPtr lock_definition(LogTransaction& transaction,
+                                                     const std::string& name);
     [[nodiscard]] bool holds(const contract::Topic& topic, const std::string& key);
     /// Whether this many more new keys may be locked.
     [[nodiscard]] bool has_capacity(const contract::Topic& topic, std::size_t count);
@@ -132,15 +138,12 @@ class TransactionLocks {
     };
 
     void acquire_rows(LogTransaction& transaction, const Request& request, LockKind kind);
-    /// Rejects the statement as stale if another transaction has altered or dropped the table.
+    /// Throws `outdated_definition` if another transaction has altered or dropped the table.
     void check_definition(LogTransaction& transaction, const contract::TopicPtr& topic);
     void escalate(LogTransaction& transaction, const contract::TopicPtr& topic, LockKind kind);
     [[nodiscard]] contract::Result<std::vector<Grant>> try_lock_rows(
         LogTransaction& transaction, const contract::TopicPtr& topic, LockKind kind,
         std::span<const std::string> keys, std::size_t grants_max);
-    [[nodiscard]] contract::Result<void> try_lock_table(LogTransaction& transaction,
-                                                        const contract::TopicPtr& topic,
-                                                        LockKind kind);
     /// Returns null if the log has no locks.
     [[nodiscard]] std::shared_ptr<contract::Locks> locks_of(LogTransaction& transaction);
     [[nodiscard]] contract::LockOptions options_of(LogTransaction& transaction, LockKind kind);

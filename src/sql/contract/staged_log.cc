@@ -14,8 +14,8 @@
 namespace dlog::contract {
 namespace {
 
-/// Records that cannot be sent before COMMIT may use this multiple of the normal memory limit.
-constexpr std::size_t kWaitingFactor = 8;
+/// Leaves room for a suffix in a topic name, which has at most 249 characters.
+constexpr std::size_t kNameStemMax = 200;
 constexpr std::int64_t kNoOffset = std::numeric_limits<std::int64_t>::max();
 
 std::int64_t now_ms() {
@@ -38,8 +38,14 @@ Error unreadable(const Topic& topic) {
 
 /// The parts of a topic's metadata that determine the result of a statement.
 auto definition_of(const Topic& topic) {
-    return std::tie(topic.fields, topic.dropped, topic.partition_count, topic.constraints,
-                    topic.indexes, topic.view, topic.sequence, topic.secrecy, topic.live.error);
+    return std::tie(topic.version, topic.fields, topic.dropped, topic.partition_count,
+                    topic.constraints, topic.indexes, topic.view, topic.sequence, topic.secrecy,
+                    topic.live.error);
+}
+
+/// An earlier definition has its own cuts, because they start at its own offsets.
+std::string snapshot_key(const Topic& topic) {
+    return is_past(topic) ? topic.id + '@' + std::to_string(topic.defined_ns) : topic.id;
 }
 
 /// Reads the committed records of a range, then the transaction's own records.
@@ -113,6 +119,13 @@ Result<TopicPtr> StagedLog::find(std::string_view name) {
     return staged_.find_name(name, topic);
 }
 
+Result<std::vector<TopicPtr>> StagedLog::dropped_topics() {
+    DLOG_TRY_ASSIGN(std::vector<TopicPtr> all, log_->dropped_topics());
+    const std::lock_guard lock(mutex_);
+    std::erase_if(all, [&](const TopicPtr& topic) { return staged_.find(topic->id) != nullptr; });
+    return all;
+}
+
 void StagedLog::forget(std::string_view name) {
     const std::lock_guard lock(mutex_);
     std::erase_if(found_, [&](const auto& known) { return known.second.topic->name == name; });
@@ -140,15 +153,14 @@ Result<bool> StagedLog::keeps_definition(const Topic& known) {
         const Field* const same = now->find_member(field.member());
         return same != nullptr && same->type == field.type;
     };
-    if (!exists || std::ranges::all_of(known.fields, stays)) return true;
-    return fail(sqlstate::kSerializationFailure,
-                "could not serialize access: another transaction has altered \"" + known.name + '"',
-                "Run the transaction again.");
+    if (!exists || (now->version == known.version && std::ranges::all_of(known.fields, stays)))
+        return true;
+    return std::unexpected(outdated_definition(known.name));
 }
 
 TopicPtr StagedLog::committed(const TopicPtr& topic) {
     const std::lock_guard lock(mutex_);
-    const StagedTopic* const staged = staged_.find(topic->id);
+    const StagedTopic* const staged = staged_.find(snapshot_key(*topic));
     return staged == nullptr ? topic : staged->committed;
 }
 
@@ -170,25 +182,34 @@ TopicPtr StagedLog::in_log(const StagedTopic& topic) const {
     return made == made_.end() ? topic.committed : made->second;
 }
 
-const StagedTopic* StagedLog::replaced_by(const StagedTopic& topic) const {
-    if (in_log(topic)) return nullptr;
-    for (const StagedTopic& other : staged_.all())
-        if (other.is_dropped && other.now->name == topic.now->name && in_log(other)) return &other;
-    return nullptr;
+bool StagedLog::occupies(std::string_view name) const {
+    return std::ranges::any_of(staged_.all(), [&](const StagedTopic& topic) {
+        const TopicPtr there = in_log(topic);
+        return there && there->address() == name;
+    });
+}
+
+Result<void> StagedLog::expect_catalog(const std::string& change) {
+    DLOG_TRY_ASSIGN(const bool is_possible, log_->has_catalog());
+    if (is_possible) return {};
+    return fail(sqlstate::kFeatureNotSupported,
+                "cannot " + change + " at the cluster's present feature level",
+                "Run dlog cluster upgrade when all nodes have this release.");
 }
 
 Result<void> StagedLog::check_new(const StagedTopic& topic) {
     NewTopic wanted = topic.to_create();
     const Result<void> checked = log_->check_create(wanted);
-    const bool is_own_name = in_log(topic) || replaced_by(topic) != nullptr;
-    if (checked || checked.error().sqlstate != sqlstate::kDuplicateTable || !is_own_name)
+    if (checked || checked.error().sqlstate != sqlstate::kDuplicateTable || !occupies(wanted.name))
         return checked;
+    if (!in_log(topic))
+        DLOG_TRY(expect_catalog("drop and create \"" + wanted.name + "\" in one transaction"));
     // The name is still in use, so the log checked privileges but not settings. Check those under
     // an unused name.
-    wanted.name = spare_name(topic);
-    const Result<void> spare = log_->check_create(wanted);
-    return spare || spare.error().sqlstate != sqlstate::kInvalidParameterValue ? Result<void>()
-                                                                               : spare;
+    wanted.name = wanted.name.substr(0, kNameStemMax) + "__unused";
+    const Result<void> other = log_->check_create(wanted);
+    return other || other.error().sqlstate != sqlstate::kInvalidParameterValue ? Result<void>()
+                                                                               : other;
 }
 
 Result<void> StagedLog::check_create(const NewTopic& topic) {
@@ -208,25 +229,83 @@ Result<void> StagedLog::create(NewTopic topic) {
 Result<void> StagedLog::check_drop(const TopicPtr& topic) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(const StagedTopic staged, entry_for(topic));
-    const TopicPtr there = in_log(staged);
-    return there ? log_->check_drop(there) : Result<void>();
+    return staged.committed ? log_->check_drop(staged.committed) : Result<void>();
 }
 
-Result<void> StagedLog::drop(const TopicPtr& topic) {
+Result<void> StagedLog::remove(const TopicPtr& topic, bool is_purged) {
     DLOG_TRY(check_drop(topic));
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
     staged.is_dropped = true;
+    staged.is_purged = is_purged || !staged.committed;
     put(std::move(staged));
     return {};
+}
+
+Result<void> StagedLog::drop(const TopicPtr& topic) {
+    return remove(topic, false);
+}
+
+Result<void> StagedLog::purge(const TopicPtr& topic) {
+    return remove(topic, true);
+}
+
+Result<void> StagedLog::stage_name(StagedTopic topic, const std::string& name) {
+    const TopicPtr own = staged_.find_name(name, nullptr);
+    const Result<void> unused = log_->check_create({.name = name, .fields = {}, .settings = {}});
+    const bool is_taken = !unused && unused.error().sqlstate == sqlstate::kDuplicateTable;
+    if ((own && own->name == name) || (is_taken && !occupies(name)))
+        return fail(sqlstate::kDuplicateTable, "relation \"" + name + "\" already exists");
+    topic.rename(name);
+    DLOG_TRY(topic.committed ? log_->check_change({.topic = topic.committed, .name = name})
+                             : check_new(topic));
+    put(std::move(topic));
+    return {};
+}
+
+Result<void> StagedLog::rename(const TopicPtr& topic, const std::string& name) {
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY(expect_catalog("rename \"" + topic->name + '"'));
+    DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    return stage_name(std::move(staged), name);
+}
+
+Result<void> StagedLog::restore(const TopicPtr& topic, const std::string& name) {
+    const std::lock_guard lock(mutex_);
+    DLOG_ASSERT(staged_.find(topic->id) == nullptr, topic->name);
+    DLOG_TRY(expect_catalog("restore \"" + topic->name + '"'));
+    // The caller probably means the topic that this transaction drops, not an older one.
+    for (const StagedTopic& other : staged_.all())
+        if (other.is_dropped && !other.is_purged && other.now->name == topic->name)
+            return fail(sqlstate::kActiveSqlTransaction,
+                        "cannot restore \"" + topic->name + "\" in the transaction that drops it",
+                        "Use ROLLBACK.");
+    return stage_name({.committed = topic, .now = topic}, name);
+}
+
+Result<void> StagedLog::set_owner(const TopicPtr& topic, const std::string& owner) {
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY(expect_catalog("change the owner of \"" + topic->name + '"'));
+    DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    if (staged.committed) DLOG_TRY(log_->check_change({.topic = staged.committed, .owner = owner}));
+    auto owned = std::make_shared<Topic>(*staged.now);
+    owned->owner = owner;
+    staged.now = std::move(owned);
+    put(std::move(staged));
+    return {};
+}
+
+bool StagedLog::note_locked(const Topic& topic) {
+    const std::lock_guard lock(mutex_);
+    return locked_ends_.try_emplace(topic.id, LockedEnds{.step = present_step()}).second;
 }
 
 Result<void> StagedLog::check_alter(const TopicPtr& topic, TopicChange change) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
     staged.alter(change);
-    const TopicPtr there = in_log(staged);
-    return there ? log_->check_alter(there, staged.change) : check_new(staged);
+    return staged.committed ? log_->check_alter(staged.committed, staged.change)
+                            : check_new(staged);
 }
 
 Result<void> StagedLog::alter(const TopicPtr& topic, TopicChange change) {
@@ -276,7 +355,7 @@ std::vector<TopicPtr> StagedLog::dropped() {
 Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics) {
     std::vector<TopicPtr> asked;
     for (const TopicPtr& topic : topics) {
-        if (snapshots_.contains(topic->id)) continue;
+        if (snapshots_.contains(snapshot_key(*topic))) continue;
         if (StagedTopic::is_new(*topic))
             snapshots_[topic->id].committed.assign(static_cast<std::size_t>(topic->partition_count),
                                                    {.record_count = 0});
@@ -287,7 +366,11 @@ Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics) {
     DLOG_TRY_ASSIGN(auto answers, cut_source_ ? cut_source_(asked) : log_->ranges(asked));
     DLOG_ASSERT(answers.size() == asked.size(), answers.size(), asked.size());
     for (std::size_t i = 0; i < asked.size(); ++i) {
-        snapshots_[asked[i]->id].committed = std::move(answers[i]);
+        snapshots_[snapshot_key(*asked[i])].committed = std::move(answers[i]);
+        if (is_past(*asked[i])) continue;
+        const auto locked = locked_ends_.find(asked[i]->id);
+        if (locked != locked_ends_.end() && locked->second.ends.empty())
+            locked->second.ends = ends_of(asked[i]).ends;
         const auto [first, is_new] = first_ends_.try_emplace(asked[i]->id);
         if (is_new || first->second.is_disregarded)
             first->second = {.ends = ends_of(asked[i]).ends, .step = present_step()};
@@ -317,7 +400,7 @@ void StagedLog::disregard_snapshots(Step step) {
 
 bool StagedLog::has_snapshot(const Topic& topic) {
     const std::lock_guard lock(mutex_);
-    return snapshots_.contains(topic.id);
+    return snapshots_.contains(snapshot_key(topic));
 }
 
 bool StagedLog::has_any_snapshot() {
@@ -327,7 +410,7 @@ bool StagedLog::has_any_snapshot() {
 
 const StagedLog::OwnRecords* StagedLog::readable_records(const Topic& topic) const {
     const auto own = own_.find(topic.id);
-    if (own == own_.end() || topic.is_keyed()) return nullptr;
+    if (own == own_.end() || topic.is_keyed() || is_past(topic)) return nullptr;
     return own->second.held.has_shown() || own->second.is_unreadable ? &own->second : nullptr;
 }
 
@@ -338,8 +421,9 @@ std::uint64_t StagedLog::first_batch(const Topic& topic) const {
 
 Result<const std::vector<OffsetRange>*> StagedLog::shown_ranges(const TopicPtr& topic) {
     DLOG_TRY(fix_ranges({&topic, 1}));
-    TopicSnapshot& snapshot = snapshots_.at(topic->id);
-    const StagedTopic* const staged = staged_.find(topic->id);
+    const std::string key = snapshot_key(*topic);
+    TopicSnapshot& snapshot = snapshots_.at(key);
+    const StagedTopic* const staged = staged_.find(key);
     const bool is_truncated = staged != nullptr && staged->is_truncated;
     const OwnRecords* const own = readable_records(*topic);
     if (own == nullptr && !is_truncated) return &snapshot.committed;
@@ -384,7 +468,7 @@ TopicEnds StagedLog::ends_of(const TopicPtr& topic) const {
 
 std::vector<std::int64_t> StagedLog::stable_ends_of(const Topic& topic) {
     const std::lock_guard lock(mutex_);
-    return stable_ends(snapshots_.at(topic.id).committed);
+    return stable_ends(snapshots_.at(snapshot_key(topic)).committed);
 }
 
 std::vector<std::int64_t> StagedLog::first_ends(const Topic& topic) {
@@ -508,31 +592,18 @@ Result<void> StagedLog::hold(std::vector<NewRecord> records, bool may_be_read) {
                   .number = batch_count_++});
     const bool is_needed =
         has_savepoints_ || (!own.has_sent && (may_be_read || StagedTopic::is_new(*topic)));
-    return is_needed || !can_send(*topic) ? Result<void>() : send_early(own);
-}
-
-bool StagedLog::can_send(const Topic& topic) const {
-    const StagedTopic* const staged = staged_.find(topic.id);
-    return staged == nullptr || staged->is_dropped || replaced_by(*staged) == nullptr;
+    return is_needed ? Result<void>() : send_early(own);
 }
 
 Result<void> StagedLog::make_room() {
     for (;;) {
         std::size_t bytes = 0;
-        for (const auto& [id, own] : own_) bytes += own.held.bytes();
-        if (bytes <= held_bytes_max_) return {};
-        std::size_t waiting_bytes = 0;
         OwnRecords* largest = nullptr;
         for (auto& [id, own] : own_) {
-            if (!can_send(*own.topic))
-                waiting_bytes += own.held.bytes();
-            else if (largest == nullptr || own.held.bytes() > largest->held.bytes())
-                largest = &own;
+            bytes += own.held.bytes();
+            if (largest == nullptr || own.held.bytes() > largest->held.bytes()) largest = &own;
         }
-        if (waiting_bytes > kWaitingFactor * held_bytes_max_)
-            return std::unexpected(too_many_rows("fill a table that was dropped and created again",
-                                                 "COMMIT after DROP TABLE."));
-        if (bytes - waiting_bytes <= held_bytes_max_) return {};
+        if (bytes <= held_bytes_max_) return {};
         DLOG_TRY(send_early(*largest));
     }
 }
@@ -569,14 +640,13 @@ Result<void> StagedLog::send_early(OwnRecords& own) {
 }
 
 Result<TopicPtr> StagedLog::make(const std::string& id, NewTopic topic) {
-    const std::string name = topic.name;
-    if (Result<void> created = log_->create(std::move(topic)); !created) {
-        if (created.error().sqlstate != sqlstate::kDuplicateTable)
-            return std::unexpected(std::move(created).error());
-        return fail(sqlstate::kSerializationFailure,
-                    "could not serialize access: \"" + name + "\" was created concurrently",
-                    "Run the transaction again.");
+    DLOG_TRY_ASSIGN(const bool can_hide, log_->has_catalog());
+    if (can_hide) {
+        DLOG_TRY_ASSIGN(TopicPtr hidden, log_->create_hidden(std::move(topic)));
+        return made_[id] = std::move(hidden);
     }
+    const std::string name = topic.name;
+    DLOG_TRY(log_->create(std::move(topic)));
     // The user may be allowed to create the topic but not to describe it, so record it by name
     // first.
     TopicPtr& made = made_[id] = std::make_shared<const Topic>(Topic{.name = name});
@@ -634,6 +704,7 @@ Result<void> StagedLog::roll_back_to(Step step) {
     }
     staged_.roll_back_to(step);
     std::erase_if(writable_, [&](const auto& topic) { return topic.second >= step; });
+    std::erase_if(locked_ends_, [&](const auto& topic) { return topic.second.step >= step; });
     for (auto& [id, own] : own_) own.held.roll_back_to(step);
     std::erase_if(
         own_, [](const auto& own) { return own.second.held.is_empty() && !own.second.has_sent; });
@@ -645,8 +716,7 @@ void StagedLog::take_back() {
     writer_.reset();
     sent_.reset();
     for (auto& [id, own] : own_) own.has_sent = own.is_unreadable = false;
-    // Errors are ignored because no caller could handle them. A leftover topic is empty.
-    for (auto& [topic, change] : std::exchange(reverts_, {})) (void)log_->alter(topic, change);
+    // Errors are ignored, because the log deletes an abandoned hidden topic itself.
     for (const auto& [id, topic] : std::exchange(made_, {})) (void)log_->drop(topic);
 }
 

@@ -21,6 +21,13 @@
 
 namespace dlog::contract {
 
+/// Whether rows written under the definition `before` may be invalid under `after`.
+[[nodiscard]] bool outdates_rows(const Topic& before, const Topic& after);
+/// Whether the topic is an earlier definition, which only time travel reads.
+[[nodiscard]] inline bool is_past(const Topic& topic) {
+    return topic.version == kAnyVersion;
+}
+
 /// Commit inputs that the transaction holds outside its `StagedLog`.
 struct CommitRequest {
     /// Returns the next batch of records to write, or an empty batch at the end.
@@ -32,17 +39,17 @@ struct CommitRequest {
     std::vector<TopicEnds> unchanged_since = {};
     /// Whether statements have read the topic's rows.
     std::function<bool(const Topic&)> was_read = [](const Topic&) { return false; };
-    /// If true, the commit fails if the constraints or key of a written topic have since changed.
+    /// For a log without versions: fail if the constraints or key of a written topic have changed.
     bool checks_constraints = false;
 };
 
-/// `create`, `alter`, `truncate` and `drop` validate the change against the log and stage it for
+/// `create`, `alter`, `drop` and the like validate the change against the log and stage it for
 /// `commit`. A topic's metadata and offset ranges are fixed from first access until `expire_topics`
 /// and `drop_snapshots`. In topics without a key, the transaction's own records appear after the
 /// committed ones. Thread-safe, except that no other call may overlap a commit or rollback.
 ///
 /// Records beyond a memory limit are sent to the log early, in an open log transaction, after which
-/// this transaction cannot read their topic. A new topic then becomes visible early, but empty.
+/// this transaction cannot read their topic.
 class StagedLog final : public Log {
   public:
     static constexpr std::size_t kHeldBytesMax = std::size_t{32} << 20;
@@ -59,6 +66,11 @@ class StagedLog final : public Log {
 
     Result<std::vector<TopicPtr>> topics() override;
     Result<TopicPtr> find(std::string_view name) override;
+    /// Bypasses the transaction, like `ranges_at`.
+    Result<TopicPtr> find_at(std::string_view name, std::int64_t time_ns) override {
+        return log_->find_at(name, time_ns);
+    }
+    Result<std::vector<TopicPtr>> dropped_topics() override;
     Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override;
     /// Bypasses the transaction: the cuts do not show its changes, and do not join its snapshot.
     Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
@@ -84,6 +96,7 @@ class StagedLog final : public Log {
     Result<void> check_create(const NewTopic& topic) override;
     Result<void> check_drop(const TopicPtr& topic) override;
     Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
+    Result<bool> has_catalog() override { return log_->has_catalog(); }
     Result<bool> has_column_ids() override { return log_->has_column_ids(); }
     Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
     Result<bool> is_granted(std::string_view user, Privilege privilege,
@@ -92,10 +105,21 @@ class StagedLog final : public Log {
     }
     Node* node() override { return log_->node(); }
 
+    /// Like `drop`, but the topic cannot be restored.
+    [[nodiscard]] Result<void> purge(const TopicPtr& topic);
+    // These fail with 0A000 without `has_catalog`.
+    [[nodiscard]] Result<void> rename(const TopicPtr& topic, const std::string& name);
+    /// `topic` is one of `dropped_topics`.
+    [[nodiscard]] Result<void> restore(const TopicPtr& topic, const std::string& name);
+    [[nodiscard]] Result<void> set_owner(const TopicPtr& topic, const std::string& owner);
+    /// Call it when DDL has locked the topic. An alteration is then validated against the next
+    /// snapshot instead of the first. Returns false if it was called before.
+    bool note_locked(const Topic& topic);
+
     /// Evicts the topic from the cache, so the next `find` queries the log unless it is staged.
     void forget(std::string_view name);
     /// Lets `find` return newer definitions of the topics that the transaction has not written. It
-    /// fails with 40001 if a written topic has lost a column.
+    /// fails with 40001 if a written topic has changed.
     void expire_topics();
     /// Whether `find` would keep the topic's definition even if the current step were undone.
     [[nodiscard]] bool is_definition_fixed(const Topic& topic);
@@ -144,7 +168,7 @@ class StagedLog final : public Log {
     [[nodiscard]] Result<void> commit(const CommitRequest& request);
     /// See `Writer::appended`.
     [[nodiscard]] std::span<const Appended> appended() const;
-    /// Undoes the changes that have already reached the log, on a best-effort basis.
+    /// Aborts the records that have already reached the log, and deletes the new topics.
     void roll_back();
 
   private:
@@ -164,6 +188,11 @@ class StagedLog final : public Log {
         std::vector<std::int64_t> ends;
         Step step = 0;
         bool is_disregarded = false;
+    };
+    /// The stable ends of the first snapshot after `note_locked`. Empty until there is one.
+    struct LockedEnds {
+        Step step = 0;
+        std::vector<std::int64_t> ends = {};
     };
     struct OwnRecords {
         TopicPtr topic;
@@ -185,8 +214,12 @@ class StagedLog final : public Log {
     /// A copy of the topic's entry, or a new one. Fails if the topic was dropped.
     [[nodiscard]] Result<StagedTopic> entry_for(const TopicPtr& topic) const;
     void put(StagedTopic topic);
-    /// Returns the dropped entry whose topic occupies this name in the log until COMMIT, or null.
-    [[nodiscard]] const StagedTopic* replaced_by(const StagedTopic& topic) const;
+    /// Whether a staged topic occupies this name in the log until COMMIT.
+    [[nodiscard]] bool occupies(std::string_view name) const;
+    /// `change` completes the sentence "cannot ...".
+    [[nodiscard]] Result<void> expect_catalog(const std::string& change);
+    [[nodiscard]] Result<void> stage_name(StagedTopic topic, const std::string& name);
+    [[nodiscard]] Result<void> remove(const TopicPtr& topic, bool is_purged);
     /// The topic in the log; null if there is none yet.
     [[nodiscard]] TopicPtr in_log(const StagedTopic& topic) const;
     [[nodiscard]] Result<void> check_new(const StagedTopic& topic);
@@ -200,12 +233,15 @@ class StagedLog final : public Log {
     [[nodiscard]] TopicEnds ends_of(const TopicPtr& topic) const;
     [[nodiscard]] Result<void> hold(std::vector<NewRecord> records, bool may_be_read);
     [[nodiscard]] Result<void> make_room();
-    [[nodiscard]] bool can_send(const Topic& topic) const;
     [[nodiscard]] Result<void> send_early(OwnRecords& own);
-    /// Creates the topic in the log, and records it in `made_` under `id`.
+    /// Creates the topic in the log, hidden if possible, and records it in `made_` under `id`.
     [[nodiscard]] Result<TopicPtr> make(const std::string& id, NewTopic topic);
     [[nodiscard]] Writer& writer();
     void take_back();
+    /// The steps of `commit` that differ below the catalog's feature level (unversioned_commit.cc).
+    [[nodiscard]] Result<void> check_unversioned();
+    [[nodiscard]] Result<void> check_unversioned_write(const Topic& topic, bool checks_constraints);
+    [[nodiscard]] Result<void> apply_unversioned();
 
     const std::shared_ptr<Log> log_;
     const std::size_t held_bytes_max_;
@@ -216,12 +252,11 @@ class StagedLog final : public Log {
     // Keyed by topic id.
     std::map<std::string, TopicSnapshot> snapshots_;
     std::map<std::string, FirstEnds> first_ends_;
+    std::map<std::string, LockedEnds> locked_ends_;
     std::map<std::string, OwnRecords> own_;
     std::map<std::string, Step> writable_;  ///< the step of the first write or locking read
     /// Staged topics that already exist in the log. A rollback drops them.
     std::map<std::string, TopicPtr> made_;
-    /// The inverse changes that a rollback applies to topics altered by a failed commit.
-    std::vector<std::pair<TopicPtr, TopicChange>> reverts_;
     std::unique_ptr<Writer> writer_;
     std::optional<SentSteps> sent_;
     std::uint64_t version_ = 1;

@@ -2,9 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
-#include <limits>
-
 #include "contract/testing_log.h"
 
 namespace dlog::contract {
@@ -12,47 +9,6 @@ namespace {
 
 /// A buffer limit of about twenty small records.
 constexpr std::size_t kSmall = 4000;
-
-/// Accepts `changes_left` changes and rejects all later ones, as if its node had crashed.
-class DyingLog : public TestingLog {
-  public:
-    int changes_left = std::numeric_limits<int>::max();
-
-    Result<void> create(NewTopic topic) override {
-        return lives() ? TestingLog::create(std::move(topic)) : dead();
-    }
-    Result<void> drop(const TopicPtr& topic) override {
-        return lives() ? TestingLog::drop(topic) : dead();
-    }
-    Result<void> alter(const TopicPtr& topic, TopicChange change) override {
-        return lives() ? TestingLog::alter(topic, std::move(change)) : dead();
-    }
-    Result<void> delete_before(const TopicEnds& ends) override {
-        return lives() ? TestingLog::delete_before(ends) : dead();
-    }
-    std::unique_ptr<Writer> write() override {
-        return std::make_unique<DyingWriter>(*this, TestingLog::write());
-    }
-
-  private:
-    struct DyingWriter : Writer {
-        DyingWriter(DyingLog& of, std::unique_ptr<Writer> to) : log(of), writer(std::move(to)) {}
-        Result<void> add(std::vector<NewRecord> records) override {
-            return writer->add(std::move(records));
-        }
-        Result<void> commit() override { return commit_if_unchanged({}); }
-        Result<void> commit_if_unchanged(std::span<const TopicEnds> read) override {
-            return log.lives() ? writer->commit_if_unchanged(read) : dead();
-        }
-        DyingLog& log;
-        std::unique_ptr<Writer> writer;
-    };
-
-    bool lives() { return changes_left-- > 0; }
-    static Result<void> dead() {
-        return std::unexpected(Error{.sqlstate = "57P01", .message = ""});
-    }
-};
 
 void add(StagedLog& log, const std::string& topic, const std::string& value,
          std::size_t count = 1) {
@@ -82,7 +38,7 @@ struct Logs {
             log->append(name, 0, "o");
         }
     }
-    std::shared_ptr<DyingLog> log = std::make_shared<DyingLog>();
+    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
     StagedLog staged{log, kSmall};
 };
 
@@ -106,7 +62,7 @@ TEST_CASE_FIXTURE(Logs, "a savepoint takes back all records that were sent, or n
     const Step first = staged.set_savepoint();
     REQUIRE(staged.create({.name = "c", .fields = {}, .settings = {}}));
     add(staged, "c", "y", 100);
-    CHECK(values_of(*log, "c").empty());
+    CHECK(values_of(*log, "c") == "absent");
     const Step second = staged.set_savepoint();
     add(staged, "c", "z", 100);
     CHECK(staged.roll_back_to(second).error().sqlstate == "54000");
@@ -124,53 +80,64 @@ TEST_CASE_FIXTURE(Logs, "no savepoint hides that earlier records have not reache
     CHECK(staged.roll_back_to(step).error().sqlstate == "54000");
 }
 
-TEST_CASE_FIXTURE(Logs, "rows of a table that replaces another wait up to a higher limit") {
+TEST_CASE_FIXTURE(Logs, "a table that replaces another takes any number of rows") {
     REQUIRE(staged.drop(*staged.find("a")));
     REQUIRE(staged.create({.name = "a", .fields = {}, .settings = {}}));
-    add(staged, "a", "x", 50);
-    CHECK(values_of(staged, "a").size() == 50);
-    const auto more = staged.add(std::vector(500, NewRecord{.topic = *staged.find("a")}), true);
-    CHECK(more.error().sqlstate == "54000");
+    add(staged, "a", "x", 500);
+    CHECK(values_of(*log, "a") == "o");
+    REQUIRE(staged.commit({}));
+    CHECK(values_of(*log, "a") == std::string(500, 'x'));
 }
 
-TEST_CASE("a crash between any two steps of a commit leaves the old rows or their copies") {
-    bool has_committed = false;
-    int crash_count = 0;
-    for (; !has_committed; ++crash_count) {
-        CAPTURE(crash_count);
-        const auto log = std::make_shared<DyingLog>();
-        StagedLog staged(log);
-        for (const std::string name : {"renamed", "replaced", "emptied", "keyed"}) {
-            log->add_topic({.name = name});
-            log->append(name, 0, "o");
-            REQUIRE(values_of(staged, name) == "o");
-        }
-        REQUIRE(staged.drop(*staged.find("renamed")));
-        REQUIRE(staged.drop(*staged.find("replaced")));
-        REQUIRE(staged.truncate(*staged.find("emptied")));
-        REQUIRE(staged.alter(*staged.find("keyed"), {.fields = {{{"id", "BIGINT", true}}}}));
-        for (const char* const name : {"new", "replaced"})
-            REQUIRE(staged.create({.name = name, .fields = {}, .settings = {}}));
-        for (const char* const name : {"new", "replaced", "emptied"}) add(staged, name, "n");
-        std::vector<NewRecord> rows{{.topic = *staged.find("keyed"), .key = "1", .value = "n"}};
-        log->changes_left = crash_count;
-        has_committed = staged
-                            .commit({.more = [&] { return std::exchange(rows, {}); },
-                                     .was_read = [](const Topic&) { return true; }})
-                            .has_value();
-        const auto has = [&](const char* name, const char* value) {
-            return values_of(*log, name) != "absent" && values_of(*log, name).contains(value);
-        };
-        const bool is_new = has("new", "n");
-        CHECK(has("emptied", is_new ? "n" : "o"));
-        CHECK(has("keyed", is_new ? "n" : "o"));
-        if (is_new) CHECK((has("replaced", "n") || has("replaced__replacement", "n")));
-        if (!is_new) CHECK((has("replaced", "o") && has("renamed", "o")));
-        if (!has_committed) continue;
-        for (const char* const name : {"new", "replaced", "emptied", "keyed"})
-            CHECK(values_of(*log, name) == "n");
+TEST_CASE_FIXTURE(Logs, "a commit applies all of its changes, or none") {
+    log->add_topic({.name = "emptied"});
+    log->append("emptied", 0, "o");
+    REQUIRE(staged.rename(*staged.find("a"), "swap"));
+    REQUIRE(staged.rename(*staged.find("b"), "a"));
+    REQUIRE(staged.rename(*staged.find("swap"), "b"));
+    REQUIRE(staged.truncate(*staged.find("emptied")));
+    REQUIRE(staged.create({.name = "new", .fields = {}, .settings = {}}));
+    for (const char* const name : {"a", "new", "emptied"}) add(staged, name, "n");
+    const std::string id_of_b = (*log->find("b"))->id;
+    const auto all_values = [&] {
+        return values_of(*log, "a") + ' ' + values_of(*log, "b") + ' ' +
+               values_of(*log, "emptied") + ' ' + values_of(*log, "new");
+    };
+    SUBCASE("all") {
+        REQUIRE(staged.commit({}));
+        CHECK(all_values() == "on o n n");
+        CHECK((*log->find("a"))->id == id_of_b);
     }
-    CHECK(crash_count == 10);
+    SUBCASE("none after a concurrent alteration") {
+        REQUIRE(log->alter(*log->find("a"), {.settings = {{"comments", ""}}}));
+        CHECK(is_outdated_definition(staged.commit({}).error()));
+        staged.roll_back();
+        CHECK(all_values() == "o o o absent");
+    }
+    SUBCASE("none if a name is taken") {
+        log->add_topic({.name = "new"});
+        CHECK(staged.commit({}).error().sqlstate == "40001");
+        CHECK(all_values() == "o o o ");
+    }
+}
+
+TEST_CASE_FIXTURE(Logs, "below the catalog's level, a commit needs no undo but a deletion") {
+    log->disable_catalog();
+    CHECK(staged.rename(*staged.find("a"), "c").error().sqlstate == "0A000");
+    REQUIRE(staged.drop(*staged.find("a")));
+    CHECK(staged.create({.name = "a", .fields = {}, .settings = {}}).error().sqlstate == "0A000");
+    REQUIRE(staged.create({.name = "c", .fields = {}, .settings = {}}));
+    add(staged, "c", "n");
+    SUBCASE("rows of a new table") {
+        REQUIRE(staged.commit({}));
+        CHECK(values_of(*log, "a") + values_of(*log, "c") == "absentn");
+    }
+    SUBCASE("rows of an existing table") {
+        add(staged, "b", "n");
+        CHECK(staged.commit({}).error().hint.contains("dlog cluster upgrade"));
+        staged.roll_back();
+        CHECK(values_of(*log, "a") + values_of(*log, "b") + values_of(*log, "c") == "ooabsent");
+    }
 }
 
 }  // namespace

@@ -16,8 +16,6 @@ namespace {
 
 /// The prefix of provisional ids, which no real topic id has.
 constexpr const char* kNewId = "staged-";
-/// Kafka topic names have at most 249 characters.
-constexpr std::size_t kSpareStemMax = 200;
 
 std::string_view setting_of(const NewTopic& topic, const std::string& name) {
     const auto found = topic.settings.find(name);
@@ -68,6 +66,16 @@ void StagedTopic::alter(const TopicChange& more) {
     now = std::make_shared<const Topic>(with_model(changed_topic(*now, more)));
 }
 
+void StagedTopic::rename(std::string name) {
+    Topic renamed = *now;
+    if (committed)
+        renamed.log_name = committed->address() == name ? "" : committed->address();
+    else
+        created.name = name;
+    renamed.name = std::move(name);
+    now = std::make_shared<const Topic>(std::move(renamed));
+}
+
 NewTopic StagedTopic::to_create() const {
     DLOG_ASSERT(committed == nullptr, now->name);
     NewTopic topic = created;
@@ -80,10 +88,6 @@ NewTopic StagedTopic::to_create() const {
         if (value.empty()) topic.settings.erase(name);
     }
     return topic;
-}
-
-std::string spare_name(const StagedTopic& topic) {
-    return topic.now->name.substr(0, kSpareStemMax) + "__replacement";
 }
 
 const StagedTopic* StagedTopics::find(std::string_view id) const {
@@ -112,8 +116,9 @@ void StagedTopics::roll_back_to(Step step) {
 }
 
 bool StagedTopics::hides(const Topic& committed) const {
-    return std::ranges::any_of(
-        topics_, [&](const StagedTopic& topic) { return topic.now->name == committed.name; });
+    return std::ranges::any_of(topics_, [&](const StagedTopic& topic) {
+        return topic.now->id == committed.id || topic.now->name == committed.name;
+    });
 }
 
 TopicPtr StagedTopics::find_name(std::string_view name, const TopicPtr& committed) const {
@@ -130,20 +135,19 @@ TopicPtr StagedTopics::find_name(std::string_view name, const TopicPtr& committe
 void StagedTopics::overlay(std::vector<TopicPtr>& topics) const {
     if (topics_.empty()) return;
     std::map<std::string, TopicPtr> by_name;
-    for (TopicPtr& topic : topics) by_name[topic->name] = topic;
-    std::map<std::string, TopicPtr> staged;
+    for (const TopicPtr& topic : topics)
+        if (!hides(*topic)) by_name[topic->name] = topic;
     for (const StagedTopic& topic : topics_) {
-        const auto listed = by_name.extract(topic.now->name);
         if (topic.is_dropped) continue;
-        staged[topic.now->name] = topic.now;
+        by_name[topic.now->name] = topic.now;
         // Copy `is_readable` from the topic listing, the only source that reports whether the user
         // may read a topic.
-        if (!topic.committed || listed.empty() || listed.mapped()->is_readable) continue;
+        const auto listed = std::ranges::find(topics, topic.now->id, &Topic::id);
+        if (listed == topics.end() || (*listed)->is_readable) continue;
         auto unreadable = std::make_shared<Topic>(*topic.now);
         unreadable->is_readable = false;
-        staged[topic.now->name] = std::move(unreadable);
+        by_name[topic.now->name] = std::move(unreadable);
     }
-    by_name.merge(staged);
     topics.clear();
     for (auto& [name, topic] : by_name) topics.push_back(std::move(topic));
 }

@@ -1,4 +1,4 @@
-/// The topics that a transaction creates, alters, truncates or drops when it commits.
+/// The topics that a transaction creates, alters, renames, restores or drops when it commits.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,7 @@ struct StagedTopic {
     TopicChange change = {};
     bool is_truncated = false;
     bool is_dropped = false;
+    bool is_purged = false;  ///< implies `is_dropped`
     /// The transaction's record batches with a number below this one are discarded.
     std::uint64_t first_batch = 0;
 
@@ -33,12 +34,10 @@ struct StagedTopic {
     [[nodiscard]] static bool is_new(const Topic& topic);
     [[nodiscard]] bool is_altered() const { return change.fields || !change.settings.empty(); }
     void alter(const TopicChange& more);
+    void rename(std::string name);
     /// Returns `created` with the subsequent alterations applied.
     [[nodiscard]] NewTopic to_create() const;
 };
-
-/// Names the topic that holds the new rows while COMMIT drops and recreates `topic`.
-[[nodiscard]] std::string spare_name(const StagedTopic& topic);
 
 class StagedTopics {
   public:

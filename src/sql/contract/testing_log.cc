@@ -21,6 +21,10 @@ Error topic_exists(const std::string& name) {
     return {.sqlstate = "42P07", .message = "topic \"" + name + "\" already exists"};
 }
 
+std::string hidden_name(const Topic& topic) {
+    return "__hidden-" + topic.id;
+}
+
 std::string new_id() {
     static std::atomic<int> made = 0;
     return "testing-" + std::to_string(++made);
@@ -67,10 +71,15 @@ class TestingWriter : public Writer {
         log_.greatest_write_ = std::max<std::size_t>(log_.greatest_write_, records.size());
         std::lock_guard lock(log_.mutex_);
         for (NewRecord& record : records) {
-            const auto state = log_.state_locked(record.topic->name);
+            const auto state = log_.state_locked(*record.topic);
             if (!state) return std::unexpected(state.error());
             records_.push_back(std::move(record));
         }
+        return {};
+    }
+
+    Result<void> change_catalog(std::vector<CatalogChange> changes) override {
+        changes_ = std::move(changes);
         return {};
     }
 
@@ -79,15 +88,17 @@ class TestingWriter : public Writer {
     Result<void> commit_if_unchanged(std::span<const TopicEnds> read) override {
         std::lock_guard lock(log_.mutex_);
         for (const auto& [topic, ends] : read) {
-            const auto state = log_.state_locked(topic->name);
-            if (!state || (*state)->topic->id != topic->id ||
+            const auto state = log_.current_locked(*topic);
+            if (!state ||
                 !std::ranges::equal((*state)->partitions, ends, {}, &TestingLog::Partition::end))
                 return std::unexpected(Error{.sqlstate = "40001", .message = "it has changed"});
         }
+        DLOG_TRY(log_.check_changes_locked(changes_));
         if (auto checked = log_.check_locked(records_); !checked) return checked;
         std::map<std::string, std::int32_t> counts;
         for (const auto& stored : log_.append_locked(std::exchange(records_, {})))
             note(*stored, counts[stored->source.topic->id]++);
+        log_.apply_changes_locked(std::exchange(changes_, {}));
         return {};
     }
 
@@ -110,6 +121,7 @@ class TestingWriter : public Writer {
 
     TestingLog& log_;
     std::vector<NewRecord> records_;
+    std::vector<CatalogChange> changes_;
     std::vector<Appended> appended_;
 };
 
@@ -251,7 +263,7 @@ std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewReco
     const std::int64_t time_ns = tick_locked();
     std::vector<StoredPtr> appended;
     for (NewRecord& record : records) {
-        const auto found = topics_.find(record.topic->name);
+        const auto found = topics_.find(record.topic->address());
         if (found == topics_.end()) continue;
         auto& partitions = found->second.partitions;
         const auto count = static_cast<std::int32_t>(partitions.size());
@@ -289,7 +301,8 @@ Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
     // By topic, partition and key.
     std::map<std::pair<std::string, std::int32_t>, std::map<std::string, std::int64_t>> newest;
     for (const NewRecord& record : records) {
-        const auto topic = topics_.find(record.topic->name);
+        if (has_catalog_) DLOG_TRY(current_locked(*record.topic));
+        const auto topic = topics_.find(record.topic->address());
         if (!record.expected || topic == topics_.end()) continue;
         const auto& partitions = topic->second.partitions;
         const std::string key = record.key.value_or("");
@@ -314,7 +327,7 @@ Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
 Result<std::vector<std::int64_t>> TestingLog::find_latest(const Topic& topic,
                                                           std::span<const std::string> keys) {
     std::lock_guard lock(mutex_);
-    const auto state = state_locked(topic.name);
+    const auto state = state_locked(topic);
     if (!state) return std::unexpected(state.error());
     if (keys.empty()) return {};
     std::map<std::string_view, std::int64_t> latest;
@@ -334,19 +347,41 @@ Result<std::vector<std::int64_t>> TestingLog::find_latest(const Topic& topic,
     return offsets;
 }
 
-Result<TestingLog::State*> TestingLog::state_locked(std::string_view topic) {
-    if (forbidden_.contains(topic))
-        return std::unexpected(Error{
-            .sqlstate = "42501", .message = "not allowed for topic \"" + std::string(topic) + '"'});
-    const auto found = topics_.find(topic);
-    if (found == topics_.end()) return std::unexpected(no_topic(topic));
-    return &found->second;
+TestingLog::State* TestingLog::find_locked(const Topic& topic) {
+    const auto named = topics_.find(topic.address());
+    if (named != topics_.end() && (topic.id.empty() || named->second.topic->id == topic.id))
+        return &named->second;
+    for (auto& [name, state] : topics_)
+        if (state.topic->id == topic.id) return &state;
+    return nullptr;
+}
+
+Result<TestingLog::State*> TestingLog::state_locked(const Topic& topic) {
+    if (forbidden_.contains(topic.name))
+        return fail("42501", "not allowed for topic \"" + topic.name + '"');
+    if (State* const state = find_locked(topic)) return state;
+    return std::unexpected(has_catalog_ ? outdated_definition(topic.name) : no_topic(topic.name));
+}
+
+Result<TestingLog::State*> TestingLog::current_locked(const Topic& topic) {
+    DLOG_TRY_ASSIGN(State* const state, state_locked(topic));
+    if (topic.version == kAnyVersion || topic.version == state->topic->version) return state;
+    return std::unexpected(outdated_definition(topic.name));
 }
 
 Result<std::vector<TopicPtr>> TestingLog::topics() {
     std::lock_guard lock(mutex_);
     std::vector<TopicPtr> all;
-    for (const auto& [name, state] : topics_) all.push_back(state.topic);
+    for (const auto& [name, state] : topics_)
+        if (state.topic->log_name.empty()) all.push_back(state.topic);
+    return all;
+}
+
+Result<std::vector<TopicPtr>> TestingLog::dropped_topics() {
+    std::lock_guard lock(mutex_);
+    std::vector<TopicPtr> all;
+    for (const auto& [name, state] : topics_)
+        if (!state.topic->log_name.empty() && !state.history.empty()) all.push_back(state.topic);
     return all;
 }
 
@@ -355,6 +390,27 @@ Result<TopicPtr> TestingLog::find(std::string_view name) {
     const auto found =
         topics_.find(name_of_topic(topics_, name, [](std::string_view) { return true; }));
     return found == topics_.end() ? TopicPtr() : found->second.topic;
+}
+
+Result<TopicPtr> TestingLog::find_at(std::string_view name, std::int64_t time_ns) {
+    std::lock_guard lock(mutex_);
+    std::map<std::string, TopicPtr, std::less<>> visible;
+    for (const auto& [address, state] : topics_) {
+        TopicPtr then;
+        for (const TopicPtr& earlier : state.history)
+            if (earlier->defined_ns <= time_ns) then = earlier;
+        if (state.topic->defined_ns <= time_ns) then = state.topic;
+        if (!then || !then->log_name.empty()) continue;
+        if (then != state.topic) {
+            auto past = std::make_shared<Topic>(*then);
+            past->version = kAnyVersion;
+            if (address != past->name) past->log_name = address;
+            then = std::move(past);
+        }
+        visible.emplace(then->name, then);
+    }
+    const auto found = visible.find(name_of_topic(visible, name, [](auto&&) { return true; }));
+    return found == visible.end() ? TopicPtr() : found->second;
 }
 
 OffsetRange TestingLog::cut_of(const Partition& partition, std::int64_t time_ns) const {
@@ -378,12 +434,16 @@ Result<TopicCuts> TestingLog::cuts_locked(std::span<const TopicPtr> topics, std:
     ++calls_of_ranges_;
     TopicCuts all;
     for (const TopicPtr& topic : topics) {
-        DLOG_TRY_ASSIGN(const State* const state, state_locked(topic->name));
+        DLOG_TRY_ASSIGN(const State* const state, current_locked(*topic));
         if (!state->is_available) return fail("57P03", '"' + topic->name + "\" has no leader");
         auto& cuts = all.emplace_back();
         for (const Partition& partition : state->partitions)
             cuts.emplace_back(cut_of(partition, time_ns)).has_commit_times =
                 has_timestamps_ && !state->is_copied;
+        for (std::size_t i = 0; i < topic->start_offsets.size(); ++i) {
+            OffsetRange& cut = cuts.at(i);
+            cut = cut.part(std::clamp(topic->start_offsets[i], cut.first, cut.end), cut.end);
+        }
     }
     return all;
 }
@@ -409,7 +469,7 @@ Result<SnapshotRanges> TestingLog::ranges_at(std::span<const TopicPtr> topics,
 Result<std::vector<std::int64_t>> TestingLog::first_at(const TopicPtr& topic,
                                                        std::int64_t timestamp_ms) {
     std::lock_guard lock(mutex_);
-    const auto state = state_locked(topic->name);
+    const auto state = state_locked(*topic);
     if (!state) return std::unexpected(state.error());
     std::vector<std::int64_t> offsets;
     for (const Partition& partition : (*state)->partitions) {
@@ -424,9 +484,9 @@ Result<std::vector<std::int64_t>> TestingLog::first_at(const TopicPtr& topic,
 std::unique_ptr<Cursor> TestingLog::read(Scan scan) {
     std::lock_guard lock(mutex_);
     std::vector<StoredPtr> chosen;
-    if (const auto found = topics_.find(scan.topic->name); found != topics_.end()) {
+    if (const State* const state = find_locked(*scan.topic)) {
         for (const auto& record :
-             found->second.partitions[static_cast<std::size_t>(scan.partition)].records) {
+             state->partitions[static_cast<std::size_t>(scan.partition)].records) {
             if (record->view.offset >= scan.range.end) break;
             // Like a node, this stops at an open transaction unless the range excludes some.
             const bool is_shown = scan.range.shows(record->view.offset, record->view.producer);
@@ -442,7 +502,7 @@ std::unique_ptr<Cursor> TestingLog::read(Scan scan) {
 Result<bool> TestingLog::still_has(const TopicPtr& topic, std::int32_t partition,
                                    const ReadMark& read) {
     std::lock_guard lock(mutex_);
-    const auto state = state_locked(topic->name);
+    const auto state = state_locked(*topic);
     if (!state) return std::unexpected(state.error());
     if (read.end == 0) return true;
     const Partition& now = (*state)->partitions[static_cast<std::size_t>(partition)];
@@ -456,9 +516,7 @@ std::unique_ptr<Writer> TestingLog::write() {
     return std::make_unique<TestingWriter>(*this);
 }
 
-Result<void> TestingLog::create(NewTopic topic) {
-    std::lock_guard lock(mutex_);
-    if (topics_.contains(topic.name)) return std::unexpected(topic_exists(topic.name));
+TopicPtr TestingLog::create_locked(NewTopic topic, bool is_hidden) {
     State state;
     const auto partitions = topic.settings.extract("partitions");
     const std::int32_t count = partitions ? std::stoi(partitions.mapped()) : 1;
@@ -466,34 +524,89 @@ Result<void> TestingLog::create(NewTopic topic) {
     state.settings = std::move(topic.settings);
     Topic created{.name = topic.name, .partition_count = count, .id = new_id()};
     created.live.is_own = true;
-    state.topic = std::make_shared<const Topic>(
+    if (has_catalog_) created.defined_ns = tick_locked();
+    if (is_hidden) created.log_name = hidden_name(created);
+    const auto made = std::make_shared<const Topic>(
         changed_topic(std::move(created), {.fields = std::move(topic.fields),
                                            .settings = state.settings,
                                            .dropped = std::move(topic.dropped)}));
-    topics_.emplace(topic.name, std::move(state));
+    state.topic = made;
+    topics_.emplace(made->address(), std::move(state));
+    return made;
+}
+
+Result<void> TestingLog::create(NewTopic topic) {
+    std::lock_guard lock(mutex_);
+    if (topics_.contains(topic.name)) return std::unexpected(topic_exists(topic.name));
+    create_locked(std::move(topic), false);
     return {};
+}
+
+Result<TopicPtr> TestingLog::create_hidden(NewTopic topic) {
+    std::lock_guard lock(mutex_);
+    return create_locked(std::move(topic), true);
 }
 
 Result<void> TestingLog::drop(const TopicPtr& topic) {
     std::lock_guard lock(mutex_);
-    if (const auto state = state_locked(topic->name); !state) return std::unexpected(state.error());
-    topics_.erase(topic->name);
+    DLOG_TRY(state_locked(*topic));
+    topics_.erase(topic->address());
     return {};
 }
 
 Result<void> TestingLog::alter(const TopicPtr& topic, TopicChange change) {
     std::lock_guard lock(mutex_);
-    const auto state = state_locked(topic->name);
-    if (!state) return std::unexpected(state.error());
-    Topic changed = changed_topic(*(*state)->topic, change);
-    if (change.settings.contains("cleanup.policy")) ++changed.cleanup_generation;
-    (*state)->topic = std::make_shared<const Topic>(std::move(changed));
+    DLOG_TRY_ASSIGN(const State* const state, state_locked(*topic));
+    tick_locked();
+    const CatalogChange one{.topic = state->topic, .alteration = std::move(change)};
+    apply_changes_locked({&one, 1});
     return {};
+}
+
+Result<void> TestingLog::check_changes_locked(std::span<const CatalogChange> changes) {
+    std::set<std::string> freed;
+    for (const CatalogChange& change : changes) {
+        DLOG_TRY(current_locked(*change.topic));
+        if (change.name || change.removal != CatalogChange::Removal::kNone)
+            freed.insert(change.topic->address());
+    }
+    for (const CatalogChange& change : changes)
+        if (change.name && topics_.contains(*change.name) && freed.erase(*change.name) == 0)
+            return std::unexpected(topic_exists(*change.name));
+    return {};
+}
+
+void TestingLog::apply_changes_locked(std::span<const CatalogChange> changes) {
+    // All topics leave the map first, because they may exchange names.
+    std::vector<State> states;
+    for (const CatalogChange& change : changes) {
+        State state = std::move(topics_.extract(change.topic->address()).mapped());
+        if (change.removal == CatalogChange::Removal::kPurge) continue;
+        Topic changed = changed_topic(*state.topic, change.alteration);
+        if (change.alteration.settings.contains("cleanup.policy")) ++changed.cleanup_generation;
+        if (change.name) {
+            changed.name = *change.name;
+            changed.log_name.clear();
+        }
+        if (change.removal == CatalogChange::Removal::kDrop)
+            changed.log_name = hidden_name(changed);
+        if (!change.start_offsets.empty()) changed.start_offsets = change.start_offsets;
+        changed.owner = change.owner.value_or(changed.owner);
+        if (has_catalog_) {
+            ++changed.version;
+            changed.defined_ns = clock_ns_;
+            state.history.push_back(state.topic);
+        }
+        state.topic = std::make_shared<const Topic>(std::move(changed));
+        states.push_back(std::move(state));
+    }
+    for (State& state : states)
+        topics_.emplace(std::string(state.topic->address()), std::move(state));
 }
 
 Result<void> TestingLog::delete_before(const TopicEnds& ends) {
     std::lock_guard lock(mutex_);
-    const auto state = state_locked(ends.topic->name);
+    const auto state = state_locked(*ends.topic);
     if (!state) return std::unexpected(state.error());
     for (std::size_t i = 0; i < ends.ends.size(); ++i) {
         Partition& partition = (*state)->partitions.at(i);
@@ -512,7 +625,7 @@ Result<void> TestingLog::check_create(const NewTopic& topic) {
 
 Result<void> TestingLog::check_drop(const TopicPtr& topic) {
     std::lock_guard lock(mutex_);
-    if (const auto state = state_locked(topic->name); !state) return std::unexpected(state.error());
+    if (const auto state = state_locked(*topic); !state) return std::unexpected(state.error());
     return {};
 }
 

@@ -48,7 +48,9 @@ class TestingLog : public Log {
     void mark_copied(std::string_view topic);
     /// Behaves like a cluster below feature level 14: snapshots have the time 0, and ranges end at
     /// the first open transaction.
-    void disable_timestamps() { has_timestamps_ = false; }
+    void disable_timestamps() { has_timestamps_ = has_catalog_ = false; }
+    /// Behaves like a cluster below feature level 15: definitions have no versions.
+    void disable_catalog() { has_catalog_ = false; }
     /// Requests for the topic's cuts fail with 57P03, as if a partition had no leader.
     void set_available(std::string_view topic, bool is_available);
     /// Removes one record, as compaction does.
@@ -76,6 +78,8 @@ class TestingLog : public Log {
 
     Result<std::vector<TopicPtr>> topics() override;
     Result<TopicPtr> find(std::string_view name) override;
+    Result<TopicPtr> find_at(std::string_view name, std::int64_t time_ns) override;
+    Result<std::vector<TopicPtr>> dropped_topics() override;
     Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override;
     Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
                                      const std::optional<Snapshot>& snapshot) override;
@@ -86,6 +90,8 @@ class TestingLog : public Log {
                            const ReadMark& read) override;
     std::unique_ptr<Writer> write() override;
     std::shared_ptr<Locks> begin_locks() override { return has_locks_ ? locks_->begin() : nullptr; }
+    Result<bool> has_catalog() override { return has_catalog_.load(); }
+    Result<TopicPtr> create_hidden(NewTopic topic) override;
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
     Result<void> alter(const TopicPtr& topic, TopicChange change) override;
@@ -133,6 +139,8 @@ class TestingLog : public Log {
         TopicPtr topic;
         std::map<std::string, std::string> settings;
         std::vector<Partition> partitions;
+        /// The earlier definitions, oldest first.
+        std::vector<TopicPtr> history;
         bool is_copied = false;
         bool is_available = true;
     };
@@ -145,7 +153,15 @@ class TestingLog : public Log {
     Result<TopicCuts> cuts_locked(std::span<const TopicPtr> topics, std::int64_t time_ns);
     /// Checks each record's expected offset against the latest record of its key.
     Result<void> check_locked(const std::vector<NewRecord>& records);
-    Result<State*> state_locked(std::string_view topic);
+    /// Finds the topic by id, under any name. Null if it was deleted.
+    State* find_locked(const Topic& topic);
+    Result<State*> state_locked(const Topic& topic);
+    /// Like `state_locked`, but fails if the version is outdated.
+    Result<State*> current_locked(const Topic& topic);
+    TopicPtr create_locked(NewTopic topic, bool is_hidden);
+    Result<void> check_changes_locked(std::span<const CatalogChange> changes);
+    /// Their commit timestamp is that of the last tick.
+    void apply_changes_locked(std::span<const CatalogChange> changes);
     Result<std::vector<std::int64_t>> find_latest(const Topic& topic,
                                                   std::span<const std::string> keys);
 
@@ -153,11 +169,13 @@ class TestingLog : public Log {
         std::make_shared<TestingLockTable>(std::bind_front(&TestingLog::find_latest, this));
     std::atomic<bool> has_locks_ = true;
     std::atomic<bool> has_timestamps_ = true;
+    std::atomic<bool> has_catalog_ = true;
     std::mutex mutex_;
     std::int64_t clock_ns_ = 0;
     std::pair<std::int64_t, std::int64_t> gap_ns_ = {0, 0};
     /// Keyed by producer.
     std::map<std::int64_t, TransactionPtr> open_;
+    /// Keyed by `Topic::address`.
     std::map<std::string, State, std::less<>> topics_;
     std::set<std::string, std::less<>> forbidden_;
     std::int64_t next_partition_ = 0;

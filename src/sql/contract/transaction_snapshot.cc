@@ -8,6 +8,20 @@
 #include "base/sqlstate.h"
 
 namespace dlog::contract {
+namespace {
+
+/// Whether a transaction can use `now` for rows that were written under `then`. A new constraint
+/// could not see the rows that were committed between the snapshot and its validation.
+bool describes_rows_of(const Topic& now, const Topic& then) {
+    const auto existed = [&](const Field& field) {
+        const Field* const was = then.find_member(field.member());
+        return was != nullptr && was->type == field.type && was->is_key == field.is_key;
+    };
+    return now.id == then.id && now.start_offsets == then.start_offsets &&
+           now.constraints == then.constraints && std::ranges::all_of(now.fields, existed);
+}
+
+}  // namespace
 
 Result<TopicCuts> exact_cuts_at(Log& log, std::span<const TopicPtr> topics,
                                 const Snapshot& snapshot) {
@@ -21,7 +35,12 @@ Result<TopicCuts> exact_cuts_at(Log& log, std::span<const TopicPtr> topics,
 Result<TopicCuts> TransactionSnapshot::cut(std::span<const TopicPtr> topics, SnapshotKind kind) {
     const std::lock_guard lock(mutex_);
     if (kind == SnapshotKind::kLatest) return untimed_.latest(topics);
-    if (has_timestamp()) return exact_cuts_at(log_, topics, *snapshot_);
+    if (has_timestamp()) {
+        DLOG_TRY_ASSIGN(TopicCuts cuts, exact_cuts_at(log_, topics, *snapshot_));
+        for (std::size_t i = 0; i < topics.size(); ++i)
+            DLOG_TRY(check_definition(*topics[i], cuts.at(i)));
+        return cuts;
+    }
     const bool is_first = early_topics_.empty();
     if (is_first && kind == SnapshotKind::kLasting) {
         if (!snapshot_) {
@@ -33,6 +52,22 @@ Result<TopicCuts> TransactionSnapshot::cut(std::span<const TopicPtr> topics, Sna
     DLOG_TRY_ASSIGN(TopicCuts cuts, is_first ? untimed_.latest(topics) : take(topics));
     remember(topics, cuts);
     return cuts;
+}
+
+Result<void> TransactionSnapshot::check_definition(const Topic& topic,
+                                                   std::span<const OffsetRange> cuts) {
+    if (topic.version == kAnyVersion || topic.defined_ns <= snapshot_->time_ns) return {};
+    DLOG_TRY_ASSIGN(const TopicPtr then, log_.find_at(topic.address(), snapshot_->time_ns));
+    // As in PostgreSQL, a table that was created after the snapshot is empty.
+    const bool is_valid = then ? describes_rows_of(topic, *then)
+                               : sum_of_ends(cuts) == 0 && topic.start_offsets.empty();
+    if (is_valid) return {};
+    return std::unexpected(outdated_definition(topic.name));
+}
+
+std::int64_t TransactionSnapshot::limit(std::int64_t time_ns) {
+    const std::lock_guard lock(mutex_);
+    return has_timestamp() ? std::min(time_ns, snapshot_->time_ns) : time_ns;
 }
 
 void TransactionSnapshot::remember(std::span<const TopicPtr> topics, const TopicCuts& cuts) {

@@ -37,7 +37,8 @@ class TransactionSnapshot {
   public:
     explicit TransactionSnapshot(Log& log) : log_(log), untimed_(log) {}
 
-    /// Fails with 40001 if the snapshot is stale.
+    /// Fails with 40001 if the snapshot is stale, and with `outdated_definition` if a topic's
+    /// definition is newer than the snapshot and does not describe its rows.
     [[nodiscard]] Result<TopicCuts> cut(std::span<const TopicPtr> topics, SnapshotKind kind);
     /// Returns the latest cut of one partition, which does not join the snapshot.
     [[nodiscard]] Result<OffsetRange> cut_partition(const TopicPtr& topic, std::int32_t partition);
@@ -50,12 +51,16 @@ class TransactionSnapshot {
     /// The next cut begins a new snapshot.
     void renew();
     [[nodiscard]] bool is_stale();
+    /// Returns `time_ns`, or the snapshot's timestamp if it has an earlier one.
+    [[nodiscard]] std::int64_t limit(std::int64_t time_ns);
 
   private:
     // These functions require the mutex.
     [[nodiscard]] bool has_timestamp() const { return snapshot_ && snapshot_->time_ns != 0; }
     /// Takes a new snapshot, and checks that it agrees with the early cuts.
     [[nodiscard]] Result<TopicCuts> take(std::span<const TopicPtr> topics);
+    [[nodiscard]] Result<void> check_definition(const Topic& topic,
+                                                std::span<const OffsetRange> cuts);
     void remember(std::span<const TopicPtr> topics, const TopicCuts& cuts);
 
     Log& log_;

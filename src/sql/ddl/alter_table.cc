@@ -7,6 +7,7 @@
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
+#include "ddl/relations.h"
 #include "ddl/rewrites.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
@@ -42,7 +43,7 @@ class Alteration {
         if (reader_.take({"drop"})) return drop_field();
         if (reader_.take({"validate", "constraint"})) return validate_rule();
         if (reader_.take({"rename"})) return rename();
-        if (reader_.take({"owner", "to"})) return ignore_owner();
+        if (reader_.take({"owner", "to"})) return change_owner();
         if (SqlReader ahead = reader_; ahead.take({"set"}) && ahead.peek().is_sign('(')) {
             reader_ = ahead;
             DLOG_TRY_ASSIGN(Settings settings, read_settings(database_, reader_));
@@ -61,10 +62,9 @@ class Alteration {
                       "table, and SET (name = value) for the topic's settings.");
     }
 
-    /// pg_dump emits OWNER TO for every table.
-    Done ignore_owner() {
-        DLOG_TRY(read_name(reader_));
-        database_.notice("topics have no owners: access is controlled by ACLs");
+    Done change_owner() {
+        DLOG_TRY(set_owner(database_, table_.topic, reader_));
+        DLOG_TRY_ASSIGN(table_, read_table(database_, table_.name));
         return {};
     }
 
@@ -344,7 +344,7 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     reader.take({"only"});
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
     if (database.is_temporary(name)) return alter_temporary_table(database, reader, name, text);
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
     if (topic == nullptr && !is_optional) return Failure(database.missing(name));
     if (topic == nullptr) {
         database.notice("relation " + quoted(name) + " does not exist, skipping");
@@ -352,7 +352,8 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     }
     // pg_dump and Rails write ALTER TABLE for sequences too.
     if (!topic->sequence.empty()) return alter_sequence(database, sequence);
-    DLOG_TRY(check_not_live(*topic));
+    // pg_dump does the same for the owner of a materialized view.
+    if (!reader.peek().is("owner")) DLOG_TRY(check_not_live(*topic));
     return Alteration(database, reader, table_of(topic)).run();
 }
 

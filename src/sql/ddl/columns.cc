@@ -281,7 +281,7 @@ Done set_default(Database& database, contract::Field& field, std::string_view sq
     field.default_value.clear();
     if (sql.empty() || equal_ignoring_case(sql, "null")) return {};
     if (const auto sequence = sequence_in(sql)) {
-        DLOG_TRY_ASSIGN(const Table found, load_table(database, *sequence));
+        DLOG_TRY_ASSIGN(const Table found, read_table(database, *sequence));
         field.default_value = next_value_of(found.name);
         return {};
     }

@@ -324,7 +324,7 @@ Done change_referring_keys(Database& database, Table& table, const KeyChange& ch
 Done change_referenced(Database& database, Table& table, const Constraint& key,
                        const LineChange& change) {
     const bool is_own = key.table == table.name;
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(key.table));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(key.table));
     if (topic == nullptr) return {};
     Table other = table_of(topic);
     Table& referenced = is_own ? table : other;

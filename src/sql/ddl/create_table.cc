@@ -105,6 +105,32 @@ Done check_document_column(const Table& table, const Settings& settings) {
     return {};
 }
 
+Done create_defined(Database& database, Table& table, Definition& definition) {
+    for (const ColumnDefinition& column : definition.columns)
+        DLOG_TRY(add_column(database, table, column));
+    for (Constraint& constraint : definition.constraints) {
+        // As in PostgreSQL, a UNIQUE constraint that duplicates the primary key is omitted.
+        const bool is_key = constraint.kind == ConstraintKind::kUnique && constraint.name.empty() &&
+                            constraint.columns == table.key_columns();
+        if (!is_key) DLOG_TRY(add_constraint(database, table, std::move(constraint)));
+    }
+    Settings& settings = definition.settings;
+    if (table.key_columns().empty()) {
+        // Tables retain rows forever, whereas a topic's default retention is one week.
+        settings.emplace("retention.ms", "-1");
+        return save_table(database, table, std::move(settings));
+    }
+    DLOG_TRY(check_document_column(table, settings));
+    // Compaction by timestamp needs CreateTime: with LogAppendTime, a key's last record would
+    // always win.
+    if (const auto strategy = settings.find("compaction.strategy");
+        strategy != settings.end() && strategy->second == "timestamp")
+        settings.emplace("message.timestamp.type", "CreateTime");
+    settings.merge(keyed_settings());
+
+    return save_table(database, table, std::move(settings));
+}
+
 }  // namespace
 
 Result<Settings> read_settings(Database& database, SqlReader& reader) {
@@ -139,37 +165,17 @@ Done create_table(Database& database, SqlReader& reader) {
     if (definition.drops_at_commit)
         return fail(sqlstate::kInvalidTableDefinition,
                     "ON COMMIT can only be used on temporary tables");
-    if (table.name.ends_with(schema::kConflictTableEnding))
-        return fail(sqlstate::kReservedName, "names that end with " +
-                                                 std::string(schema::kConflictTableEnding) +
-                                                 " are reserved for conflict tables");
+    DLOG_TRY(check_not_reserved(table.name));
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(table.name));
     DLOG_TRY_ASSIGN(const bool creates, is_new(database, existing ? existing->name : "",
                                                existing != nullptr, is_optional));
     if (!creates) return {};
-    for (const ColumnDefinition& column : definition.columns)
-        DLOG_TRY(add_column(database, table, column));
-    for (Constraint& constraint : definition.constraints) {
-        // As in PostgreSQL, a UNIQUE constraint that duplicates the primary key is omitted.
-        const bool is_key = constraint.kind == ConstraintKind::kUnique && constraint.name.empty() &&
-                            constraint.columns == table.key_columns();
-        if (!is_key) DLOG_TRY(add_constraint(database, table, std::move(constraint)));
-    }
-    Settings& settings = definition.settings;
-    if (table.key_columns().empty()) {
-        // Tables retain rows forever, whereas a topic's default retention is one week.
-        settings.emplace("retention.ms", "-1");
-        return save_table(database, table, std::move(settings));
-    }
-    DLOG_TRY(check_document_column(table, settings));
-    // Compaction by timestamp needs CreateTime: with LogAppendTime, a key's last record would
-    // always win.
-    if (const auto strategy = settings.find("compaction.strategy");
-        strategy != settings.end() && strategy->second == "timestamp")
-        settings.emplace("message.timestamp.type", "CreateTime");
-    settings.merge(keyed_settings());
-
-    return save_table(database, table, std::move(settings));
+    const Done created = create_defined(database, table, definition);
+    if (created || !is_optional || created.error().sqlstate != sqlstate::kDuplicateTable)
+        return created;
+    // If another session has just created the table, the statement runs again and skips it.
+    DLOG_TRY_ASSIGN(const contract::TopicPtr other, database.find(table.name));
+    return other ? Failure(contract::outdated_definition(table.name)) : created;
 }
 
 /// DuckDB stores temporary tables and checks their constraints, but has no serial columns.

@@ -31,6 +31,10 @@ class Database {
     [[nodiscard]] virtual Result<std::vector<contract::TopicPtr>> topics() = 0;
     /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<contract::TopicPtr> find(const std::string& name) = 0;
+    /// Like `find`, but takes an exclusive lock on the table first, which waits for its writers.
+    /// Under READ COMMITTED, the result and later reads show all that those have committed.
+    [[nodiscard]] virtual Result<contract::TopicPtr> lock(const std::string& name) = 0;
+    [[nodiscard]] virtual Result<std::vector<contract::TopicPtr>> dropped_topics() = 0;
     /// The error for a name that `find` has not found: 42P01, or 42501.
     [[nodiscard]] virtual contract::Error missing(const std::string& name) = 0;
     [[nodiscard]] virtual bool may_alter(const std::string& name) = 0;
@@ -40,6 +44,14 @@ class Database {
     [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic,
                                      contract::TopicChange change) = 0;
     [[nodiscard]] virtual Done drop(const contract::TopicPtr& topic) = 0;
+    // See `StagedLog` for these.
+    [[nodiscard]] virtual Result<bool> has_catalog() = 0;
+    [[nodiscard]] virtual Done purge(const contract::TopicPtr& topic) = 0;
+    [[nodiscard]] virtual Done rename(const contract::TopicPtr& topic, const std::string& name) = 0;
+    [[nodiscard]] virtual Done restore(const contract::TopicPtr& topic,
+                                       const std::string& name) = 0;
+    [[nodiscard]] virtual Done set_owner(const contract::TopicPtr& topic,
+                                         const std::string& owner) = 0;
 
     /// Runs a statement in the engine. Returns the first result value, which must be text, or
     /// `nullopt` if it is NULL or absent.
@@ -74,7 +86,6 @@ class Database {
     [[nodiscard]] virtual Done check_index(const contract::Topic& topic, schema::Index& index) = 0;
     virtual void notice(std::string message) = 0;
 
-    [[nodiscard]] virtual Result<SequenceValue> value_of(const contract::TopicPtr& sequence) = 0;
     /// Unlike `setval`, it takes effect at COMMIT.
     [[nodiscard]] virtual Done set_value(const contract::TopicPtr& sequence,
                                          SequenceValue value) = 0;

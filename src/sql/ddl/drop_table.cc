@@ -28,7 +28,7 @@ Result<std::vector<std::string>> find_topics(Database& database,
             DLOG_TRY(database.ask(verb + quoted(name)));
             continue;
         }
-        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
         if (topic == nullptr && !is_optional) return Failure(database.missing(name));
         if (topic == nullptr)
             database.notice("table " + quoted(name) + " does not exist, skipping");
@@ -42,7 +42,7 @@ Result<std::vector<std::string>> find_topics(Database& database,
 }
 
 Done drop_table(Database& database, const std::string& name, const std::vector<std::string>& all,
-                bool cascades) {
+                bool cascades, bool purges) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
     // A missing topic was a view that CASCADE already dropped with an earlier table in the list.
     if (topic == nullptr) return {};
@@ -56,9 +56,12 @@ Done drop_table(Database& database, const std::string& name, const std::vector<s
         if (key.kind == schema::ConstraintKind::kForeignKey && !has(all, key.table))
             DLOG_TRY(drop_constraint(database, table, key.name, true));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, name));
-    for (const contract::TopicPtr& sequence : sequences) DLOG_TRY(database.drop(sequence));
+    const auto remove = [&](const contract::TopicPtr& one) {
+        return purges ? database.purge(one) : database.drop(one);
+    };
+    for (const contract::TopicPtr& sequence : sequences) DLOG_TRY(remove(sequence));
     if (!table.topic->constraints.empty()) DLOG_TRY(drop_conflict_table(database, name));
-    return database.drop(table.topic);
+    return remove(table.topic);
 }
 
 /// Adds the tables whose foreign keys reference a listed table, or fails without CASCADE.
@@ -85,9 +88,11 @@ Done drop_tables(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "exists"});
     DLOG_TRY_ASSIGN(auto names, read_relations(reader));
     const bool cascades = take_cascade(reader);
+    const bool purges = reader.take({"purge"});
     DLOG_TRY(expect_end(reader));
     DLOG_TRY_ASSIGN(names, find_topics(database, names, "DROP TABLE temp.", is_optional));
-    for (const std::string& name : names) DLOG_TRY(drop_table(database, name, names, cascades));
+    for (const std::string& name : names)
+        DLOG_TRY(drop_table(database, name, names, cascades, purges));
     return {};
 }
 

@@ -11,7 +11,6 @@
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
-#include "ddl/views.h"
 #include "ddl/violations.h"
 #include "schema/authors.h"
 
@@ -119,21 +118,11 @@ Settings with_inherited_authors(const contract::Topic& old, Settings settings) {
     return settings;
 }
 
-/// An unusable default is reported here, before the table is copied.
+/// An unusable default is reported here, before the table is recreated.
 Done check_inherited_defaults(Database& database, const Table& table) {
     for (const contract::Field& field : table.fields)
         DLOG_TRY(database.check_default(table.topic, field));
     return {};
-}
-
-Done copy_table(Database& database, const contract::Topic& from, const Table& to) {
-    const std::string source = " FROM public." + quoted(from.name);
-    if (from.is_keyed()) return database.copy_rows(to.name, "SELECT *, _rest" + source);
-    std::string parts = "_value";
-    for (const std::string part : {"_timestamp", "_headers"})
-        if (from.find_field(part) == nullptr) parts += ", " + part;
-    return database.rewrite("INSERT INTO " + sql_name(to) + " (" + parts + ") SELECT " + parts +
-                            source);
 }
 
 }  // namespace
@@ -233,48 +222,6 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     for (contract::Field& field : table.fields)
         field.is_required = std::exchange(field.is_key, false) || field.is_required;
     return save_table(database, table, std::move(settings));
-}
-
-/// Topics cannot be renamed, so the rows are copied to a new topic.
-Done rename_table(Database& database, Table& table, const std::string& name) {
-    const contract::TopicPtr old = table.topic;
-    const bool is_plain = old->model == "table" || old->model == "log" || old->model.empty();
-    if (!is_plain || !old->secrecy.empty() || !old->view.empty() || old->fields.empty() ||
-        old->strategy.is_ranked())
-        return reject(
-            "cannot rename this table: its rows cannot be copied unchanged to a new topic",
-            "Create a new table, and fill it with INSERT INTO ... SELECT.");
-    DLOG_TRY(check_free(database, name));
-    DLOG_TRY(check_no_view_names(database, old->name));
-    DLOG_TRY(check_copy(database, table, "be renamed"));
-    DLOG_TRY(check_inherited_defaults(database, table));
-    DLOG_TRY(database.check_deferred());
-    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
-        key.table = name;
-        return Done();
-    }));
-    for (const Constraint& key : std::vector(table.constraints)) {
-        if (key.kind != ConstraintKind::kForeignKey || key.table == name) continue;
-        DLOG_TRY(change_referenced(database, table, key,
-                                   [&](Table&, Constraint& line) { line.table = name; }));
-    }
-    for (Constraint& line : table.constraints)
-        if (line.table == old->name) line.table = name;
-    if (old->is_keyed() && table.find_constraint(table.key_name()) == nullptr)
-        table.constraints.push_back(
-            {table.key_name(), ConstraintKind::kPrimaryKey, table.key_columns()});
-    table.name = name;
-    table.topic = nullptr;
-    Settings settings = old->is_keyed() ? keyed_settings() : Settings{{"retention.ms", "-1"}};
-    settings["partitions"] = std::to_string(old->partition_count);
-    DLOG_TRY(save_table(database, table, with_inherited_authors(*old, std::move(settings))));
-    DLOG_TRY(copy_table(database, *old, table));
-    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));
-    DLOG_TRY(change_owner(database, sequences, name, {}));
-    database.notice("the new topic " + quoted(name) + " has the rows of " + quoted(old->name) +
-                    ", but not its history, ACLs or Kafka settings");
-    DLOG_TRY(drop_conflict_table(database, old->name));
-    return database.drop(old);
 }
 
 }  // namespace dlog::ddl

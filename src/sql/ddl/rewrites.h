@@ -18,6 +18,5 @@ namespace dlog::ddl {
 [[nodiscard]] Done add_primary_key(Database& database, Table& table, schema::Constraint key,
                                    const std::string& serial = {});
 [[nodiscard]] Done drop_primary_key(Database& database, Table& table, bool cascades);
-[[nodiscard]] Done rename_table(Database& database, Table& table, const std::string& name);
 
 }  // namespace dlog::ddl

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
+#include "ddl/relations.h"
 #include "ddl/syntax.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
@@ -35,7 +36,7 @@ Result<SequenceOptions> read_options(SqlReader& reader) {
 /// Returns null if the sequence does not exist and `is_optional` is true.
 Result<contract::TopicPtr> find_sequence(Database& database, const std::string& name,
                                          bool is_optional) {
-    DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.find(name));
+    DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.lock(name));
     if (topic != nullptr && topic->sequence.empty())
         return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a sequence");
     if (topic != nullptr) return topic;
@@ -61,7 +62,7 @@ Done add_topic(Database& database, const std::string& name, const Sequence& sequ
 /// Normalizes the OWNED BY table and column to their stored spelling.
 Done resolve_owner(Database& database, Sequence& sequence) {
     if (sequence.owner_table.empty()) return {};
-    DLOG_TRY_ASSIGN(Table owner, load_table(database, sequence.owner_table));
+    DLOG_TRY_ASSIGN(Table owner, read_table(database, sequence.owner_table));
     DLOG_TRY_ASSIGN(const contract::Field* const column, owner.field(sequence.owner_column));
     sequence.owner_table = owner.name;
     sequence.owner_column = column->name;
@@ -161,8 +162,8 @@ Done alter_sequence(Database& database, SqlReader& reader) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
     if (topic == nullptr) return {};
     if (reader.take({"owner", "to"})) {
-        database.notice("topics have no owners: access is controlled by ACLs");
-        return {};
+        DLOG_TRY(set_owner(database, topic, reader));
+        return expect_end(reader);
     }
     if (reader.take({"rename", "to"})) {
         DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
@@ -236,17 +237,18 @@ Done change_sequence(Database& database, const contract::TopicPtr& topic,
 
 Done rename_sequence(Database& database, const contract::TopicPtr& topic, const std::string& name) {
     DLOG_TRY(check_free(database, name));
-    DLOG_TRY_ASSIGN(const Sequence sequence, checked(schema::parse_sequence(topic->sequence)));
-    DLOG_TRY_ASSIGN(const SequenceValue value, database.value_of(topic));
-    DLOG_TRY(add_topic(database, name, sequence, value));
-    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field& field) {
-        field.default_value = next_value_of(name);
-        for (schema::Constraint& line : table.constraints)
-            if (line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name)
-                line.name = name;
+    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field&) {
+        redirect_sequence(table, topic->name, name);
         return Done();
     }));
-    return database.drop(topic);
+    return database.rename(topic, name);
+}
+
+void redirect_sequence(Table& table, const std::string& from, const std::string& to) {
+    for (contract::Field& field : table.fields)
+        if (sequence_in(field.default_value) == from) field.default_value = next_value_of(to);
+    for (schema::Constraint& line : table.constraints)
+        if (line.kind == schema::ConstraintKind::kIdentity && line.name == from) line.name = to;
 }
 
 Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,

@@ -40,6 +40,9 @@ struct SequenceRange {
 [[nodiscard]] Done rename_sequence(Database& database, const contract::TopicPtr& topic,
                                    const std::string& name);
 
+/// Makes the table's defaults and identity columns use the sequence `to` instead of `from`.
+void redirect_sequence(Table& table, const std::string& from, const std::string& to);
+
 /// The sequences that a column of the table owns; without `column`, those of all its columns.
 [[nodiscard]] Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,
                                                                       const std::string& table,

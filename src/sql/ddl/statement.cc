@@ -89,7 +89,7 @@ Done maintain(const Call& call) {
         reader.take({word});
     while (!reader.is_at_end() && !reader.peek().is_sign(';')) {
         DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-        if (!call.database.is_temporary(name)) DLOG_TRY(load_table(call.database, name));
+        if (!call.database.is_temporary(name)) DLOG_TRY(read_table(call.database, name));
         (void)schema::take_identifiers(reader);
         if (!reader.take_sign(',')) break;
     }
@@ -212,6 +212,7 @@ std::optional<Form> read_form(SqlReader& reader) {
         return Form{{"ALTER SEQUENCE"}, with_reader<alter_sequence>};
     if (reader.take({"alter", "index"})) return Form{{"ALTER INDEX"}, with_reader<alter_index>};
     if (reader.take({"drop", "table"})) return Form{{"DROP TABLE"}, with_reader<drop_tables>};
+    if (reader.take({"undrop", "table"})) return Form{{"UNDROP TABLE"}, with_reader<undrop_table>};
     if (reader.take({"drop", "sequence"}))
         return Form{{"DROP SEQUENCE"}, with_reader<drop_sequences>};
     if (reader.take({"alter", "view"}) || reader.take({"alter", "materialized", "view"}))

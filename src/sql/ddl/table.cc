@@ -119,6 +119,11 @@ Table table_of(const contract::TopicPtr& topic) {
 }
 
 Result<Table> load_table(Database& database, const std::string& name) {
+    DLOG_TRY(database.lock(name));
+    return read_table(database, name);
+}
+
+Result<Table> read_table(Database& database, const std::string& name) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
     if (topic == nullptr) return Failure(database.missing(name));
     return table_of(topic);
@@ -163,10 +168,18 @@ std::string conflict_table_name(std::string_view table) {
     return std::string(table).append(schema::kConflictTableEnding);
 }
 
+Done check_not_reserved(const std::string& name) {
+    if (!name.ends_with(schema::kConflictTableEnding)) return {};
+    return fail(sqlstate::kReservedName, "names that end with " +
+                                             std::string(schema::kConflictTableEnding) +
+                                             " are reserved for conflict tables");
+}
+
 Done drop_conflict_table(Database& database, const std::string& table) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr conflict_table,
                     database.find(conflict_table_name(table)));
-    return conflict_table == nullptr ? Done() : database.drop(conflict_table);
+    // A new conflict table needs no backfill, so the old one is never restored.
+    return conflict_table == nullptr ? Done() : database.purge(conflict_table);
 }
 
 Result<std::set<std::string>> relation_names(Database& database, const Table* changed) {

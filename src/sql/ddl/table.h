@@ -43,6 +43,8 @@ struct Table {
 
 [[nodiscard]] Table table_of(const contract::TopicPtr& topic);
 /// Fails if there is no topic of this name.
+[[nodiscard]] Result<Table> read_table(Database& database, const std::string& name);
+/// Like `read_table`, for a table that the statement may change: it locks the table.
 [[nodiscard]] Result<Table> load_table(Database& database, const std::string& name);
 /// Creates or alters the topic, applying `settings` in addition to the table definition. Also
 /// creates or drops its conflict table.
@@ -51,6 +53,8 @@ struct Table {
 /// The default topic settings for a table with a primary key.
 [[nodiscard]] Settings keyed_settings();
 [[nodiscard]] std::string conflict_table_name(std::string_view table);
+/// Fails with 42939 for the name of a conflict table.
+[[nodiscard]] Done check_not_reserved(const std::string& name);
 [[nodiscard]] Done drop_conflict_table(Database& database, const std::string& table);
 
 /// Returns the lowercase names of all tables and indexes. `changed` overrides its saved version.

@@ -12,6 +12,7 @@ namespace dlog::ddl {
 [[nodiscard]] Done create_temporary_table(Database& database, SqlReader& reader);
 [[nodiscard]] Done alter_table(Database& database, SqlReader& reader, const std::string& text);
 [[nodiscard]] Done drop_tables(Database& database, SqlReader& reader);
+[[nodiscard]] Done undrop_table(Database& database, SqlReader& reader);
 [[nodiscard]] Done truncate_tables(Database& database, SqlReader& reader);
 
 /// Parses `(partitions = 3, "retention.ms" = 7 * 86400000)`. Ignores PostgreSQL's storage

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "ddl/relations.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
 #include "ddl/view_columns.h"
@@ -118,7 +119,8 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         return reject("view options are not supported",
                       "A view runs with the privileges of the querying user.");
     if (!reader.take({"as"})) return syntax_error(reader);
-    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(name));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr existing,
+                    replaces ? database.lock(name) : database.find(name));
     if (existing != nullptr && is_optional) {
         database.notice("relation " + quoted(name) + " already exists, skipping");
         return {};
@@ -142,12 +144,12 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
 }
 
 Done drop_view(Database& database, const contract::TopicPtr& view) {
-    DLOG_TRY(database.drop(view));
+    DLOG_TRY(view->is_live() ? database.purge(view) : database.drop(view));
     if (!view->is_materialized()) return {};
     DLOG_TRY_ASSIGN(const contract::TopicPtr late,
                     database.find(schema::late_topic_of(view->name)));
     const bool is_its_own = late != nullptr && late->find_field("source_offset") != nullptr;
-    return is_its_own ? database.drop(late) : Done();
+    return is_its_own ? database.purge(late) : Done();
 }
 
 Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
@@ -161,7 +163,7 @@ Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
             DLOG_TRY(database.ask("DROP VIEW temp." + quoted(name)));
             continue;
         }
-        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
         if (topic == nullptr && !is_optional) return Failure(database.missing(name));
         if (topic == nullptr) {
             database.notice(name_of(kind) + ' ' + quoted(name) + " does not exist, skipping");
@@ -232,12 +234,30 @@ Done check_is_table(const contract::Topic& topic) {
 }
 
 Done alter_view(Database& database, SqlReader& reader, const std::string& text) {
-    reader.take({"if", "exists"});
+    const bool is_optional = reader.take({"if", "exists"});
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    if (!database.is_temporary(name))
-        return reject("a view cannot be altered", "Drop and recreate it.");
-    DLOG_TRY(database.ask(text));
-    return {};
+    if (database.is_temporary(name)) {
+        DLOG_TRY(database.ask(text));
+        return {};
+    }
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
+    if (topic == nullptr && !is_optional) return Failure(database.missing(name));
+    if (topic == nullptr) {
+        database.notice("relation " + quoted(name) + " does not exist, skipping");
+        return {};
+    }
+    if (!view_kind_of(*topic)) return is_no(*topic, ViewKind::kStored);
+    if (reader.take({"owner", "to"})) {
+        DLOG_TRY(set_owner(database, topic, reader));
+        return expect_end(reader);
+    }
+    if (topic->is_live() || !reader.take({"rename", "to"}))
+        return reject("only the owner of a view, and the name of a stored view, can be altered",
+                      "Drop and recreate it.");
+    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
+    DLOG_TRY(expect_end(reader));
+    Table view = table_of(topic);
+    return rename_table(database, view, to);
 }
 
 Done check_not_live(const contract::Topic& topic) {

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "contract/role_oid.h"
 
 namespace dlog::grants {
 
@@ -28,14 +29,6 @@ Error no_such_role(const std::string& name) {
 
 access::Caller caller_of(std::string_view principal) {
     return {.principal = access::parse_principal(principal).value_or(access::Principal())};
-}
-
-/// Users and roles are shown without their type prefix.
-std::string shown_name(std::string_view principal) {
-    if (principal == access::kEveryUser) return "PUBLIC";
-    const access::Principal parts = caller_of(principal).principal;
-    const bool is_bare = parts.type == access::kUserType || parts.type == access::kRoleType;
-    return is_bare ? parts.name : std::string(principal);
 }
 
 bool is_known_user(const Access& access, const std::string& name) {
@@ -124,12 +117,11 @@ Result<void> add_grants(const Access& access, const Tables& tables, const std::s
 
 }  // namespace
 
-std::int32_t role_oid(std::string_view name) {
-    if (name == contract::kOwnerName) return contract::kOwnerOid;
-    // FNV-1a. PostgreSQL reserves OIDs below 16384.
-    std::uint64_t hash = 0xcbf29ce484222325;
-    for (const char c : name) hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100000001b3;
-    return static_cast<std::int32_t>(16384 + hash % 2'000'000'000);
+std::string shown_name(std::string_view principal) {
+    if (principal == access::kEveryUser) return "PUBLIC";
+    const access::Principal parts = caller_of(principal).principal;
+    const bool is_bare = parts.type == access::kUserType || parts.type == access::kRoleType;
+    return is_bare ? parts.name : std::string(principal);
 }
 
 bool is_administrator(const Access& access, const access::Caller& caller) {
@@ -163,7 +155,7 @@ std::vector<contract::Role> list_roles(const Access& access, bool may_see_all) {
     std::map<std::string, std::size_t> places;
     const auto role_named = [&](const std::string& name) -> contract::Role& {
         const auto [place, is_new] = places.emplace(name, roles.size());
-        if (is_new) roles.push_back({.name = name, .oid = role_oid(name)});
+        if (is_new) roles.push_back({.name = name, .oid = contract::role_oid(name)});
         return roles[place->second];
     };
     const std::string own = access.caller.principal.text();
@@ -177,7 +169,7 @@ std::vector<contract::Role> list_roles(const Access& access, bool may_see_all) {
             role.can_login || principal == own ||
             (caller.principal.type == access::kUserType && access.users.contains(role.name));
         for (const std::string& name : access.rules.roles_of(caller)) {
-            if (name != role.name) role.member_of.push_back(role_oid(name));
+            if (name != role.name) role.member_of.push_back(contract::role_oid(name));
         }
     }
     if (const std::string owner(contract::kOwnerName); !places.contains(owner))

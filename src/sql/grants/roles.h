@@ -30,9 +30,6 @@ struct Access {
     std::set<std::string> users = {};  ///< users that have a password
 };
 
-/// Returns the role's OID in the PostgreSQL catalog, which is the same on every node.
-[[nodiscard]] std::int32_t role_oid(std::string_view name);
-
 /// Whether the caller may change ACLs.
 [[nodiscard]] bool is_administrator(const Access& access, const access::Caller& caller);
 
@@ -41,6 +38,9 @@ struct Access {
 /// name matches both a role and a user who is not its member.
 [[nodiscard]] contract::Result<std::string> principal_named(const Access& access,
                                                             const std::string& name);
+
+/// The inverse of `principal_named`: the name under which pg_roles lists a principal.
+[[nodiscard]] std::string shown_name(std::string_view principal);
 
 /// Lists the caller first. Without `may_see_all`, adds only its roles and the table owner role.
 [[nodiscard]] std::vector<contract::Role> list_roles(const Access& access, bool may_see_all);

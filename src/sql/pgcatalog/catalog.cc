@@ -167,8 +167,10 @@ class CatalogMaker {
         catalog_.has_temporary_ |= source.is_temporary;
         Relation& relation = add(
             {.oid = new_oid(schema, "relation", topic.name), .name = topic.name, .schema = schema});
-        for (const std::string* text : {&topic.name, &topic.view, &topic.live.query, &topic.indexes,
-                                        &topic.constraints, &topic.comments, &topic.sequence})
+        if (!topic.owner.empty()) relation.owner = topic.owner;
+        for (const std::string* text :
+             {&topic.name, &topic.owner, &topic.view, &topic.live.query, &topic.indexes,
+              &topic.constraints, &topic.comments, &topic.sequence})
             version_ = hash_of(*text, version_);
         if (!topic.sequence.empty())
             if (const auto sequence = schema::parse_sequence(topic.sequence)) {
@@ -229,7 +231,8 @@ class CatalogMaker {
         Relation relation{.oid = new_oid(table.oid, "index", name),
                           .name = name,
                           .schema = table.schema,
-                          .kind = Kind::kIndex};
+                          .kind = Kind::kIndex,
+                          .owner = table.owner};
         for (const IndexKey& key : index.keys) {
             const Attribute* const column = table.column(key.column);
             relation.columns.push_back({.name = column != nullptr ? column->name : "expr",

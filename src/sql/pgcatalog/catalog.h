@@ -18,7 +18,7 @@
 
 namespace dlog::pgcatalog {
 
-/// The only database, and the role that owns every object in it.
+/// The only database, and the role that owns it and every object that has no other owner.
 inline constexpr std::string_view kDatabase = "dlog";
 /// pgAdmin treats a database with a smaller OID as a system database, and hides it.
 inline constexpr Oid kDatabaseOid = 16384;
@@ -116,6 +116,7 @@ struct Relation {
     std::string name;
     Oid schema = kPublicSchema;
     Kind kind = Kind::kTable;
+    std::string owner = std::string(kOwner);
     std::vector<Attribute> columns = {};
     /// The row type and its array type; 0 for sequences and indexes.
     Oid row_type = 0;

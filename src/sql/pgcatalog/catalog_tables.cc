@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/joined.h"
+#include "contract/role_oid.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
@@ -44,14 +45,14 @@ Oid method_of(const Relation& relation) {
 Rows classes(const Catalog& catalog) {
     Rows rows(
         "oid relname relnamespace reltype relam relfilenode relhasindex relpersistence relkind "
-        "relnatts relchecks relhasrules relhastriggers relreplident");
+        "relnatts relchecks relhasrules relhastriggers relreplident relowner");
     for (const Relation* each : catalog.relations())
         rows.add({each->oid, each->name, each->schema, each->row_type, method_of(*each),
                   each->kind == Kind::kView ? 0 : each->oid, each->has_index,
                   each->schema == kTemporarySchema ? 't' : 'p', std::to_underlying(each->kind),
                   each->columns.size(), each->check_count, each->rule != 0, each->has_triggers,
-                  each->kind == Kind::kTable && !each->is_system() ? 'd' : 'n'});
-    rows.fill("relowner", kOwnerOid);
+                  each->kind == Kind::kTable && !each->is_system() ? 'd' : 'n',
+                  Oid{contract::role_oid(each->owner)}});
     rows.fill("relispopulated", true);
     // PostgreSQL's value for a table that has never been analyzed.
     rows.fill("reltuples", -1);
@@ -299,7 +300,8 @@ Rows databases(const Catalog& /*catalog*/) {
 Rows sequences(const Catalog& catalog) {
     Rows rows(
         "seqrelid seqtypid seqstart seqincrement seqmax seqmin seqcache seqcycle schemaname "
-        "sequencename data_type start_value increment_by max_value min_value cache_size cycle");
+        "sequencename data_type start_value increment_by max_value min_value cache_size cycle "
+        "sequenceowner");
     for (const Relation* each : catalog.relations()) {
         if (!each->sequence) continue;
         const auto& [type_text, increment, least, most, start, cache, is_cycling, table, column] =
@@ -307,39 +309,36 @@ Rows sequences(const Catalog& catalog) {
         const Oid type = type_of_field(type_text).oid;
         rows.add({each->oid, type, start, increment, most, least, cache, is_cycling,
                   schema_name(each->schema), each->name, type, start, increment, most, least, cache,
-                  is_cycling});
+                  is_cycling, each->owner});
     }
-    rows.fill("sequenceowner", kOwner);
     return rows;
 }
 
 Rows listed_tables(const Catalog& catalog) {
-    Rows rows("schemaname tablename hasindexes hastriggers");
+    Rows rows("schemaname tablename hasindexes hastriggers tableowner");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kTable)
-            rows.add({schema_name(each->schema), each->name, each->has_index, each->has_triggers});
-    rows.fill("tableowner", kOwner);
+            rows.add({schema_name(each->schema), each->name, each->has_index, each->has_triggers,
+                      each->owner});
     rows.fill("hasrules rowsecurity", false);
     return rows;
 }
 
 Rows listed_views(const Catalog& catalog) {
-    Rows rows("schemaname viewname definition");
+    Rows rows("schemaname viewname definition viewowner");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kView)
             rows.add({schema_name(each->schema), each->name,
-                      each->rule == 0 ? Cell() : view_text({catalog}, *each)});
-    rows.fill("viewowner", kOwner);
+                      each->rule == 0 ? Cell() : view_text({catalog}, *each), each->owner});
     return rows;
 }
 
 Rows listed_materialized_views(const Catalog& catalog) {
-    Rows rows("schemaname matviewname hasindexes definition");
+    Rows rows("schemaname matviewname hasindexes definition matviewowner");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kMaterializedView)
             rows.add({schema_name(each->schema), each->name, each->has_index,
-                      view_text({catalog}, *each)});
-    rows.fill("matviewowner", kOwner);
+                      view_text({catalog}, *each), each->owner});
     rows.fill("ispopulated", true);
     return rows;
 }

@@ -70,5 +70,5 @@ class History:
 
 
 def outcome_of_error(sqlstate: str | None, is_commit_sent: bool) -> str:
-    """Besides 08007, a COMMIT is in doubt after 40003, and if the connection is lost or terminated."""
-    return UNKNOWN if is_commit_sent and sqlstate in (None, "08007", "40003", "57P01", "57P02") else ABORTED
+    """Besides 08007, a COMMIT is in doubt if the connection is lost or terminated."""
+    return UNKNOWN if is_commit_sent and sqlstate in (None, "08007", "57P01", "57P02") else ABORTED

@@ -6,7 +6,7 @@ import itertools
 import psycopg
 from histories import ABORTED, COMMITTED
 
-from shop.checks import Step, check
+from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload
 
@@ -66,7 +66,7 @@ def renaming_a_column_is_atomic(history: History):
             yield f"{read} has {read.value}"
 
 
-@check(waits_for=Step.CATALOG)
+@check()
 def concurrent_alters_take_effect_exactly_if_they_succeed(history: History):
     columns = history.final("columns")
     yield from (f"{one} is lost" for one in history.of("add column", COMMITTED) if one.value not in columns)

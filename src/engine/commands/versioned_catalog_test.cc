@@ -1,0 +1,174 @@
+/// DDL on the versioned catalog: locks, renames, UNDROP, and readers of other definitions.
+#include <doctest/doctest.h>
+
+#include <future>
+
+#include "contract/testing_locks.h"
+#include "instance/testing_transactions.h"
+
+namespace dlog::contract {
+namespace {
+
+struct CatalogSessions : TwoSessions {
+    /// Runs Bob's statement, which must wait until Ann has committed. Returns its SQLSTATE.
+    std::string after_commit(const std::string& statement) {
+        auto state = std::async(std::launch::async, [&] { return state_after(bob, statement); });
+        log->locks().await_waiters(1);
+        run_all(ann, {"COMMIT"});
+        return state.get();
+    }
+
+    /// Returns an expression for the present time.
+    std::string instant() {
+        return "make_timestamptz(" + std::to_string(log->now_ns() / 1000) + ')';
+    }
+    std::string at_present() { return " AT (TIMESTAMP => " + instant() + ')'; }
+};
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: concurrent ALTER statements both succeed") {
+    run_all(ann, {"BEGIN", "ALTER TABLE t ADD a INT"});
+    run_all(bob, {"BEGIN", "SELECT * FROM t"});
+    CHECK(after_commit("ALTER TABLE t ADD b INT DEFAULT 7") == "ok");
+    run_all(bob, {"COMMIT"});
+    CHECK(ann("SELECT * FROM t WHERE id = 1") == "1|10|NULL|7\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: a new constraint checks the writers it waited for") {
+    run_all(ann, {"BEGIN", "INSERT INTO t VALUES (4, -1)"});
+    CHECK(after_commit("ALTER TABLE t ADD CHECK (n > 0)") == "23514");
+    run_all(bob, {"BEGIN", "SELECT * FROM t"});
+    run_all(ann, {"BEGIN", "UPDATE t SET n = 1 WHERE id = 4"});
+    CHECK(after_commit("ALTER TABLE t ADD CHECK (n > 0)") == "ok");
+    run_all(bob, {"COMMIT"});
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: a statement that waited for DDL runs again") {
+    run_all(ann, {"BEGIN", "ALTER TABLE t ADD CHECK (n > 0)"});
+    SUBCASE("in autocommit") {}
+    SUBCASE("in a transaction") {
+        run_all(bob, {"BEGIN"});
+    }
+    CHECK(after_commit("INSERT INTO t VALUES (4, -1)") == "23514");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: LOCK TABLE and DROP IF EXISTS see what they awaited") {
+    run_all(ann, {"BEGIN", "ALTER TABLE t ADD a INT"});
+    run_all(bob, {"BEGIN"});
+    CHECK(after_commit("LOCK TABLE t") == "ok");
+    run_all(bob, {"UPDATE t SET a = 1", "COMMIT"});
+    run_all(ann, {"BEGIN", "DROP TABLE t"});
+    CHECK(after_commit("DROP TABLE IF EXISTS t") == "ok");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: a write without a lock cannot skip a constraint") {
+    log->disable_locks();
+    run_all(ann, {"BEGIN", "INSERT INTO l VALUES (-1)"});
+    run_all(bob, {"ALTER TABLE l ADD CHECK (n > 0)"});
+    CHECK(state_after(ann, "COMMIT") == "40001");
+}
+
+TEST_CASE("catalog: CREATE TABLE IF NOT EXISTS skips a table that wins the race") {
+    struct RacingLog : TestingLog {
+        Result<TopicPtr> create_hidden(NewTopic topic) override {
+            if (topic.name == "r") add_topic({.name = "r"});
+            return TestingLog::create_hidden(std::move(topic));
+        }
+    };
+    const auto log = std::make_shared<RacingLog>();
+    TestingSession sql(log);
+    CHECK(state_after(sql, "CREATE TABLE IF NOT EXISTS r (id SERIAL PRIMARY KEY)") == "ok");
+    CHECK(log->topics()->size() == 1);
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: RENAME TO keeps the topic and what belongs to it") {
+    run_all(ann, {"CREATE TABLE c (id SERIAL PRIMARY KEY, u INT UNIQUE, t BIGINT REFERENCES t) "
+                  "WITH (partitions = 3)",
+                  "INSERT INTO c (u, t) VALUES (1, 1)"});
+    const std::string id = (*log->find("c"))->id;
+    run_all(ann, {"BEGIN", "INSERT INTO c (u, t) VALUES (2, 1)", "ALTER TABLE c RENAME TO d",
+                  "ALTER TABLE t RENAME TO c", "INSERT INTO d (u, t) VALUES (3, 2)",
+                  "ALTER SEQUENCE c_id_seq RENAME TO ids", "COMMIT"});
+    CHECK((*log->find("d"))->id == id);
+    CHECK(log->records("d").size() == 3);
+    CHECK(bob("INSERT INTO d (u) VALUES (4) RETURNING id") == "4\n");
+    CHECK(state_after(bob, "INSERT INTO d (u) VALUES (1)") == "23505");
+    CHECK(state_after(bob, "DELETE FROM c WHERE id = 2") == "23503");
+    CHECK(state_after(bob, "ALTER TABLE d RENAME TO l") == "42P07");
+    run_all(bob,
+            {"CREATE VIEW v AS SELECT n FROM l", "ALTER VIEW v RENAME TO w", "DROP TABLE d PURGE"});
+    CHECK(bob("SELECT sum(n) FROM w") == "3\n");
+    CHECK(log->topics()->size() == 3);
+    CHECK(log->dropped_topics()->empty());
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: UNDROP restores a table beside its successor") {
+    const std::string create =
+        "CREATE TABLE c (id SERIAL PRIMARY KEY, u INT UNIQUE, t BIGINT REFERENCES t)";
+    run_all(ann, {create, "INSERT INTO c (u, t) VALUES (1, 1), (2, 2)", "DROP TABLE c", create});
+    CHECK(ann("SELECT table_name FROM dlog_dropped_tables()") == "c\n");
+    CHECK(state_after(ann, "UNDROP TABLE c") == "42P07");
+    run_all(ann, {"UNDROP TABLE c AS old"});
+    CHECK(bob("INSERT INTO old (u) VALUES (3) RETURNING id") == "3\n");
+    CHECK(bob("INSERT INTO c (u) VALUES (3) RETURNING id") == "1\n");
+    CHECK(state_after(bob, "INSERT INTO old (u) VALUES (1)") == "23505");
+    CHECK(state_after(bob, "DELETE FROM t WHERE id = 2") == "23503");
+    CHECK(state_after(ann, "UNDROP TABLE c AS older") == "42P01");
+
+    run_all(ann, {"DROP TABLE old", "DELETE FROM t WHERE id = 2", "UNDROP TABLE old"});
+    run_all(bob, {"INSERT INTO old (t) VALUES (99)", "DELETE FROM t WHERE id = 1"});
+    CHECK_FALSE((*log->find("t"))->constraints.contains("old"));
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: OWNER TO changes the owner of a table's parts too") {
+    run_all(ann, {"CREATE TABLE c (id SERIAL PRIMARY KEY)", "ALTER TABLE c OWNER TO carol"});
+    CHECK(bob("SELECT tableowner FROM pg_tables WHERE tablename = 'c'") == "carol\n");
+    CHECK(bob("SELECT relname FROM pg_class WHERE pg_get_userbyid(relowner) = 'carol' "
+              "ORDER BY 1") == "c\nc_id_seq\nc_pkey\n");
+}
+
+TEST_CASE("catalog: a snapshot never reads its rows under a later definition") {
+    const std::vector<std::vector<std::string>> migrations = {
+        {"ALTER TABLE t ALTER n TYPE TEXT"},
+        {"ALTER TABLE t ADD d INT DEFAULT 1"},
+        {"ALTER TABLE t ADD UNIQUE (n)"},
+        {"DROP TABLE t", "CREATE TABLE t (id INT)"},
+        {"DROP TABLE t", "ALTER TABLE l RENAME TO t"},
+        {"TRUNCATE l"},
+        {"ALTER TABLE l ADD PRIMARY KEY (n)"}};
+    for (const auto& migration : migrations) {
+        CAPTURE(migration.back());
+        TwoSessions both;
+        run_all(both.ann, {"BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT 1"});
+        for (const std::string& statement : migration) run_all(both.bob, {statement});
+        const bool is_log = migration.size() == 1 && !migration[0].contains(" t ");
+        CHECK(state_after(both.ann, is_log ? "FROM l" : "FROM t") == "40001");
+    }
+    TwoSessions both;
+    run_all(both.ann, {"BEGIN ISOLATION LEVEL REPEATABLE READ", "FROM l"});
+    run_all(both.bob, {"TRUNCATE l", "ALTER TABLE t RENAME n TO m", "UPDATE t SET m = 0"});
+    CHECK(both.ann("SELECT sum(m), (SELECT sum(n) FROM l) FROM t") == "60|3\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: time travel binds names and columns as of its time") {
+    const std::string first = at_present();
+    const std::string time = instant();
+    for (const char* const statement :
+         {"ALTER TABLE t ADD d INT DEFAULT 1", "ALTER TABLE t RENAME n TO m",
+          "ALTER TABLE t ALTER m TYPE TEXT", "ALTER TABLE t DROP m", "ALTER TABLE t RENAME TO u",
+          "TRUNCATE u", "DROP TABLE u", "CREATE TABLE t (other TEXT)"}) {
+        CAPTURE(statement);
+        run_all(bob, {statement});
+        CHECK(ann("SELECT *, n + 1 FROM t" + first + " ORDER BY id LIMIT 1") == "1|10|11\n");
+    }
+    run_all(bob, {"TRUNCATE l"});
+    CHECK(ann("SELECT (SELECT sum(n) FROM l" + first + "), count(*) FROM l") == "3|0\n");
+    run_all(bob, {"INSERT INTO l SELECT n * 10 FROM l" + first, "ALTER TABLE l ADD PRIMARY KEY (n)",
+                  "ALTER TABLE l RENAME TO k"});
+    CHECK(ann("SELECT sum(n), (SELECT sum(n) FROM l" + first + ") FROM k") == "30|3\n");
+    CHECK(state_after(ann, "FROM k" + first) == "42P01");
+    run_all(ann, {"SET as_of = " + time});
+    CHECK(ann("SELECT n FROM t WHERE id = 2") == "20\n");
+}
+
+}  // namespace
+}  // namespace dlog::contract

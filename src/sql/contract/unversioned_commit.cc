@@ -1,0 +1,72 @@
+/// The part of `StagedLog::commit` for a cluster below the catalog's feature level, whose log
+/// changes topics one at a time. It accepts only transactions that need nothing undone but the
+/// creation of topics: either they write to existing topics, or they change them.
+#include <algorithm>
+#include <tuple>
+
+#include "base/result.h"
+#include "contract/staged_log.h"
+
+namespace dlog::contract {
+namespace {
+
+auto sql_settings_of(const Topic& topic) {
+    return std::tie(topic.id, topic.fields, topic.dropped, topic.model, topic.view, topic.indexes,
+                    topic.constraints, topic.comments, topic.sequence, topic.clustering,
+                    topic.authors);
+}
+
+}  // namespace
+
+Result<void> StagedLog::check_unversioned() {
+    if (!staged_.all().empty()) log_->forget_topics();
+    for (const StagedTopic& topic : staged_.all()) {
+        if (!topic.committed) continue;
+        DLOG_TRY_ASSIGN(const TopicPtr now, log_->find(topic.committed->name));
+        if (!now || sql_settings_of(*now) != sql_settings_of(*topic.committed))
+            return std::unexpected(outdated_definition(topic.committed->name));
+    }
+    return {};
+}
+
+Result<void> StagedLog::check_unversioned_write(const Topic& topic, bool checks_constraints) {
+    if (StagedTopic::is_new(topic)) return {};
+    const auto is_existing = [](const StagedTopic& one) { return one.committed != nullptr; };
+    if (const auto changed = std::ranges::find_if(staged_.all(), is_existing);
+        changed != staged_.all().end())
+        return expect_catalog("change \"" + changed->now->name + "\" and write rows to \"" +
+                              topic.name + "\" in one transaction");
+    if (!checks_constraints) return {};
+    DLOG_TRY_ASSIGN(const TopicPtr now, log_->find(topic.name));
+    if (now && now->id == topic.id && outdates_rows(topic, *now))
+        return std::unexpected(outdated_definition(topic.name));
+    return {};
+}
+
+Result<void> StagedLog::apply_unversioned() {
+    std::vector<TopicPtr> dropped;
+    bool has_changed = false;
+    // Once an existing topic may refer to the new ones, a failure must leave those in place.
+    const auto applied = [&](Result<void> change) {
+        if (!change && has_changed) {
+            made_.clear();
+            change.error().detail = "The transaction's earlier changes of tables remain in effect.";
+        }
+        has_changed = true;
+        return change;
+    };
+    for (const StagedTopic& topic : staged_.all()) {
+        const TopicPtr there = in_log(topic);
+        if (topic.is_dropped) {
+            if (there) dropped.push_back(there);
+            continue;
+        }
+        if (topic.committed && topic.is_truncated)
+            DLOG_TRY(applied(log_->delete_before(ends_of(there))));
+        if (topic.is_altered()) DLOG_TRY(applied(log_->alter(there, topic.change)));
+    }
+    for (const TopicPtr& topic : dropped) DLOG_TRY(applied(log_->drop(topic)));
+    return {};
+}
+
+}  // namespace dlog::contract

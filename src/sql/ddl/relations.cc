@@ -1,0 +1,85 @@
+#include "ddl/relations.h"
+
+#include "base/result.h"
+#include "ddl/constraints.h"
+#include "ddl/sequences.h"
+#include "ddl/syntax.h"
+#include "ddl/views.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+/// Both tables of a foreign key refer to each other by name.
+Done rename_in_foreign_keys(Database& database, Table& table, const std::string& name) {
+    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
+        key.table = name;
+        return Done();
+    }));
+    for (const Constraint& key : std::vector(table.constraints)) {
+        if (key.kind != ConstraintKind::kForeignKey || key.table == name) continue;
+        DLOG_TRY(change_referenced(database, table, key,
+                                   [&](Table&, Constraint& line) { line.table = name; }));
+    }
+    for (Constraint& line : table.constraints)
+        if (line.table == table.name) line.table = name;
+    return {};
+}
+
+Result<std::string> read_owner(Database& database, SqlReader& reader) {
+    if (!reader.take({"current_user"}) && !reader.take({"current_role"}) &&
+        !reader.take({"session_user"}))
+        return read_name(reader);
+    DLOG_TRY_ASSIGN(const auto user, database.ask("SELECT current_user::VARCHAR"));
+    return user.value_or("");
+}
+
+}  // namespace
+
+Done rename_table(Database& database, Table& table, const std::string& name) {
+    const std::string old = table.name;
+    DLOG_TRY(check_not_reserved(old));
+    DLOG_TRY(check_not_reserved(name));
+    DLOG_TRY(check_free(database, name));
+    DLOG_TRY(check_no_view_names(database, old));
+    DLOG_TRY(database.check_deferred());
+    DLOG_TRY(rename_in_foreign_keys(database, table, name));
+    // As in PostgreSQL, the primary key keeps its name, which was derived from the table's.
+    if (!table.key_columns().empty() && table.find_constraint(table.key_name()) == nullptr)
+        table.constraints.push_back(
+            {table.key_name(), ConstraintKind::kPrimaryKey, table.key_columns()});
+    DLOG_TRY(save_table(database, table));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr conflicts, database.find(conflict_table_name(old)));
+    DLOG_TRY(database.rename(table.topic, name));
+    if (conflicts) DLOG_TRY(database.rename(conflicts, conflict_table_name(name)));
+    DLOG_TRY(change_owner(database, sequences, name, {}));
+    if (table.topic->view.empty())
+        database.notice("Kafka clients see the topic " + quoted(old) + " deleted and " +
+                        quoted(name) + " created with its records; ACLs and consumer group " +
+                        "offsets do not follow");
+    DLOG_TRY_ASSIGN(table, read_table(database, name));
+    return {};
+}
+
+Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& reader) {
+    DLOG_TRY_ASSIGN(const std::string owner, read_owner(database, reader));
+    DLOG_TRY_ASSIGN(const bool has_owners, database.has_catalog());
+    // pg_dump emits OWNER TO for every table, so an error would make dumps unusable.
+    if (!has_owners) {
+        database.notice("OWNER TO is ignored: tables have owners after dlog cluster upgrade");
+        return {};
+    }
+    DLOG_TRY_ASSIGN(auto owned, owned_sequences(database, topic->name));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr conflicts,
+                    database.find(conflict_table_name(topic->name)));
+    if (conflicts) owned.push_back(conflicts);
+    owned.push_back(topic);
+    for (const contract::TopicPtr& one : owned) DLOG_TRY(database.set_owner(one, owner));
+    return {};
+}
+
+}  // namespace dlog::ddl
