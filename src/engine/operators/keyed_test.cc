@@ -98,8 +98,8 @@ TEST_CASE("a transaction sees a table's columns as they were at its first look")
     CHECK(sql("SELECT *, _offset FROM Users ORDER BY id") == "1|ann|0\n2|bob|1\n");
     CHECK(sql("SELECT name FROM USERS WHERE id = 2") == "bob\n");
     CHECK(sql("DELETE FROM Users WHERE name = 'ann'") == "");
-    CHECK(sql("COMMIT") == "");
-    CHECK(sql("SELECT * FROM Users") == "2|bob|NULL\n");
+    CHECK(sql("COMMIT").starts_with("40001"));
+    CHECK(sql("SELECT * FROM Users WHERE id = 1") == "1|ann|NULL\n");
 }
 
 TEST_CASE("conditions on a key choose rows, not what their records said before") {

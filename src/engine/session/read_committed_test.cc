@@ -38,7 +38,8 @@ TEST_CASE_FIXTURE(LockingSessions, "each statement sees the commits before it, a
     CHECK(ann("SELECT * FROM u") == "1\n");
     run_all(bob, {"ALTER TABLE u ADD COLUMN b INT"});
     CHECK(ann("SELECT * FROM u") == "1|NULL\n");
-    run_all(bob, {"ALTER TABLE t DROP n"});
+    // Without a lock, only the definition's version protects the rows that Ann has written.
+    REQUIRE(log->alter(*log->find("t"), {.fields = {{{"id", "BIGINT", true}}}}));
     CHECK(state_after(ann, "SELECT n FROM t") == "40001");
 }
 
@@ -262,18 +263,18 @@ TEST_CASE_FIXTURE(LockingSessions, "a migration that waited for a writer commits
     run_all(bob, {"COMMIT"});
     CHECK(ann("SELECT n FROM t WHERE id = 1") == "22\n");
 
-    // What an earlier statement has read is still validated.
+    // It is validated against what it reads after the wait, not against an earlier statement.
     run_all(bob, {"BEGIN", "SELECT count(*) FROM t"});
     run_all(ann, {"BEGIN", "UPDATE t SET n = 12 WHERE id = 1"});
     CHECK(after_wait("ALTER TABLE t ALTER n TYPE INT USING n * 2") == "");
-    CHECK(state_after(bob, "COMMIT") == "40001");
+    run_all(bob, {"COMMIT"});
+    CHECK(ann("SELECT n FROM t WHERE id = 1") == "24\n");
 }
 
-TEST_CASE_FIXTURE(LockingSessions, "a new column restarts no statement of an earlier writer") {
-    run_all(ann, {"CREATE SEQUENCE s", "BEGIN", "INSERT INTO l VALUES (0)"});
-    run_all(bob, {"ALTER TABLE l ADD COLUMN m INT"});
-    CHECK(ann("INSERT INTO l VALUES (nextval('s')) RETURNING n") == "1\n");
-    run_all(ann, {"COMMIT"});
+TEST_CASE_FIXTURE(LockingSessions, "a new column waits for a writer of a table without a key") {
+    run_all(ann, {"BEGIN", "INSERT INTO l VALUES (0)"});
+    CHECK(after_wait("ALTER TABLE l ADD COLUMN m INT") == "");
+    CHECK(ann("SELECT count(*), count(m) FROM l") == "3|0\n");
 }
 
 TEST_CASE_FIXTURE(LockingSessions, "UNIQUE and foreign keys make conflicting writers wait") {

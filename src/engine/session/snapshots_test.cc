@@ -157,7 +157,8 @@ TEST_CASE_FIXTURE(SessionsAndProducer, "time travel fails where the history is l
     for (const std::string table : {"t", "l"})
         CHECK(state_after(ann, "FROM " + table + " AT (TIMESTAMP => " + lost + ')') == "72000");
     const std::string deleted = now();
-    run_all(ann, {"DELETE FROM l", "INSERT INTO l VALUES (3)"});
+    REQUIRE(log->truncate(*log->find("l")));
+    run_all(ann, {"INSERT INTO l VALUES (3)"});
     CHECK(state_after(ann, "FROM l AT (TIMESTAMP => " + deleted + ')') == "72000");
 }
 

@@ -27,7 +27,6 @@ struct ModelTable {
     bool is_keyed = false;
     int definition = 0;
     int stamp = 0;
-    int emptied = 0;  ///< changes with each commit that deletes rows of a log
     std::map<int, StampedRow> rows = {};
 
     int stamp_of(int id) const { return rows.contains(id) ? rows.at(id).stamp : 0; }
@@ -76,9 +75,6 @@ class World {
         if (choice < 9 && !client.savepoints.empty()) return leave_savepoint(client);
         const std::string name = kNames.at(static_cast<std::size_t>(number(4)));
         if (is_redefined(client, name)) return;
-        // Records that other transactions have deleted disappear from all snapshots.
-        if (tables_.contains(name) && tables_.at(name).emptied != client.snapshot.at(name).emptied)
-            return;
         if (!client.work.tables.contains(name)) return create(client, name);
         choice < 12 && name >= "x" ? redefine(client, name) : write(client, name);
         if (client.work.tables.contains(name)) check(client, name, client.work.tables.at(name));
@@ -112,7 +108,7 @@ class World {
         return tables.contains(name) ? tables.at(name).identity : 0;
     }
 
-    /// Whether another transaction has created, altered or dropped the table since the snapshot.
+    /// Whether another transaction has changed the table's definition since the snapshot.
     bool is_redefined(const ModelClient& client, const std::string& name) const {
         if (identity_in(tables_, name) != identity_in(client.snapshot, name)) return true;
         return tables_.contains(name) &&
@@ -220,8 +216,9 @@ class World {
         const int seen = identity_in(client.snapshot, name);
         const int own = identity_in(client.work.tables, name);
         if (seen == 0) return own != 0 && tables_.contains(name);
-        if (client.work.staged.contains(name) && is_redefined(client, name)) return true;
-        if (seen != identity_in(tables_, name)) return client.is_serializable;
+        if (is_redefined(client, name))
+            return client.is_serializable || client.work.staged.contains(name) ||
+                   !touched_rows(client, name).empty();
         const ModelTable& before = client.snapshot.at(name);
         const ModelTable& now = tables_.at(name);
         if (client.is_serializable || own != seen) return before.stamp != now.stamp;
@@ -243,10 +240,9 @@ class World {
             return;
         const ModelTable& own = client.work.tables.at(name);
         ModelTable& table = tables_.at(name);
-        if (client.work.staged.contains(name)) table.definition = own.definition;
+        if (client.work.staged.contains(name)) table.definition = fresh();
         for (const auto& [id, row] : client.snapshot.at(name).rows)
-            if (!own.rows.contains(id) && table.rows.erase(id) > 0 && !table.is_keyed)
-                table.emptied = fresh();
+            if (!own.rows.contains(id)) table.rows.erase(id);
         for (const int id : touched_rows(client, name)) {
             table.stamp = fresh();
             if (own.rows.contains(id)) table.rows[id] = {own.rows.at(id).n, table.stamp};
@@ -255,14 +251,7 @@ class World {
 
     void end(ModelClient& client) {
         client.is_open = false;
-        // On a write, the in-memory log cannot distinguish a dropped topic from a recreated one.
-        const auto is_lost = [&](const std::string& name) {
-            const bool is_used =
-                !client.work.written[name].empty() || !client.work.locked[name].empty();
-            return is_used && client.snapshot.contains(name) &&
-                   identity_in(tables_, name) != identity_in(client.snapshot, name);
-        };
-        if (number(6) == 0 || std::ranges::any_of(kNames, is_lost)) return run(client, "ROLLBACK");
+        if (number(6) == 0) return run(client, "ROLLBACK");
         const bool fails = std::ranges::any_of(
             kNames, [&](const char* name) { return has_conflict(client, name); });
         run(client, "COMMIT", fails ? "40001" : "ok");

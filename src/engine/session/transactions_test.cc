@@ -38,6 +38,7 @@ TEST_CASE_FIXTURE(TwoSessions, "a table is dropped and created again with rows o
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "COMMIT fails if another has changed the same definition") {
+    log->disable_locks();
     for (const auto& [own, other] : std::initializer_list<std::pair<std::string, std::string>>{
              {"ALTER TABLE t ADD COLUMN a BIGINT", "ALTER TABLE t ADD COLUMN b BIGINT"},
              {"CREATE TABLE u (a BIGINT)", "CREATE TABLE u (b BIGINT)"},
@@ -62,6 +63,7 @@ TEST_CASE_FIXTURE(TwoSessions, "a conflict of rows takes the DDL and temporary t
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "a table that was copied is not dropped with newer rows") {
+    log->disable_locks();
     run_all(ann, {"BEGIN", "CREATE TABLE renamed AS FROM l", "DROP TABLE l"});
     run_all(bob, {"INSERT INTO l VALUES (3)"});
     CHECK(state_after(ann, "COMMIT") == "40001");
@@ -83,6 +85,7 @@ TEST_CASE_FIXTURE(TwoSessions, "a transaction reads its own rows of a log") {
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "DELETE without WHERE empties a log up to what it has seen") {
+    log->disable_locks();
     run_all(ann, {"BEGIN", "INSERT INTO l VALUES (3)"});
     CHECK(ann.run("DELETE FROM l").affected == 3);
     run_all(ann, {"INSERT INTO l VALUES (4)"});

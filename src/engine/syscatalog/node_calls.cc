@@ -37,6 +37,7 @@ struct TableInfo : duckdb::TableFunctionInfo {
 
 struct TableCall : duckdb::TableFunctionData {
     NodeRows (*rows)(duckdb::ClientContext& context) = nullptr;
+    bool needs_node = true;
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<TableCall>(*this);
     }
@@ -58,6 +59,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_table(duckdb::ClientContext& /*con
     }
     auto call = duckdb::make_uniq<TableCall>();
     call->rows = table.rows;
+    call->needs_node = table.needs_node;
     return call;
 }
 
@@ -65,8 +67,9 @@ duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_table(
     duckdb::ClientContext& context, duckdb::TableFunctionInitInput& input) {
     auto state = duckdb::make_uniq<TableState>();
     const auto session = SessionState::of(context);
-    contract::Node* const node = session && session->log ? session->log->node() : nullptr;
-    if (node != nullptr) state->rows = input.bind_data->Cast<TableCall>().rows(context);
+    const auto& call = input.bind_data->Cast<TableCall>();
+    if (session && session->log && (!call.needs_node || session->log->node() != nullptr))
+        state->rows = call.rows(context);
     return state;
 }
 

@@ -41,6 +41,8 @@ struct NodeTable {
     const char* name;
     std::vector<std::pair<const char*, duckdb::LogicalType>> columns;
     NodeRows (*rows)(duckdb::ClientContext& context);
+    /// If true, the table is empty for a session that has a log but no node.
+    bool needs_node = true;
 };
 void add_node_table(duckdb::DatabaseInstance& database, NodeTable table);
 

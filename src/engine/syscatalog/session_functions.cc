@@ -390,7 +390,8 @@ void add_dropped_tables(duckdb::DatabaseInstance& database) {
                                {"dropped_at", LogicalType::TIMESTAMP_TZ},
                                {"owner", LogicalType::VARCHAR},
                                {"topic_id", LogicalType::VARCHAR}},
-                              dropped_table_rows});
+                              dropped_table_rows,
+                              /*needs_node=*/false});
 }
 
 void add_session_tables(duckdb::DatabaseInstance& database) {

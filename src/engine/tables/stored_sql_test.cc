@@ -167,8 +167,7 @@ TEST_CASE_FIXTURE(StoredSql, "a default cannot use a sequence that its author ma
     for (const std::string write :
          {"INSERT INTO bob_t (id) VALUES (1)", "INSERT INTO bob_t VALUES (1, DEFAULT)",
           "INSERT INTO bob_t (id) VALUES (1) ON CONFLICT DO NOTHING",
-          "UPDATE bob_t SET n = DEFAULT", "EXPLAIN ANALYZE INSERT INTO bob_t (id) VALUES (1)",
-          "ALTER TABLE bob_t RENAME TO bob_u"})
+          "UPDATE bob_t SET n = DEFAULT", "EXPLAIN ANALYZE INSERT INTO bob_t (id) VALUES (1)"})
         CHECK_MESSAGE(sqlstate(write) == "42501", write);
     CHECK(is_victim_untouched());
     must("ALTER SEQUENCE victim OWNED BY bob_t.n");
@@ -185,7 +184,7 @@ TEST_CASE_FIXTURE(StoredSql, "a default cannot absorb a new column, and so get a
     must("ALTER TABLE bob_t ADD z INT");
 }
 
-TEST_CASE("ALTER TABLE names the authors of the defaults that it writes back") {
+TEST_CASE("without versions, ALTER TABLE names the authors of the defaults that it writes back") {
     struct RecordingLog : TestingLog {
         Result<void> alter(const TopicPtr& topic, TopicChange change) override {
             authors += change.settings["sql.authors"] + ';';
@@ -195,6 +194,7 @@ TEST_CASE("ALTER TABLE names the authors of the defaults that it writes back") {
     };
     const auto log = std::make_shared<RecordingLog>();
     log->add_topic({.name = "t", .fields = {{"id", "INT"}}, .authors = "1 bob"});
+    log->disable_catalog();
     TestingSession sql(log);
     REQUIRE(sql("ALTER TABLE t ADD z INT") == "");
     REQUIRE(sql("ALTER TABLE t ADD PRIMARY KEY (id)") == "");
@@ -206,21 +206,11 @@ TEST_CASE_FIXTURE(StoredSql, "a transaction cannot probe a user's privileges by 
     CHECK(sqlstate("CREATE TABLE t (n INT) WITH (sql.authors = '1 bob')") == "0A000");
 }
 
-TEST_CASE("RENAME TO keeps the authors of the defaults") {
-    struct RecordingLog : TestingLog {
-        Result<void> create(NewTopic topic) override {
-            authors = topic.settings["sql.authors"];
-            return TestingLog::create(std::move(topic));
-        }
-        std::string authors;
-    };
-    const auto log = std::make_shared<RecordingLog>();
-    log->add_topic({.name = "t", .fields = {{"id", "INT"}}, .authors = "1 bob"});
-    TestingSession sql(log);
-    for (const char* const statement :
-         {"BEGIN", "ALTER TABLE t RENAME TO u", "ALTER TABLE u RENAME TO v", "COMMIT"})
-        REQUIRE(sql(statement) == "");
-    CHECK(log->authors == "1 bob");
+TEST_CASE("dropping the PRIMARY KEY keeps the authors of the defaults") {
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t", .fields = {{"id", "INT", true}}, .authors = "1 bob"});
+    REQUIRE(TestingSession(log)("ALTER TABLE t DROP CONSTRAINT t_pkey") == "");
+    CHECK(log->settings("t").at("sql.authors") == "1 bob");
 }
 
 TEST_CASE_FIXTURE(StoredSql, "the interval of a view's window cannot read the session") {

@@ -304,8 +304,12 @@ Result<void> StagedLog::check_alter(const TopicPtr& topic, TopicChange change) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
     staged.alter(change);
-    return staged.committed ? log_->check_alter(staged.committed, staged.change)
-                            : check_new(staged);
+    if (!staged.committed) return check_new(staged);
+    if (staged.committed->log_name.empty())
+        return log_->check_alter(staged.committed, staged.change);
+    // Only the change that restores a hidden topic can alter it.
+    return log_->check_change(
+        {.topic = staged.committed, .name = staged.now->name, .alteration = staged.change});
 }
 
 Result<void> StagedLog::alter(const TopicPtr& topic, TopicChange change) {

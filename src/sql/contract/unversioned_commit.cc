@@ -16,6 +16,14 @@ auto sql_settings_of(const Topic& topic) {
                     topic.authors);
 }
 
+/// Preserves `sql.authors`. The change may restore definitions from `seen` that the topic has since
+/// lost, and the current user would otherwise become their author.
+TopicChange with_authors(const Topic& seen, TopicChange change) {
+    const bool writes_sql = change.fields || change.settings.contains("view");
+    if (writes_sql && !seen.authors.empty()) change.settings.emplace("sql.authors", seen.authors);
+    return change;
+}
+
 }  // namespace
 
 Result<void> StagedLog::check_unversioned() {
@@ -63,7 +71,8 @@ Result<void> StagedLog::apply_unversioned() {
         }
         if (topic.committed && topic.is_truncated)
             DLOG_TRY(applied(log_->delete_before(ends_of(there))));
-        if (topic.is_altered()) DLOG_TRY(applied(log_->alter(there, topic.change)));
+        if (topic.is_altered())
+            DLOG_TRY(applied(log_->alter(there, with_authors(*there, topic.change))));
     }
     for (const TopicPtr& topic : dropped) DLOG_TRY(applied(log_->drop(topic)));
     return {};
