@@ -63,6 +63,7 @@ dlog_module(node TEST_LIBRARIES dlog_sim)
 dlog_module(control COLD TEST_LIBRARIES dlog_sim)
 dlog_module(monitor COLD)
 dlog_module(coordinators TEST_LIBRARIES dlog_sim)
+dlog_module(definitions)
 dlog_module(snapshots TEST_LIBRARIES dlog_broker dlog_sim)
 
 dlog_module(client TEST_LIBRARIES dlog_sim)

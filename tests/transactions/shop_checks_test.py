@@ -6,7 +6,7 @@ from shop.checks import CHECKS
 from shop.history import History, Operation, Source, outcome_of_error
 from shop.workloads.accounts import ACCOUNTS, OPENING_BALANCE, TOTAL, Books, Transfer
 from shop.workloads.jobs import Claim
-from shop.workloads.migrations import PRICES
+from shop.workloads.migrations import COUPONS, PRICES
 from shop.workloads.orders import OrderBook
 
 FIRST, SECOND, FAILED, IN_DOUBT = (Transfer(number, number, 0, 10) for number in (1, 2, 3, 4))
@@ -41,6 +41,9 @@ def correct_history() -> History:
         write("claim", Claim(7, 1)), write("claim", Claim(8, 1), ABORTED), write("claim", Claim(9, 2), UNKNOWN),
         write("claim", Claim(10)), read("jobs", {1: 7, 2: 9}, Source.FINAL),
         write("add column", "a"), write("add column", "b", ABORTED), read("columns", ["a"], Source.FINAL),
+        write("replace coupons", 1), write("replace coupons", 2, ABORTED), write("replace coupons", 3, UNKNOWN),
+        read("coupons", [1] * COUPONS), read("coupons", [3] * COUPONS),
+        write("drop or restore", COUPONS), read("vouchers", COUPONS), read("vouchers", None, begin=30),
         read("stock", ({1}, {1})),
     ]
     for source in Source:
@@ -96,6 +99,11 @@ PLANTED = {
     "concurrent_alters_take_effect_exactly_if_they_succeed": [
         write("add column", "c"), write("add column", "a", ABORTED),
     ],
+    "replacing_a_table_is_atomic": [
+        *(read("coupons", rows) for rows in ([], [0] * COUPONS, [2] * COUPONS, [1, 1, 3, 3])),
+        write("coupons", None, ABORTED, sqlstate="42P01"),
+    ],
+    "every_node_sees_a_drop_and_an_undrop": [read("vouchers", None), read("vouchers", 0, begin=30)],
     "an_open_kafka_transaction_blocks_no_reader_and_hides_no_commit": [
         read("stock", ({2}, {1})), read("stock", ({2}, {2, -1})), write("stock", None, ABORTED, sqlstate="57014"),
     ],

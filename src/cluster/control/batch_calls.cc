@@ -36,7 +36,9 @@ Buffer encode_batches_call(std::span<const node::InternalAppend> appends) {
         call.batches.push_back({.topic_id = one.topic,
                                 .partition = one.partition,
                                 .above = one.above.value,
-                                .batch = one.batch.view()});
+                                .batch = one.batch.view(),
+                                .definition_version = one.definition.version,
+                                .change_id = one.definition.change});
     }
     return replicas::encode_body(std::move(call));
 }
@@ -124,7 +126,8 @@ port::Task<std::optional<Buffer>> serve_batches_call(node::Core* core, Buffer re
                                     .partition = one.partition,
                                     .batch = Buffer::copy_of(one.batch),
                                     .transactional_id = call->transactional_id,
-                                    .above = HybridTime(one.above)};
+                                    .above = HybridTime(one.above),
+                                    .definition = {one.definition_version, one.change_id}};
         appends.push_back(append_called_batch(core, append, std::move(wanted), &reply.results[i]));
     }
     co_await port::run_all(&core->ports.spawn, std::move(appends));

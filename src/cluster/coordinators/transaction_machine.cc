@@ -53,6 +53,9 @@ TransactionMachine::Effects TransactionMachine::tick() {
         .liveness = Liveness::kUp,
         .incarnation = static_cast<std::uint64_t>(core_.shared.dir.meta.epoch.value),
         .has_incarnation_in_ids = true};
+    for (const auto& [id, change] : core_.view->state().pending_changes()) {
+        report.pinned_ids.insert(change->committer.transactional_id);
+    }
     return step(std::move(report));
 }
 

@@ -11,6 +11,7 @@
 #include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "node/expected_definition.h"
 #include "protocol/error_code.h"
 
 namespace dlog::node {
@@ -28,6 +29,7 @@ struct InternalAppend {
     std::string_view transactional_id = {};
     /// The batch gets a later timestamp. This must come from a node's clock, never from an engine.
     HybridTime above = {};
+    ExpectedDefinition definition = {};
 };
 
 struct InternalAppended {

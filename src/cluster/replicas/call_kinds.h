@@ -21,6 +21,7 @@ enum CallKind : std::uint16_t {
     kInnerCall = 107,
     kSurveyCall = 108,   ///< control/replica_survey
     kBatchesCall = 109,  ///< control/batch_calls
+    kCatalogCall = 110,  ///< control/catalog_calls
     // Handled by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
@@ -29,6 +30,9 @@ enum CallKind : std::uint16_t {
     kClockCall = 210,
     kCutsCall = 211,
     kPushCall = 212,
+    // Handled by definitions/leader_checks.
+    kBarrierCall = 220,
+    kResolveCall = 221,
     // Handled by the module that the name or comment indicates.
     kSqlCall = 300,
     kTreeCall = 301,         ///< ledger/replica_trees
@@ -57,12 +61,15 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kInnerCall:
         case kSurveyCall:
         case kBatchesCall:
+        case kCatalogCall:
         case kJoinCall:
         case kMarkersCall:
         case kBatchTimesCall:
         case kClockCall:
         case kCutsCall:
         case kPushCall:
+        case kBarrierCall:
+        case kResolveCall:
         case kSqlCall:
         case kTreeCall:
         case kCountersignCall:

@@ -6,6 +6,7 @@
 
 #include "coordinators/transaction_calls.h"
 #include "node/core.h"
+#include "node/expected_definition.h"
 #include "partition/hybrid_clock.h"
 #include "port/run_all.h"
 #include "snapshots/leader_cuts.h"
@@ -84,6 +85,7 @@ Remedy remedy_for(const Error& error) {
         case kInGap:
         case kNotCovered:
             return Remedy::kNewSnapshot;
+        case node::kOutdatedDefinition:
         case ErrorCode::kUnknownTopicOrPartition:
             return Remedy::kNone;
         default:

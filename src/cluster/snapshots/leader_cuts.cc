@@ -7,9 +7,11 @@
 
 #include "base/assert.h"
 #include "base/time_text.h"
+#include "definitions/leader_checks.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/errors.h"
+#include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "port/run_all.h"
 #include "port/time_slice.h"
@@ -53,17 +55,18 @@ bool has_uncommitted_marker(const partition::Partition& log, const storage::Part
     });
 }
 
-Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, NodeId self) {
+Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, Offset start,
+                 NodeId self) {
     // This shows the same records, but readers need no overlay, and the record count is known. It
     // depends on the end of the log, so two cuts at one timestamp may differ in this form.
     if (!cut.excluded.empty() && log.commit_times().has_only_open_transactions_from(cut.stable)) {
         cut.end = cut.stable;
         cut.excluded.clear();
     }
-    return {.range = {.first = std::min(log.log_start_offset(), cut.end),
+    return {.range = {.first = std::min(start, cut.end),
                       .end = cut.end,
                       .record_count =
-                          cut.excluded.empty() ? log.count_committed(cut.end) : std::nullopt,
+                          cut.excluded.empty() ? log.count_committed(cut.end, start) : std::nullopt,
                       .epoch = log.epoch_of(cut.end - 1),
                       .compacted_end = log.commit_times().compacted_end()},
             .excluded = std::move(cut.excluded),
@@ -91,6 +94,7 @@ class CoreCutter {
 
   private:
     Task<void> advance(CutSlot* slot);
+    void check_definition(CutSlot& slot);
     Task<void> try_cut(CutSlot* slot);
     /// Pushes some of `doubtful_`, and removes them from it.
     Task<void> push_some();
@@ -158,7 +162,25 @@ Task<void> CoreCutter::advance(CutSlot* slot) {
     if (slot->log == nullptr) co_return fail(*slot, partition::Error::kNotLeader);
     slot->epoch = slot->log->leader_epoch();
     const auto advanced = co_await slot->log->commit_times().advance_to(snapshot_.time, deadline_);
-    if (!advanced) fail(*slot, advanced.error());
+    if (!advanced) co_return fail(*slot, advanced.error());
+    if (slot->partition.definition_version >= 0) check_definition(*slot);
+}
+
+void CoreCutter::check_definition(CutSlot& slot) {
+    using enum definitions::Verdict;
+    switch (owner_.part<definitions::LeaderChecks>().check_cut(
+        *slot.log, slot.partition.definition_version, snapshot_.time)) {
+        case kServe:
+            return;
+        case kOutdated:
+            return fail(slot, node::kOutdatedDefinition, "has a later definition");
+        case kBehind:
+            return fail(slot, ErrorCode::kLeaderNotAvailable,
+                        "has a leader that has not caught up with the controller");
+        case kPending:
+            return fail(slot, ErrorCode::kLeaderNotAvailable,
+                        "waits for the outcome of a DDL commit");
+    }
 }
 
 Task<void> CoreCutter::try_cut(CutSlot* slot) {
@@ -181,7 +203,8 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
                        "depends on nodes that were unreachable when the snapshot was taken");
     }
     if (!are_exclusions_final(*slot, cut) || has_uncommitted_marker(log, cut)) co_return;
-    *slot->result = describe_cut(log, std::move(cut), owner_.config.node_id);
+    const Offset start = node::visible_start(owner_, log, snapshot_.time);
+    *slot->result = describe_cut(log, std::move(cut), start, owner_.config.node_id);
     slot->log = nullptr;
 }
 
@@ -279,9 +302,10 @@ Result<Cut> decode_cut(const CutsReply::PartitionCutReply& reply, NodeId leader)
 Error error_in(const node::Core& core, PartitionRef partition, ErrorCode code,
                const std::string& problem) {
     const node::TopicView* const topic = core.view->find(partition.topic);
-    return {code, "partition " + std::to_string(partition.partition.value) + " of " +
-                      (topic == nullptr ? "a topic" : "\"" + topic->topic->name + "\"") + " " +
-                      problem};
+    return {code,
+            "partition " + std::to_string(partition.partition.value) + " of " +
+                (topic == nullptr ? "a topic" : "\"" + topic->topic->catalog.current.name + "\"") +
+                " " + problem};
 }
 
 Task<std::vector<Result<Cut>>> cut_at_leader(node::Core* home, NodeId leader,
@@ -296,7 +320,9 @@ Task<std::vector<Result<Cut>>> cut_at_leader(node::Core* home, NodeId leader,
     call.unpolled_nodes = snapshot->unpolled_nodes;
     call.wait_ms = wait_ms_until(*home, deadline);
     for (const PartitionRef& one : partitions) {
-        call.partitions.push_back({.topic_id = one.topic, .partition = one.partition.value});
+        call.partitions.push_back({.topic_id = one.topic,
+                                   .partition = one.partition.value,
+                                   .definition_version = one.definition_version});
     }
     const auto reply =
         co_await call_node<CutsReply>(home, leader, replicas::kCutsCall, std::move(call), deadline);
@@ -319,7 +345,7 @@ Task<std::optional<Buffer>> serve_cuts_call(node::Core& core, Buffer request) {
     std::vector<PartitionRef> partitions;
     for (const auto& one : call->partitions) {
         if (one.partition < 0) co_return std::nullopt;
-        partitions.push_back({one.topic_id, PartitionId(one.partition)});
+        partitions.push_back({one.topic_id, PartitionId(one.partition), one.definition_version});
     }
     const Snapshot snapshot{HybridTime(call->time), std::move(call->unpolled_nodes)};
     const auto cuts = co_await cut_on_node(&core, &snapshot, std::move(partitions),

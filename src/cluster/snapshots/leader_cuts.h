@@ -9,6 +9,8 @@
 ///    computed last, because a coordinator forgets a transaction once its markers are written.
 /// 5. Check that this replica still has its lease, so that it has those markers, and that the
 ///    snapshot covers the partition (coverage.h).
+///
+/// Before step 2, the topic's definition must be the expected one (definitions/verdict.h).
 #pragma once
 
 #include <optional>

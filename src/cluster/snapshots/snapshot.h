@@ -24,6 +24,9 @@ struct Snapshot {
 struct PartitionRef {
     TopicId topic;
     PartitionId partition;
+    /// Unless it is negative, the cut fails with `node::kOutdatedDefinition` if the topic has a
+    /// later version, and waits for a pending change that may commit before the snapshot.
+    std::int64_t definition_version = -1;
 };
 
 /// The part of a partition that a snapshot sees: the records in `range`, except those of aborted
@@ -43,8 +46,8 @@ inline constexpr protocol::ErrorCode kInGap = protocol::ErrorCode::kSnapshotNotF
 inline constexpr protocol::ErrorCode kNotCovered = protocol::ErrorCode::kInconsistentVoterSet;
 
 struct Error {
-    /// `kInGap`, `kNotCovered`, kUnknownTopicOrPartition, or the reason why a leader or
-    /// coordinator was unavailable.
+    /// `kInGap`, `kNotCovered`, `node::kOutdatedDefinition`, kUnknownTopicOrPartition, or the
+    /// reason why a leader or coordinator was unavailable.
     protocol::ErrorCode code = protocol::ErrorCode::kNone;
     /// One sentence that names the partition, without a full stop.
     std::string message;

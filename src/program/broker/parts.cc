@@ -2,9 +2,13 @@
 
 #include <utility>
 
+#include "control/catalog_sweeper.h"
+#include "control/reclaimer.h"
 #include "control/unclean_recovery.h"
 #include "coordinators/groups.h"
 #include "coordinators/transactions.h"
+#include "definitions/leader_checks.h"
+#include "definitions/recovery.h"
 #include "guard/core_guard.h"
 #include "kafka/gateway.h"
 #include "kafka/topic_traffic.h"
@@ -26,10 +30,14 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<kafka::TopicTraffic>(core);
     core.parts.add<kafka::Gateway>(core);
     core.parts.add<control::UncleanRecoveries>(core);
+    core.parts.add<control::Reclaimer>(core);
+    core.parts.add<control::CatalogSweeper>(core);
     core.parts.add<keyrings::Keyrings>(core);
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);
     core.parts.add<coordinators::Groups>(core);
+    core.parts.add<definitions::LeaderChecks>(core);
+    core.parts.add<definitions::Recovery>(core);
     core.parts.add<snapshots::Snapshots>(core);
     core.parts.add<lockmanager::LockManager>(core);
 }

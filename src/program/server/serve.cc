@@ -175,6 +175,16 @@ supervisor::InternalAccess inner_access(broker::Broker& node) {
                 [&node](CoreId core, const access::Caller& caller, std::string_view action) {
                     kafka::note_inner_rejection(*node.cores().at(core.value), caller,
                                                 supervisor::kClientId, action);
+                },
+            .audit =
+                [&node](CoreId core, const access::Caller& caller, node::AuditedChange change) {
+                    return kafka::audit_inner_change(node.cores().at(core.value), caller,
+                                                     supervisor::kClientId, std::move(change));
+                },
+            .admit_mutations =
+                [&node](CoreId core, const access::Caller& caller, std::size_t partitions) {
+                    return kafka::admit_inner_mutations(*node.cores().at(core.value), caller,
+                                                        supervisor::kClientId, partitions);
                 }};
 }
 

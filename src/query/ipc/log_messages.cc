@@ -117,6 +117,11 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
                    .is_copy = message.is_copy};
     topic->authors = text_in(message.authors);
     topic->needs_hashed_claims = message.needs_hashed_claims;
+    topic->version = message.version;
+    topic->defined_ns = message.defined_ns;
+    topic->owner = message.owner;
+    topic->start_offsets = message.start_offsets;
+    topic->log_name = message.log_name;
     if (auto parsed = schema::parse_schema(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value, member] : parsed->columns)
             topic->fields.push_back({name, type, is_key, is_required, default_value, member});
@@ -145,7 +150,8 @@ WriteRecords to_message(std::span<const contract::NewRecord> records) {
     for (const contract::NewRecord& record : records) {
         if (record.topic.get() != last) {
             last = record.topic.get();
-            message.topics.push_back({.name = last->name, .id = last->id});
+            message.topics.push_back(
+                {.name = last->address(), .id = last->id, .version = last->version});
         }
         auto& written = message.records.emplace_back();
         written.topic = static_cast<std::int32_t>(message.topics.size()) - 1;
@@ -159,6 +165,23 @@ WriteRecords to_message(std::span<const contract::NewRecord> records) {
         written.expected = record.expected.value_or(kNoExpectation);
     }
     return message;
+}
+
+void add_change(WriteRecords& message, contract::CatalogChange& change) {
+    contract::TopicChange& alteration = change.alteration;
+    if (alteration.fields) {
+        alteration.settings["schema"] = schema_text(*alteration.fields, alteration.dropped);
+    }
+    auto& added = message.changes.emplace_back();
+    added.name = change.topic->address();
+    added.id = change.topic->id;
+    added.version = change.topic->version;
+    added.new_name = change.name;
+    added.owner = change.owner;
+    added.start_offsets = change.start_offsets;
+    added.removal = static_cast<std::int8_t>(change.removal);
+    for (const auto& [name, value] : alteration.settings)
+        added.settings.push_back({name, as_bytes(value)});
 }
 
 }  // namespace dlog::ipc

@@ -31,5 +31,7 @@ namespace dlog::ipc {
 constexpr std::int64_t kNoExpectation = -2;
 /// The caller sets the writer id. `records` must outlive the message.
 [[nodiscard]] WriteRecords to_message(std::span<const contract::NewRecord> records);
+/// Stores the change's columns among its settings. `change` must outlive the message.
+void add_change(WriteRecords& message, contract::CatalogChange& change);
 
 }  // namespace dlog::ipc

@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/ids.h"
@@ -40,6 +41,14 @@ contract::OffsetRange offsets_of(const shm::Range& range) {
 }
 
 }  // namespace
+
+std::int64_t NodePages::latest_topics_version() const {
+    std::int64_t latest = 0;
+    for (std::size_t core = 0; core < memory_.size() / shm::kCoreBytes; ++core) {
+        latest = std::max(latest, topics_version(core));
+    }
+    return latest;
+}
 
 std::optional<shm::Range> NodePages::find(TopicId topic, std::int32_t partition,
                                           Instant now) const {

@@ -22,6 +22,8 @@ class NodePages {
     [[nodiscard]] std::int64_t topics_version(std::size_t core) const {
         return shm::page_in(memory_, core).topics_version();
     }
+    /// Returns the latest metadata version of any core.
+    [[nodiscard]] std::int64_t latest_topics_version() const;
     /// Like `contract::Log::ranges`, but without a privilege check. Returns nullopt if the caller
     /// must query the node instead.
     [[nodiscard]] std::optional<std::vector<std::vector<contract::OffsetRange>>> ranges(

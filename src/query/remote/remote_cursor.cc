@@ -50,7 +50,7 @@ class RemoteCursor final : public contract::Cursor {
     void ask_on() {
         ipc::ReadNext question;
         question.cursor = number_;
-        question.topic = scan_.topic->name;
+        question.topic = scan_.topic->address();
         question.topic_id = scan_.topic->id;
         question.partition = scan_.partition;
         question.first = scan_.range.first;

@@ -96,7 +96,8 @@ class RemoteLocks final : public contract::Locks {
         last_step_ = std::max(last_step_, options.step);
         ipc::AcquireLocks request;
         request.transaction = number_;
-        request.topic = topic.name;
+        request.topic = topic.address();
+        request.version = topic.version;
         request.topic_id = topic.id;
         request.mode = static_cast<std::int8_t>(options.mode);
         request.wait = static_cast<std::int8_t>(options.wait);

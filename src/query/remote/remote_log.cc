@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "base/bytes.h"
@@ -48,23 +49,41 @@ class RemoteCopy final : public contract::TableCopy {
     Buffer piece_;
 };
 
-contract::Result<void> ask_create(NodeLink& link, std::int64_t session,
-                                  const contract::NewTopic& topic, bool is_check) {
+template <class Response>
+contract::Result<Notice<Response>> ask_create(NodeLink& link, std::int64_t session,
+                                              const contract::NewTopic& topic, bool is_check) {
     const std::string schema = ipc::schema_text(topic.fields, topic.dropped);
     ipc::CreateTopic question;
     question.is_check = is_check;
+    question.is_hidden = std::is_same_v<Response, ipc::TopicList>;
     question.name = topic.name;
     question.schema = as_bytes(schema);
     for (const auto& [name, value] : topic.settings) question.settings.push_back({name, value});
-    DLOG_TRY(ask<ipc::Done>(link, session, question));
-    return {};
+    return ask<Response>(link, session, question);
+}
+
+/// The node does not know a TRUNCATE that the transaction has not committed.
+void apply_start_offset(const contract::Topic& topic, std::size_t partition,
+                        contract::OffsetRange& range) {
+    if (partition >= topic.start_offsets.size()) return;
+    const std::int64_t first = std::min(topic.start_offsets[partition], range.end);
+    if (first <= range.first) return;
+    range.first = first;
+    range.record_count = first == range.end ? std::optional<std::int64_t>(0) : std::nullopt;
+}
+
+void apply_start_offsets(std::span<const contract::TopicPtr> topics, contract::TopicCuts& cuts) {
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        for (std::size_t k = 0; k < cuts[i].size(); ++k)
+            apply_start_offset(*topics[i], k, cuts[i][k]);
+    }
 }
 
 contract::Result<void> ask_drop(NodeLink& link, std::int64_t session, const contract::Topic& topic,
                                 bool is_check) {
     ipc::DropTopic question;
     question.is_check = is_check;
-    question.name = topic.name;
+    question.name = topic.address();
     DLOG_TRY(ask<ipc::Done>(link, session, question));
     return {};
 }
@@ -74,7 +93,7 @@ contract::Result<void> ask_alter(NodeLink& link, std::int64_t session, const con
     if (change.fields) change.settings["schema"] = ipc::schema_text(*change.fields, change.dropped);
     ipc::AlterTopic question;
     question.is_check = is_check;
-    question.topic = topic.name;
+    question.topic = topic.address();
     for (const auto& [name, value] : change.settings)
         question.settings.push_back({name, as_bytes(value)});
     DLOG_TRY(ask<ipc::Done>(link, session, question));
@@ -128,6 +147,32 @@ contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
     return topic;
 }
 
+contract::Result<contract::TopicPtr> RemoteLog::find_at(std::string_view name,
+                                                        std::int64_t time_ns) {
+    ipc::FindTopic request;
+    request.name = name;
+    request.time = std::max<std::int64_t>(time_ns, 0);
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, request));
+    if (response.message.topics.empty()) return nullptr;
+    return ipc::topic_in(response.message.topics.front());
+}
+
+contract::Result<std::vector<contract::TopicPtr>> RemoteLog::dropped_topics() {
+    ipc::ListTopics request;
+    request.is_dropped = true;
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, request));
+    std::vector<contract::TopicPtr> topics;
+    for (const auto& topic : response.message.topics) topics.push_back(ipc::topic_in(topic));
+    return topics;
+}
+
+contract::Result<bool> RemoteLog::has_catalog() {
+    if (has_catalog_) return true;
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
+    if (response.message.has_catalog) has_catalog_ = true;
+    return response.message.has_catalog;
+}
+
 contract::Result<bool> RemoteLog::has_column_ids() {
     DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
     return response.message.has_column_ids;
@@ -151,23 +196,28 @@ contract::Result<bool> RemoteLog::is_granted(std::string_view user, contract::Pr
 }
 
 bool RemoteLog::has_read(std::span<const contract::TopicPtr> topics) {
+    const std::int64_t version = trusted_version_;
+    if (version < 0 || pages_.latest_topics_version() > version) return false;
     const std::lock_guard lock(mutex_);
     return std::ranges::all_of(topics, [&](const contract::TopicPtr& topic) {
         const auto found = read_.find(topic->id);
-        return found != read_.end() && found->second == trusted_version_ && found->second >= 0;
+        return found != read_.end() && found->second == std::pair(version, topic->version);
     });
 }
 
-void RemoteLog::note_read(std::span<const contract::TopicPtr> topics) {
+void RemoteLog::note_read(std::span<const contract::TopicPtr> topics,
+                          std::int64_t metadata_version) {
     const std::lock_guard lock(mutex_);
     if (read_.size() >= kKnownMax) read_.clear();
-    for (const contract::TopicPtr& topic : topics) read_[topic->id] = trusted_version_;
+    for (const contract::TopicPtr& topic : topics)
+        read_[topic->id] = {metadata_version, topic->version};
 }
 
 contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges(
     std::span<const contract::TopicPtr> topics) {
-    if (has_read(topics)) {
-        if (auto shown = pages_.ranges(topics)) return *std::move(shown);
+    if (auto shown = pages_.ranges(topics); shown && has_read(topics)) {
+        apply_start_offsets(topics, *shown);
+        return *std::move(shown);
     }
     DLOG_TRY_ASSIGN(contract::SnapshotRanges cuts, request_ranges(topics, {}));
     return std::move(cuts.ranges);
@@ -187,8 +237,9 @@ contract::Result<contract::SnapshotRanges> RemoteLog::ranges_at(
 
 contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::TopicPtr& topic,
                                                             std::int32_t partition) {
-    if (has_read({&topic, 1})) {
-        if (const auto shown = pages_.range_of(*topic, partition)) return *shown;
+    if (auto shown = pages_.range_of(*topic, partition); shown && has_read({&topic, 1})) {
+        apply_start_offset(*topic, static_cast<std::size_t>(partition), *shown);
+        return *shown;
     }
     ipc::FindRanges request;
     request.partition = partition;
@@ -199,28 +250,32 @@ contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::Topi
 contract::Result<contract::SnapshotRanges> RemoteLog::request_ranges(
     std::span<const contract::TopicPtr> topics, ipc::FindRanges request) {
     for (const contract::TopicPtr& topic : topics) {
-        request.topics.push_back(topic->name);
+        request.topics.push_back(topic->address());
         request.ids.push_back(topic->id);
+        request.versions.push_back(topic->version);
     }
+    const std::int64_t metadata_version = trusted_version_;
     const auto response = ask<ipc::RangeList>(link_, session_, request);
     if (!response) {
         forget_topics();
         return std::unexpected(response.error());
     }
-    note_read(topics);
+    if (!response->message.has_pending_change) note_read(topics, metadata_version);
     contract::SnapshotRanges cuts = ipc::ranges_in(response->message);
     cuts.ranges.resize(topics.size());
     // The topic may have gained partitions since the statement started.
     for (std::size_t i = 0; i < topics.size(); ++i) {
         cuts.ranges[i].resize(static_cast<std::size_t>(topics[i]->partition_count));
     }
+    apply_start_offsets(topics, cuts.ranges);
     return cuts;
 }
 
 contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::TopicPtr& topic,
                                                                 std::int64_t timestamp_ms) {
     ipc::FindOffsets question;
-    question.topic = topic->name;
+    question.topic = topic->address();
+    question.topic_id = topic->id;
     question.timestamp_ms = timestamp_ms;
     DLOG_TRY_ASSIGN(auto told, ask<ipc::OffsetList>(link_, session_, question));
     told.message.offsets.resize(static_cast<std::size_t>(topic->partition_count));
@@ -235,7 +290,8 @@ contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std
                                             const contract::ReadMark& read) {
     if (read.end == 0) return true;
     ipc::CheckMark question;
-    question.topic = topic->name;
+    question.topic = topic->address();
+    question.topic_id = topic->id;
     question.partition = partition;
     question.end = read.end;
     question.epoch = read.epoch;
@@ -249,7 +305,7 @@ std::unique_ptr<contract::TableCopy> RemoteLog::find_copy(const contract::TopicP
     const std::int64_t number = ++last_number_;
     ipc::FindCopy question;
     question.copy = number;
-    question.topic = topic->name;
+    question.topic = topic->address();
     question.topic_id = topic->id;
     question.version = version;
     question.least = least;
@@ -268,11 +324,11 @@ void RemoteLog::charge(std::int64_t bytes) {
 
 std::unique_ptr<contract::Writer> RemoteLog::write() {
     const auto may_write = [this](const contract::Topic& topic) {
-        const auto told = known(topic.name);
+        const auto told = known(topic.address());
         return told && told->is_writable;
     };
     return open_writer(link_, session_, ++last_number_,
-                       {.may_write = may_write, .has_failed = [this] { forget_topics(); }});
+                       {.may_write = may_write, .forget_topics = [this] { forget_topics(); }});
 }
 
 std::shared_ptr<contract::Locks> RemoteLog::begin_locks() {
@@ -281,11 +337,29 @@ std::shared_ptr<contract::Locks> RemoteLog::begin_locks() {
 
 contract::Result<void> RemoteLog::create(contract::NewTopic topic) {
     forget_topics();
-    return ask_create(link_, session_, topic, false);
+    DLOG_TRY(ask_create<ipc::Done>(link_, session_, topic, false));
+    return {};
+}
+
+contract::Result<contract::TopicPtr> RemoteLog::create_hidden(contract::NewTopic topic) {
+    DLOG_TRY_ASSIGN(const auto response, ask_create<ipc::TopicList>(link_, session_, topic, false));
+    if (response.message.topics.empty())
+        return std::unexpected(contract::outdated_definition(topic.name));
+    return ipc::topic_in(response.message.topics.front());
+}
+
+contract::Result<void> RemoteLog::check_change(const contract::CatalogChange& change) {
+    contract::CatalogChange copy = change;
+    ipc::WriteRecords request;
+    request.is_check = true;
+    ipc::add_change(request, copy);
+    DLOG_TRY(ask<ipc::Done>(link_, session_, request));
+    return {};
 }
 
 contract::Result<void> RemoteLog::check_create(const contract::NewTopic& topic) {
-    return ask_create(link_, session_, topic, true);
+    DLOG_TRY(ask_create<ipc::Done>(link_, session_, topic, true));
+    return {};
 }
 
 contract::Result<void> RemoteLog::drop(const contract::TopicPtr& topic) {
@@ -312,7 +386,7 @@ contract::Result<void> RemoteLog::delete_before(const contract::TopicEnds& ends)
     // Invalidate the cache, so that the next ranges come from the leaders, not stale shared memory.
     forget_topics();
     ipc::TruncateTopic question;
-    question.name = ends.topic->name;
+    question.name = ends.topic->address();
     question.id = ends.topic->id;
     question.ends = ends.ends;
     DLOG_TRY(ask<ipc::Done>(link_, session_, question));

@@ -40,7 +40,11 @@ class RemoteLog final : public contract::Log {
 
     contract::Result<std::vector<contract::TopicPtr>> topics() override;
     contract::Result<contract::TopicPtr> find(std::string_view name) override;
+    contract::Result<contract::TopicPtr> find_at(std::string_view name,
+                                                 std::int64_t time_ns) override;
+    contract::Result<std::vector<contract::TopicPtr>> dropped_topics() override;
     contract::Result<bool> has_column_ids() override;
+    contract::Result<bool> has_catalog() override;
     contract::Result<bool> may_know(std::string_view name) override;
     contract::Result<bool> is_granted(std::string_view user, contract::Privilege privilege,
                                       std::string_view topic) override;
@@ -62,6 +66,7 @@ class RemoteLog final : public contract::Log {
     void charge(std::int64_t bytes) override;
     std::unique_ptr<contract::Writer> write() override;
     std::shared_ptr<contract::Locks> begin_locks() override;
+    contract::Result<contract::TopicPtr> create_hidden(contract::NewTopic topic) override;
     contract::Result<void> create(contract::NewTopic topic) override;
     contract::Result<void> drop(const contract::TopicPtr& topic) override;
     contract::Result<void> alter(const contract::TopicPtr& topic,
@@ -71,6 +76,7 @@ class RemoteLog final : public contract::Log {
     contract::Result<void> check_drop(const contract::TopicPtr& topic) override;
     contract::Result<void> check_alter(const contract::TopicPtr& topic,
                                        contract::TopicChange change) override;
+    contract::Result<void> check_change(const contract::CatalogChange& change) override;
     void forget_topics() override { trust_topics(-1); }
     contract::Node* node() override { return node_.get(); }
 
@@ -93,20 +99,23 @@ class RemoteLog final : public contract::Log {
     };
     /// Returns the topic's cached metadata, if it is still valid.
     [[nodiscard]] std::optional<KnownTopic> known(std::string_view name);
-    /// Returns whether the node authorized reading all these topics in the current metadata
-    /// version.
+    /// Returns whether the node has served cuts of these definitions in its present metadata
+    /// version, and so would serve the ranges that were just read from the shared page. Every core
+    /// publishes a new version before a DDL commit passes its barrier.
     [[nodiscard]] bool has_read(std::span<const contract::TopicPtr> topics);
-    void note_read(std::span<const contract::TopicPtr> topics);
+    void note_read(std::span<const contract::TopicPtr> topics, std::int64_t metadata_version);
 
     std::atomic<std::int64_t> trusted_version_ = 0;
     /// Whether the user has a quota. Topic lookups refresh this flag, because a quota change bumps
     /// the metadata version.
     std::atomic<bool> is_metered_ = false;
+    std::atomic<bool> has_catalog_ = false;  ///< A feature level never decreases.
     std::mutex mutex_;
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< keyed by the requested name
     /// The last result of `topics`, and its metadata version.
     std::optional<std::pair<std::int64_t, std::vector<contract::TopicPtr>>> listed_;
-    std::map<std::string, std::int64_t> read_;  ///< topic id to metadata version when it was read
+    /// For each topic id, the versions of the metadata and of the definition at its last cut.
+    std::map<std::string, std::pair<std::int64_t, std::int64_t>> read_;
 };
 
 }  // namespace dlog::remote

@@ -54,8 +54,13 @@ class RemoteWriter final : public contract::Writer {
         return {};
     }
 
+    contract::Result<void> change_catalog(std::vector<contract::CatalogChange> changes) override {
+        changes_ = std::move(changes);
+        return {};
+    }
+
     contract::Result<void> commit() override {
-        if (!is_open_ && held_.empty()) return {};
+        if (!is_open_ && held_.empty() && changes_.empty()) return {};
         return send_held(true);
     }
 
@@ -68,15 +73,15 @@ class RemoteWriter final : public contract::Writer {
   private:
     /// Checks write access early, so that the statement fails rather than the commit.
     contract::Result<void> check(const contract::Topic& topic) {
-        if (checked_.contains(topic.name)) return {};
+        if (checked_.contains(topic.address())) return {};
         if (hooks_.may_write(topic)) {
-            checked_.insert(topic.name);
+            checked_.insert(topic.address());
             return {};
         }
         ipc::CheckWrite question;
-        question.topic = topic.name;
+        question.topic = topic.address();
         DLOG_TRY(ask<ipc::Done>(link_, session_, question));
-        checked_.insert(topic.name);
+        checked_.insert(topic.address());
         return {};
     }
 
@@ -86,15 +91,19 @@ class RemoteWriter final : public contract::Writer {
         message.writer = number_;
         message.is_commit = is_commit;
         for (const auto& [topic, ends] : read) {
-            message.unchanged.push_back({.name = topic->name, .id = topic->id, .ends = ends});
+            message.unchanged.push_back({.name = topic->address(),
+                                         .id = topic->id,
+                                         .ends = ends,
+                                         .version = topic->version});
         }
+        for (contract::CatalogChange& change : changes_) ipc::add_change(message, change);
         is_open_ = true;
         auto done = send(std::move(message));
         held_.clear();
         held_bytes_ = 0;
         // The node closes the writer after a commit.
         if (is_commit) is_open_ = false;
-        if (!done) hooks_.has_failed();
+        if (!done || !changes_.empty()) hooks_.forget_topics();
         return done;
     }
 
@@ -119,6 +128,7 @@ class RemoteWriter final : public contract::Writer {
     std::set<std::string> checked_;
     std::vector<contract::NewRecord> held_;
     std::size_t held_bytes_ = 0;
+    std::vector<contract::CatalogChange> changes_;
     std::vector<contract::Appended> appended_;
     bool is_open_ = false;  ///< The node has an open writer with this id.
 };

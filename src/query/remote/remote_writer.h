@@ -14,8 +14,9 @@ namespace dlog::remote {
 struct WriterHooks {
     /// Returns whether the user is already known to have write access to the topic.
     std::function<bool(const contract::Topic& topic)> may_write;
-    /// Called when the node rejects records, possibly because their topic has changed.
-    std::function<void()> has_failed;
+    /// Called after DDL, and when the node rejects records, possibly because their topic has
+    /// changed.
+    std::function<void()> forget_topics;
 };
 
 /// Opens a writer. It buffers up to one batch of records until the commit; larger writes are sent

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/sqlstate.h"
-#include "grants/roles.h"
+#include "contract/role_oid.h"
 #include "ipc/log_messages.h"
 #include "ipc/session_messages.h"
 #include "port/clock.h"
@@ -70,7 +70,7 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
       info_{.process =
                 is_postgres_ ? client->cancel_key.process : lane_->services().take_process_number(),
             .user = caller().principal.name,
-            .user_oid = grants::role_oid(caller().principal.name),
+            .user_oid = contract::role_oid(caller().principal.name),
             .addresses = {.client_host = caller().host},
             .start_ms = lane_->core().ports.clock.wall_now().ms},
       node_(*lane_, log_.log(), info_,

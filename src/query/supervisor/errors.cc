@@ -5,6 +5,7 @@
 #include "base/sqlstate.h"
 #include "client/copies.h"
 #include "client/producer/producer.h"
+#include "metadata/catalog/changes.h"
 #include "metadata/copy_origin.h"
 #include "record/expectation.h"
 
@@ -98,6 +99,21 @@ contract::Error engine_error(const client::Error& error) {
         return {.sqlstate = sqlstate::kReadOnlySqlTransaction, .message = error.text()};
     }
     return {.sqlstate = std::string(sqlstate_of(error)), .message = error.text()};
+}
+
+contract::Error catalog_error(const metadata::Rejection& rejection) {
+    if (rejection.code == metadata::kCatalogConflict) {
+        return {.sqlstate = sqlstate::kSerializationFailure,
+                .message = "could not serialize access due to concurrent DDL",
+                .detail = rejection.message,
+                .hint = "Run the transaction again."};
+    }
+    return engine_error(client::broker_error(rejection.code, rejection.message));
+}
+
+contract::Error statement_cancelled() {
+    return {.sqlstate = sqlstate::kQueryCanceled,
+            .message = "canceling statement due to user request"};
 }
 
 contract::Error disk_full() {

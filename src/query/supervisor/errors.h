@@ -5,6 +5,7 @@
 
 #include "client/error.h"
 #include "contract/error.h"
+#include "metadata/controller.h"
 
 namespace dlog::supervisor {
 
@@ -12,7 +13,10 @@ namespace dlog::supervisor {
 /// forgotten the producer.
 [[nodiscard]] bool is_fenced(const client::Error& error);
 [[nodiscard]] contract::Error engine_error(const client::Error& error);
+/// Converts the controller's rejection of a DDL request that has no effect.
+[[nodiscard]] contract::Error catalog_error(const metadata::Rejection& rejection);
 [[nodiscard]] contract::Error disk_full();
+[[nodiscard]] contract::Error statement_cancelled();
 [[nodiscard]] contract::Error no_such_topic(const std::string& name);
 /// Returns the error 40001 for a table that was dropped while a transaction used it.
 [[nodiscard]] contract::Error was_dropped(const std::string& name);

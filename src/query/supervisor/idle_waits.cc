@@ -10,6 +10,7 @@
 #include "client/admin/admin.h"
 #include "metadata/features.h"
 #include "node/cross_core.h"
+#include "node/log_start.h"
 #include "node/partition_watch.h"
 #include "partition/partition.h"
 #include "port/clock.h"
@@ -73,7 +74,7 @@ bool complete(node::Core& owner, Partitions& partitions) {
         const auto partition = owner.shard.find(watched.topic, PartitionId(watched.partition));
         if (partition == nullptr || !partition->leadership().is_here) return false;
         watched.readable_to = partition->readable_to(watched.isolation);
-        watched.log_start_offset = partition->log_start_offset();
+        watched.log_start_offset = node::fetch_start(owner, *partition, watched.isolation);
         watched.leader_epoch = partition->leader_epoch();
     }
     return true;

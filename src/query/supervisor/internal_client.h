@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "client/cluster.h"
 #include "contract/error.h"
+#include "node/audited_change.h"
 #include "node/core.h"
 #include "node/internal_append.h"
 #include "port/clock.h"
@@ -46,6 +47,11 @@ struct InternalAccess {
     std::function<Duration(CoreId, const access::Caller&, std::size_t bytes)> charge = {};
     /// Records in the audit log, on the given core, that the caller was denied a privilege change.
     std::function<void(CoreId, const access::Caller&, std::string_view action)> note_rejection = {};
+    /// Writes a change of topics to the audit log, on the given core.
+    std::function<port::Task<void>(CoreId, const access::Caller&, node::AuditedChange)> audit = {};
+    /// Charges partitions that are created or deleted to the caller's mutation quota, on the given
+    /// core. Returns false, and charges nothing, if the caller must wait first.
+    std::function<bool(CoreId, const access::Caller&, std::size_t partitions)> admit_mutations = {};
 };
 
 /// The client id of the node's SQL service in quotas and in the audit log.

@@ -2,7 +2,9 @@
 
 #include <cstdint>
 
+#include "definitions/leader_checks.h"
 #include "metadata/features.h"
+#include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
 
@@ -37,13 +39,19 @@ SharedMemoryWriter::Follower::~Follower() {
 void SharedMemoryWriter::Follower::write() {
     const partition::PartitionPtr partition = partition_.lock();
     const Instant until = partition == nullptr ? Instant{} : partition->promise_reads();
-    if (until == Instant{}) {
-        // This node has no leader lease. The engine now requests the range from the node instead,
-        // and such a request republishes it if this node becomes leader again.
+    if (until != Instant{} && partition->leader_epoch() != caught_up_ &&
+        writer_.core_.part<definitions::LeaderChecks>().is_caught_up(*partition)) {
+        caught_up_ = partition->leader_epoch();
+    }
+    if (until == Instant{} || partition->leader_epoch() != caught_up_) {
+        // This node has no leader lease, or may lack a change of the catalog. The engine now
+        // requests the range from the node instead, and such a request republishes it if this node
+        // becomes leader again.
         stop_listening();
         return writer_.page_.write(unknown_);
     }
-    const partition::CommittedRange range = partition::committed_range(*partition);
+    const partition::CommittedRange range =
+        partition::committed_range(*partition, node::visible_start(writer_.core_, *partition));
     writer_.observed_.observe(writer_.core_.id(), partition->commit_times().index().latest());
     writer_.page_.write({.topic = unknown_.topic,
                          .first = range.first.value,

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "base/ids.h"
 #include "ipc/shm/page.h"
@@ -51,6 +52,8 @@ class SharedMemoryWriter {
         /// published range.
         const shm::Range unknown_;
         const std::weak_ptr<partition::Partition> partition_;
+        /// The last leader epoch that is known to have caught up with the controller.
+        std::optional<LeaderEpoch> caught_up_;
     };
 
     node::Core& core_;

@@ -35,7 +35,8 @@ constexpr std::size_t kReasonBytesMax = 500;
 constexpr std::string_view kWaitingNote = ";waiting=engine";
 
 bool is_live(const node::TopicView* topic) {
-    return topic != nullptr && !setting_of(*topic, schema::kLiveQuerySetting).empty();
+    return topic != nullptr && !topic->is_hidden() &&
+           !setting_of(*topic, schema::kLiveQuerySetting).empty();
 }
 
 /// Returns whether the error is transient: a lost connection, conflict, failover or engine exit.
@@ -72,6 +73,11 @@ bool ViewRefresher::leads(TopicId view) const {
     return views_.contains(view) && node::first_leader(core_, view) == core_.config.node_id;
 }
 
+bool ViewRefresher::has_its_name(const Kept& kept) const {
+    const node::TopicView* const topic = core_.view->find(kept.id);
+    return topic != nullptr && topic->topic->name == kept.name;
+}
+
 std::string_view ViewRefresher::setting(const Kept& kept, std::string_view name) const {
     // A stopping node drops its metadata, and an engine's last response may arrive after that.
     const node::TopicView* const topic =
@@ -98,7 +104,7 @@ port::Task<void> ViewRefresher::run() {
     port::Clock& clock = core_.ports.clock;
     while (!is_stopping_) {
         std::erase_if(kept_, [this](const auto& entry) {
-            if (!leads(entry.first)) let_go(*entry.second);
+            if (!leads(entry.first) || !has_its_name(*entry.second)) let_go(*entry.second);
             return !entry.second->is_wanted;
         });
         for (const TopicId id : views_) {
@@ -152,7 +158,7 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
         if (!is_stopping_) co_await port::sleep_for(clock, kRetryMin);
         if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + pause);
     }
-    if (is_stopping_ || views_.contains(kept->id)) co_return;
+    if (is_stopping_ || (views_.contains(kept->id) && has_its_name(*kept))) co_return;
     while (kept->is_telling) co_await work_.left().wait();
     // If the deletion fails, the consumer group expires eventually.
     (void)co_await client::delete_group(cluster(), schema::lag_group_of(kept->name),

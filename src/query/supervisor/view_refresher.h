@@ -63,6 +63,8 @@ class ViewRefresher {
     using KeptPtr = std::shared_ptr<Kept>;
 
     [[nodiscard]] bool leads(TopicId view) const;
+    /// False once the view is renamed or dropped. Its refresh statement names it.
+    [[nodiscard]] bool has_its_name(const Kept& kept) const;
     [[nodiscard]] std::string_view setting(const Kept& kept, std::string_view name) const;
     static void let_go(Kept& kept);
     [[nodiscard]] client::Cluster& cluster();

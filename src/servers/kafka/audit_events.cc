@@ -7,6 +7,7 @@
 #include "base/joined.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
+#include "kafka/internal_audit.h"
 #include "node/core.h"
 #include "protocol/error_code.h"
 
@@ -124,6 +125,26 @@ port::Task<Response> handle_audited(Request request) {
                           .access = change ? &*change : nullptr,
                           .is_rejected = is_rejected});
     co_return response;
+}
+
+port::Task<void> audit_inner_change(node::Core* core, access::Caller caller,
+                                    std::string_view client_id, node::AuditedChange change) {
+    guard::Audit& audit = core->part<guard::CoreGuard>().audit;
+    const bool is_done = change.outcome == protocol::ErrorCode::kNone;
+    for (auto next = change.topics.begin(); next != change.topics.end();) {
+        std::set<std::string> some;
+        while (next != change.topics.end() && some.size() < kResourcesMax)
+            some.insert("topic:" + *next++);
+        const std::string resources = joined(some);
+        co_await audit.write(
+            {.event = "change",
+             .caller = &caller,
+             .client_id = client_id,
+             .action = change.action,
+             .resources = resources,
+             .outcome = is_done ? "done" : protocol::error_code_name(change.outcome),
+             .is_rejected = is_forbidden(change.outcome)});
+    }
 }
 
 }  // namespace dlog::kafka

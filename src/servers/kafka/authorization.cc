@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "access/caller_text.h"
 #include "access/principal.h"
 #include "access/rules.h"
 #include "base/assert.h"
@@ -10,8 +9,14 @@
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
 #include "kafka/gateway.h"
+#include "kafka/internal_net.h"
 #include "kafka/transactional_id.h"
+#include "metadata/catalog/hidden_names.h"
 #include "node/core.h"
+#include "node/topic_access.h"
+#include "node/topic_authors.h"
+#include "protocol/copy_client.h"
+#include "protocol/messages/api_table.h"
 
 namespace dlog::kafka {
 
@@ -23,6 +28,31 @@ namespace {
 
 const access::Rules& rules_of(const Request& request) {
     return request.core->view->state().rules();
+}
+
+/// Hidden topics exist only for the requests with which SQL and backups read them, and for SQL
+/// commits. Fetch also requires a cut.
+bool reaches_hidden_topics(const Request& request) {
+    using protocol::ApiKey;
+    switch (static_cast<ApiKey>(request.api->key)) {
+        case ApiKey::kMetadata:
+        case ApiKey::kFetch:
+        case ApiKey::kListOffsets:
+        case ApiKey::kOffsetForLeaderEpoch:
+        case ApiKey::kListRanges:
+        case ApiKey::kReadCommitIndex:
+        case ApiKey::kProveRecord:
+        case ApiKey::kProveLeaves:
+        case ApiKey::kForgetKeys:
+            return true;
+        case ApiKey::kAppendCopy:
+        case ApiKey::kAppendLeaves:
+            return is_copy_client(request);
+        case ApiKey::kProduce:
+            return request.listener == &inner_listener();
+        default:
+            return false;
+    }
 }
 
 /// Checks a resource that the request names explicitly. Denials and changed resources are audited.
@@ -49,6 +79,10 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
 }  // namespace
 
 bool may(const Request& request, Operation operation, ResourceType type, std::string_view name) {
+    if (type == ResourceType::kTopic) {
+        return node::may_use_topic(request.core->view->state(), request.core->config.access,
+                                   *request.caller, operation, name);
+    }
     return rules_of(request).may(request.core->config.access, *request.caller, operation, type,
                                  name);
 }
@@ -59,15 +93,7 @@ bool is_super(const Request& request) {
 }
 
 metadata::Author author_of(const Request& request) {
-    // In a cluster without ACLs every client is an administrator, so record the node's owner as the
-    // author. Otherwise creating the first ACL would break all existing views.
-    const bool is_open =
-        rules_of(request).size() == 0 && request.core->config.access.is_open_without_rules;
-    return {.user = access::caller_text(is_open ? access::Caller{.principal = {}, .is_owner = true}
-                                                : *request.caller),
-            .may_add_others =
-                may(request, Operation::kDescribe, ResourceType::kCluster, access::kClusterName),
-            .is_super = is_open || is_super(request)};
+    return node::author_of(*request.core, *request.caller);
 }
 
 bool may_use_topic(const Request& request, std::string_view name) {
@@ -95,7 +121,8 @@ bool may_use_cluster(const Request& request) {
 }
 
 bool is_topic_listed(const Request& request, std::string_view name) {
-    return may(request, request.api->on_topics, ResourceType::kTopic, name);
+    return !metadata::is_hidden_name(name) &&
+           may(request, request.api->on_topics, ResourceType::kTopic, name);
 }
 
 bool is_group_listed(const Request& request, std::string_view group_id) {
@@ -153,17 +180,37 @@ std::vector<const node::TopicView*> found_among(std::span<const NamedTopic> topi
     return found;
 }
 
+bool is_copy_client(const Request& request) {
+    return request.client_id == protocol::kCopyClientId;
+}
+
+std::string_view addressed_name(const Request& request, const node::MetadataSnapshot& view,
+                                std::string_view name) {
+    const auto id = is_copy_client(request) ? metadata::hidden_topic_id(name) : std::nullopt;
+    const node::TopicView* const topic = id ? view.find(*id) : nullptr;
+    return topic != nullptr ? std::string_view(topic->topic->name) : name;
+}
+
 NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,
                       std::string_view name) {
+    name = addressed_name(request, view, name);
     if (!may_use_topic(request, name)) return {.error = ErrorCode::kTopicAuthorizationFailed};
     const node::TopicView* const topic = view.find(name);
-    if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicOrPartition};
+    if (topic == nullptr || (topic->is_hidden() && !reaches_hidden_topics(request))) {
+        return {.error = ErrorCode::kUnknownTopicOrPartition};
+    }
     return {.topic = topic};
 }
 
 NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view, TopicId id) {
     const node::TopicView* const topic = view.find(id);
     if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicId};
+    // Kafka's clients know the id of a dropped topic, and must see that it is gone. DLog's readers
+    // use its reserved name, so only SQL commits and mirrors reach it by id.
+    const bool goes_by_id = request.api->key == kProduceKey || is_copy_client(request);
+    if (topic->is_hidden() && !(goes_by_id && reaches_hidden_topics(request))) {
+        return {.error = ErrorCode::kUnknownTopicId};
+    }
     if (!may_use_topic(request, topic->topic->name)) {
         return {.error = ErrorCode::kTopicAuthorizationFailed};
     }

@@ -176,6 +176,18 @@ bool admit_mutations(const Request& request, std::size_t partitions, bool knows_
     return !knows_rejection || wait.ns <= 0;
 }
 
+bool admit_inner_mutations(node::Core& core, const access::Caller& caller,
+                           std::string_view client_id, std::size_t partitions) {
+    const metadata::ClientQuotasPtr& quotas = core.view->state().client_quotas();
+    if (quotas == nullptr) return true;
+    guard::QuotaMeters& meters = *core.part<guard::CoreGuard>().node.meters;
+    const RateLimit limit = limit_of(meters, *quotas, metadata::kControllerMutationRate, kMutations,
+                                     caller.principal.name, std::string(client_id));
+    if (!limit.is_set()) return true;
+    const Duration cost = guard::cost_of(static_cast<double>(partitions), limit.rate);
+    return meters.admit(limit.meter, cost, core.ports.clock.now(), kMutationBurst).ns <= 0;
+}
+
 std::size_t fetch_bytes_allowed(const Request& request, std::size_t bytes_max) {
     const RateLimit& limit = request.quota->limits.fetch;
     if (!limit.is_set()) return bytes_max;

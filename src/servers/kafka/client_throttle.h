@@ -113,6 +113,10 @@ class ClientThrottle {
 [[nodiscard]] bool admit_mutations(const Request& request, std::size_t partitions,
                                    bool knows_rejection);
 
+/// Like `admit_mutations`, for a change that a node component makes on behalf of `caller`.
+[[nodiscard]] bool admit_inner_mutations(node::Core& core, const access::Caller& caller,
+                                         std::string_view client_id, std::size_t partitions);
+
 /// Returns the maximum size of a Fetch response under the client's quota. It is half of the allowed
 /// burst, so that the client is throttled often but briefly.
 [[nodiscard]] std::size_t fetch_bytes_allowed(const Request& request, std::size_t bytes_max);

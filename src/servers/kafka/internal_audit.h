@@ -1,11 +1,12 @@
-/// Audits actions that a node component denies on its own, without a Kafka request that would be
-/// audited.
+/// Audits actions that a node component takes or denies on its own, without a Kafka request that
+/// would be audited.
 #pragma once
 
 #include <string_view>
 
 #include "access/principal.h"
 #include "guard/core_guard.h"
+#include "node/audited_change.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -21,5 +22,10 @@ inline void note_inner_rejection(node::Core& core, const access::Caller& caller,
                                               .resources = "cluster:kafka-cluster",
                                               .outcome = "alter is not allowed"});
 }
+
+/// Returns when the event is in the audit log. Call it on `core`.
+[[nodiscard]] port::Task<void> audit_inner_change(node::Core* core, access::Caller caller,
+                                                  std::string_view client_id,
+                                                  node::AuditedChange change);
 
 }  // namespace dlog::kafka

@@ -2,9 +2,6 @@
 
 #include <algorithm>
 
-#include "access/caller_text.h"
-#include "kafka/authorization.h"
-#include "kafka/request.h"
 #include "metadata/config_definition.h"
 #include "record/expectation.h"
 #include "schema/live.h"
@@ -13,21 +10,6 @@ namespace dlog::kafka {
 
 bool is_live(const node::TopicView& topic) {
     return topic.config.cleanup_compact && topic.topic->configs.contains(schema::kLiveQuerySetting);
-}
-
-bool name_owner(const Request& request, metadata::NewTopic& topic) {
-    std::erase_if(topic.configs, [](const auto& config) {
-        return config.second && schema::is_empty_live_setting(config.first, *config.second);
-    });
-    const auto has = [&](std::string_view name) {
-        return std::ranges::any_of(topic.configs,
-                                   [&](const auto& config) { return config.first == name; });
-    };
-    if (has(schema::kLiveOwnerSetting)) return is_super(request);
-    if (has(schema::kLiveQuerySetting)) {
-        topic.configs.emplace_back(schema::kLiveOwnerSetting, access::caller_text(*request.caller));
-    }
-    return true;
 }
 
 std::optional<std::string> find_end_conflict(ByteView batch, Offset log_end,

@@ -1,4 +1,4 @@
-/// Checks Kafka requests that create or write the topics of live views.
+/// Checks Kafka requests that write to the topics of live views.
 #pragma once
 
 #include <optional>
@@ -7,24 +7,16 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "metadata/controller.h"
 #include "node/metadata_snapshot.h"
 #include "record/reader.h"
 
 namespace dlog::kafka {
-
-struct Request;
 
 [[nodiscard]] bool is_live(const node::TopicView& topic);
 
 /// The INVALID_TOPIC_EXCEPTION message for clients that write to a live view's topic.
 inline constexpr std::string_view kLiveTopicText =
     "The topic holds the result of a live query, and only the node writes to it.";
-
-/// If a new topic is a live view, makes the caller its owner. Also removes empty `live.` settings.
-/// Returns false if the topic's settings name an owner explicitly. Only super users may do that,
-/// which they need in order to copy a cluster.
-[[nodiscard]] bool name_owner(const Request& request, metadata::NewTopic& topic);
 
 /// Returns a conflict message if the batch expects to start at an offset other than `log_end`. The
 /// batch must already be validated.

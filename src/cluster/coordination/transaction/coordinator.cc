@@ -26,6 +26,17 @@ bool has_all(const Partitions& whole, const Partitions& part) {
     });
 }
 
+/// A topic without an id matches by its name alone.
+bool has_partition(const Partitions& known, const Topic& topic, std::int32_t number) {
+    for (auto at = known.lower_bound({topic.name}); at != known.end(); ++at) {
+        const auto& [other, numbers] = *at;
+        if (other.name != topic.name) break;
+        const bool is_same = other.id == topic.id || other.id.is_zero() || topic.id.is_zero();
+        if (is_same && numbers.contains(number)) return true;
+    }
+    return false;
+}
+
 /// Validates a request about the open transaction, in the same order as Kafka.
 ErrorCode check_producer(const Transaction& state, const Producer& producer) {
     if (state.producer.id != producer.id) return ErrorCode::kInvalidProducerIdMapping;
@@ -170,10 +181,8 @@ void Coordinator::handle(Step& step, const Verify& verify) {
     if (verified.error == ErrorCode::kNone) {
         const Partitions& known = entry->second.partitions;
         for (const auto& [topic, numbers] : verify.partitions) {
-            const auto found = known.find(topic);
             for (const std::int32_t number : numbers) {
-                const bool is_in = found != known.end() && found->second.contains(number);
-                if (!is_in) verified.missing[topic].insert(number);
+                if (!has_partition(known, topic, number)) verified.missing[topic].insert(number);
             }
         }
     }
@@ -225,7 +234,7 @@ void Coordinator::handle(Step& step, const Tick& tick) {
     check_owners(step, tick);
     if (step.now.instant >= next_rejection_) reject_waiting(step);
     if (step.now.instant >= next_timeout_check_) abort_timed_out(step);
-    if (step.now.instant >= next_expiry_) expire_idle_ids(step);
+    if (step.now.instant >= next_expiry_) expire_idle_ids(step, tick);
 }
 
 void Coordinator::abort_timed_out(Step& step) {
@@ -240,14 +249,14 @@ void Coordinator::abort_timed_out(Step& step) {
     totals_.timed_out += due.size();
 }
 
-void Coordinator::expire_idle_ids(Step& step) {
+void Coordinator::expire_idle_ids(Step& step, const Tick& tick) {
     const Timestamp limit{step.now.wall.ms - settings_.id_expiration.ms()};
     next_expiry_ = step.now.instant + settings_.expiration_check_interval;
     std::size_t forgotten = 0;
     for (auto entry = ids_.begin(); entry != ids_.end();) {
         const Transaction& state = entry->second;
         const bool is_idle = state.state != State::kOngoing && !state.is_ending();
-        if (!is_idle || state.updated > limit) {
+        if (!is_idle || state.updated > limit || tick.pinned_ids.contains(entry->first)) {
             ++entry;
             continue;
         }

@@ -100,7 +100,7 @@ class Coordinator {
     void await_markers(Step& step, std::string_view transactional_id, const Input& input);
     void reject_waiting(Step& step);
     void abort_timed_out(Step& step);
-    void expire_idle_ids(Step& step);
+    void expire_idle_ids(Step& step, const Tick& tick);
 
     // producers.cc
     void handle(Step& step, const Start& start);
@@ -109,6 +109,7 @@ class Coordinator {
     [[nodiscard]] std::optional<Outcome> start_next_epoch(Step& step, const Start& start,
                                                           Ids::value_type& entry);
     void handle(Step& step, const End& end);
+    void handle(Step& step, const Resolve& resolve);
     void fence(Step& step, Ids::value_type& entry);
 
     // orphans.cc

@@ -9,7 +9,7 @@
 namespace dlog::coordination::transaction::test {
 namespace {
 
-const Partitions kOrders{{"orders", {0, 1}}};
+const Partitions kOrders{{{"orders"}, {0, 1}}};
 constexpr Producer kNobody{.id = ProducerId(77), .epoch = ProducerEpoch(0)};
 
 Producer raised(Producer producer, std::int16_t by = 1) {
@@ -126,10 +126,10 @@ TEST_CASE("a partition's leader is told whether a transaction has the partition"
         return world.ask<Verified>(
             Verify{.transactional_id = id, .producer = who, .partitions = partitions});
     };
-    REQUIRE(world.add("t", producer, {{"orders", {0}}}) == ErrorCode::kNone);
-    CHECK(verify("t", producer, {{"orders", {0}}}).missing.empty());
-    CHECK(verify("t", producer, {{"orders", {0, 1}}, {"other", {0}}}).missing ==
-          Partitions{{"orders", {1}}, {"other", {0}}});
+    REQUIRE(world.add("t", producer, {{{"orders"}, {0}}}) == ErrorCode::kNone);
+    CHECK(verify("t", producer, {{{"orders"}, {0}}}).missing.empty());
+    CHECK(verify("t", producer, {{{"orders"}, {0, 1}}, {{"other"}, {0}}}).missing ==
+          Partitions{{{"orders"}, {1}}, {{"other"}, {0}}});
     CHECK(verify("t", raised(producer), kOrders).error == ErrorCode::kProducerFenced);
     CHECK(verify("t", kNobody, kOrders).error == ErrorCode::kInvalidProducerIdMapping);
     CHECK(verify("unknown", producer, kOrders).error == ErrorCode::kInvalidProducerIdMapping);
@@ -278,7 +278,7 @@ TEST_CASE("a transaction has no more partitions than its record may") {
     world.restart();
     const Producer producer = world.start("t").producer;
     Partitions many;
-    for (std::int32_t i = 0; i < 500; ++i) many["orders"].insert(i);
+    for (std::int32_t i = 0; i < 500; ++i) many[{"orders"}].insert(i);
     CHECK(world.add("t", producer, many) == ErrorCode::kUnknownServerError);
     CHECK(world.add("t", producer, kOrders) == ErrorCode::kNone);
 }

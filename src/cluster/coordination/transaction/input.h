@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -24,8 +25,18 @@ namespace dlog::coordination::transaction {
 using coordination::kNoProducerEpoch;
 using coordination::Producer;
 
-/// Partition numbers by topic name.
-using Partitions = std::map<std::string, std::set<std::int32_t>, std::less<>>;
+/// A topic of a transaction. Markers go by the id, because the topic may be renamed or dropped, and
+/// its name reused, before the transaction ends.
+struct Topic {
+    /// The name under which the topic was added.
+    std::string name;
+    /// Zero if a node of an earlier version added the topic.
+    TopicId id = {};
+
+    auto operator<=>(const Topic&) const = default;
+};
+/// Partition numbers by topic.
+using Partitions = std::map<Topic, std::set<std::int32_t>>;
 
 /// Kafka's transaction.version feature. From version 2 on, every commit or abort bumps the producer
 /// epoch (KIP-890).
@@ -70,6 +81,13 @@ struct End {
     /// commit needs it and has none, the reply is WantsBatchTimes and nothing changes.
     std::optional<HybridTime> batches_until = {};
 };
+/// Requests the final outcome of the transaction that `producer` has begun, and aborts it if it is
+/// still open. A commit is remembered only until the id is used again or deleted.
+struct Resolve {
+    Ticket ticket = 0;
+    std::string_view transactional_id;
+    Producer producer;
+};
 struct Describe {
     Ticket ticket = 0;
     std::string_view transactional_id;
@@ -100,16 +118,18 @@ struct Tick {
     std::map<NodeId, NodeReport> nodes = {};
     /// The time within which the first heartbeat of a healthy node arrives.
     Duration detection_timeout = {};
+    /// The ids whose outcome decides a pending catalog change. They are not deleted.
+    std::set<std::string, std::less<>> pinned_ids = {};
 };
 
-using Input = std::variant<Start, Add, Verify, End, Describe, List, Marked, Tick>;
+using Input = std::variant<Start, Add, Verify, End, Resolve, Describe, List, Marked, Tick>;
 
-/// The reply to Start, Add, End and Marked.
+/// The reply to Start, Add, End, Resolve and Marked.
 struct Outcome {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     /// The id and epoch that the producer must use from now on.
     Producer producer = {};
-    /// Set by the End that commits the transaction.
+    /// Set by the End that commits the transaction, and by a Resolve of a committed one.
     HybridTime commit_time = {};
 };
 struct WantsProducerId {};

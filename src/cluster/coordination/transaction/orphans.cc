@@ -54,6 +54,7 @@ void Coordinator::check_owners(Step& step, const Tick& tick) {
         if (state.state != State::kOngoing) {
             const bool is_old = state.updated.ms + kReplacedIdRetention.ms() <= step.now.wall.ms;
             if (!is_old || !is_replaced(*owner, node)) continue;
+            if (tick.pinned_ids.contains(entry->first)) continue;
             DLOG_ASSERT(!open_.contains(entry->first) && !waiting_.contains(entry->first));
             step.effects.records.push_back(tombstone_of(entry->first));
             ids_.erase(entry);

@@ -20,7 +20,7 @@ struct Owned : World {
     NodeReport& node() { return tick.nodes[kOwner.node]; }
     void open() {
         producer = start(id).producer;
-        REQUIRE(add(id, producer, {{"orders", {0}}}) == ErrorCode::kNone);
+        REQUIRE(add(id, producer, {{{"orders"}, {0}}}) == ErrorCode::kNone);
     }
     std::string state_after(Duration span) {
         advance(span);
@@ -51,10 +51,44 @@ TEST_CASE("the transaction of a node that is down is aborted, and can no longer 
     CHECK(world.coordinator->counts().orphaned == 1);
     // The suspicion was false.
     world.node().liveness = Liveness::kUp;
-    CHECK(world.add(world.id, world.producer, {{"orders", {1}}}) == ErrorCode::kProducerFenced);
+    CHECK(world.add(world.id, world.producer, {{{"orders"}, {1}}}) == ErrorCode::kProducerFenced);
     CHECK(world.end(world.id, world.producer, true).error == ErrorCode::kProducerFenced);
     world.open();
     CHECK(world.end(world.id, world.producer, true).error == ErrorCode::kNone);
+}
+
+TEST_CASE("Resolve aborts an open transaction, and reports a commit while its id is pinned") {
+    Owned world;
+    const auto resolve = [&](Producer producer) {
+        return world.ask<Outcome>(Resolve{.transactional_id = world.id, .producer = producer})
+            .commit_time;
+    };
+    const Producer first = world.producer;
+    CHECK(resolve(first) == HybridTime{});
+    world.mark_all();
+    CHECK(world.end(world.id, first, true).error == ErrorCode::kProducerFenced);
+    world.open();
+    // A late Resolve neither aborts the next transaction, nor reports its outcome.
+    CHECK(resolve(first) == HybridTime{});
+    world.hybrid = HybridTime(500);
+    REQUIRE(world
+                .ask<Outcome>(End{.transactional_id = world.id,
+                                  .producer = world.producer,
+                                  .is_commit = true,
+                                  .client_version = kEpochBumpVersion,
+                                  .batches_until = HybridTime(1)})
+                .error == ErrorCode::kNone);
+    CHECK(resolve(world.producer) == HybridTime(500));
+    CHECK(resolve(first) == HybridTime{});
+    world.mark_all();
+    world.tick.pinned_ids = {world.id};
+    ++world.node().incarnation;
+    world.restart();
+    world.advance(world.settings.id_expiration * 2);
+    CHECK(resolve(world.producer) == HybridTime(500));
+    world.tick.pinned_ids.clear();
+    world.advance(world.settings.id_expiration);
+    CHECK(resolve(world.producer) == HybridTime{});
 }
 
 TEST_CASE("a transaction that begins while its node is suspected has a short time to commit") {
@@ -71,7 +105,7 @@ TEST_CASE("a transaction that begins while its node is suspected has a short tim
 TEST_CASE("a restart aborts the transactions of the earlier process only, and frees its ids") {
     Owned world;
     const std::string next = sql_id({.node = kOwner.node, .incarnation = 8}, 1);
-    REQUIRE(world.add(next, world.start(next).producer, {{"orders", {0}}}) == ErrorCode::kNone);
+    REQUIRE(world.add(next, world.start(next).producer, {{{"orders"}, {0}}}) == ErrorCode::kNone);
     world.node().incarnation = 8;
     CHECK(world.state_after(kOwnerCheckInterval) == "PrepareAbort");
     CHECK(world.state(next) == "Ongoing");
@@ -118,7 +152,7 @@ TEST_CASE("a coordinator checks no owners while no SQL transaction is open") {
     Owned world;
     CHECK(world.end(world.id, world.producer, true).error == ErrorCode::kNone);
     world.mark_all();
-    REQUIRE(world.add("t", world.start("t").producer, {{"orders", {0}}}) == ErrorCode::kNone);
+    REQUIRE(world.add("t", world.start("t").producer, {{{"orders"}, {0}}}) == ErrorCode::kNone);
     world.tick.nodes.clear();
     world.advance(seconds(3));
     CHECK(world.state("t") == "Ongoing");

@@ -1,4 +1,5 @@
-// InitProducerId and EndTxn handling.
+// InitProducerId, EndTxn and Resolve handling.
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -67,6 +68,16 @@ Verdict judge_raising(const Transaction& state, const End& end) {
     }
     if (!is_current) return {ErrorCode::kProducerFenced};
     return end.is_commit ? invalid : Verdict{.is_to_end = true};
+}
+
+/// True if the id's last transaction is the one that `producer` began, and it has committed. That
+/// has bumped the epoch once, or replaced a producer id whose epochs were exhausted (KIP-890).
+bool has_committed(const Transaction& state, const Producer& producer) {
+    if (state.state != State::kPrepareCommit && state.state != State::kCompleteCommit) return false;
+    if (state.producer.id != producer.id) {
+        return state.previous_id == producer.id && is_exhausted(producer.epoch);
+    }
+    return state.producer.epoch.value == producer.epoch.value + 1;
 }
 
 }  // namespace
@@ -151,6 +162,20 @@ void Coordinator::handle(Step& step, const End& end) {
     Producer going_on = state.producer;
     if (next != kNoProducer) going_on = {.id = next, .epoch = ProducerEpoch(0)};
     reply(Outcome{.producer = going_on, .commit_time = commit_time});
+}
+
+void Coordinator::handle(Step& step, const Resolve& resolve) {
+    Outcome outcome;
+    if (Ids::value_type* const entry = find(resolve.transactional_id)) {
+        const Transaction& state = entry->second;
+        if (state.state == State::kOngoing && state.producer == resolve.producer)
+            fence(step, *entry);
+        if (has_committed(state, resolve.producer)) {
+            // The time 0 would mean an abort.
+            outcome.commit_time = std::max(state.commit_time, HybridTime(1));
+        }
+    }
+    step.effects.replies.push_back({.ticket = resolve.ticket, .message = outcome});
 }
 
 void Coordinator::fence(Step& step, Ids::value_type& entry) {

@@ -28,7 +28,8 @@ void Coordinator::handle(Step& step, const Describe& describe) {
         told.producer_id = state.producer.id.value;
         told.producer_epoch = state.producer.epoch.value;
         for (const auto& [topic, numbers] : state.partitions) {
-            told.topics.push_back({.topic = topic, .partitions = {numbers.begin(), numbers.end()}});
+            told.topics.push_back(
+                {.topic = topic.name, .partitions = {numbers.begin(), numbers.end()}});
         }
     }
     step.effects.replies.push_back({.ticket = describe.ticket, .message = std::move(told)});

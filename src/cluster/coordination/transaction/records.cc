@@ -37,8 +37,8 @@ std::expected<Transaction, std::string> state_in(const TransactionLogValue& valu
                       .commit_time = HybridTime(value.commit_time)};
     if (!value.transaction_partitions) return state;
     for (const auto& topic : *value.transaction_partitions) {
-        state.partitions[topic.topic].insert(topic.partition_ids.begin(),
-                                             topic.partition_ids.end());
+        state.partitions[{topic.topic, topic.topic_id}].insert(topic.partition_ids.begin(),
+                                                               topic.partition_ids.end());
     }
     return state;
 }
@@ -62,7 +62,9 @@ LogRecord record_of(std::string_view transactional_id, const Transaction& state)
     if (state.state != State::kEmpty) {
         auto& topics = value.transaction_partitions.emplace();
         for (const auto& [topic, numbers] : state.partitions) {
-            topics.push_back({.topic = topic, .partition_ids = {numbers.begin(), numbers.end()}});
+            topics.push_back({.topic = topic.name,
+                              .partition_ids = {numbers.begin(), numbers.end()},
+                              .topic_id = topic.id});
         }
     }
     return make_record(key_of(transactional_id), value, kValueVersion);
@@ -74,10 +76,10 @@ LogRecord tombstone_of(std::string_view transactional_id) {
 
 std::size_t record_bytes(std::string_view transactional_id, const Partitions& partitions) {
     constexpr std::size_t kFieldBytes = 128;
-    constexpr std::size_t kTopicBytes = 16;
+    constexpr std::size_t kTopicBytes = 40;
     std::size_t bytes = kFieldBytes + transactional_id.size();
     for (const auto& [topic, numbers] : partitions) {
-        bytes += kTopicBytes + topic.size() + numbers.size() * sizeof(std::int32_t);
+        bytes += kTopicBytes + topic.name.size() + numbers.size() * sizeof(std::int32_t);
     }
     return bytes;
 }

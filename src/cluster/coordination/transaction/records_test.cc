@@ -27,7 +27,7 @@ TEST_CASE("the state of a transactional id has Kafka's bytes") {
                   .previous_id = ProducerId(7),
                   .timeout_ms = 60'000,
                   .state = State::kOngoing,
-                  .partitions = {{"orders", {0, 2}}},
+                  .partitions = {{{"orders"}, {0, 2}}},
                   .started = Timestamp{1'700'000'000'001},
                   .updated = Timestamp{1'700'000'000'000},
                   .client_version = 2},

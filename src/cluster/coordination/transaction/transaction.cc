@@ -40,6 +40,7 @@ void Transaction::begin_producer(Producer next, ProducerEpoch last, std::int32_t
     last_epoch = last;
     timeout_ms = timeout;
     state = State::kEmpty;
+    commit_time = {};
     partitions.clear();
     started = kNoTimestamp;
     updated = now;
@@ -49,6 +50,7 @@ void Transaction::add(const Partitions& added, std::int16_t version, Timestamp n
     DLOG_ASSERT(!is_ending(), static_cast<int>(state));
     if (state != State::kOngoing) started = now;
     state = State::kOngoing;
+    commit_time = {};
     previous_id = producer.id;
     for (const auto& [topic, numbers] : added)
         partitions[topic].insert(numbers.begin(), numbers.end());
@@ -83,7 +85,6 @@ void Transaction::complete(Timestamp now) {
     previous_id = producer.id;
     if (next_id != kNoProducer) producer = {.id = next_id, .epoch = ProducerEpoch(0)};
     next_id = kNoProducer;
-    commit_time = {};
     partitions.clear();
     updated = now;
 }

@@ -49,7 +49,8 @@ struct Transaction {
     std::int16_t client_version = 0;
     /// Until then, a suspicion of its owner does not abort it. It is not stored in the log.
     Instant grace_until = {};
-    /// Set in kPrepareCommit, so that a new coordinator writes the same one into the markers.
+    /// Set in kPrepareCommit, so that a new coordinator writes the same one into the markers, and
+    /// kept in kCompleteCommit for Resolve.
     HybridTime commit_time = {};
 
     [[nodiscard]] bool is_ending() const {

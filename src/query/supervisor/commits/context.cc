@@ -100,10 +100,7 @@ contract::Error CommitContext::error_before_start() const {
     if (core().stopping.is_raised()) {
         return {.sqlstate = sqlstate::kAdminShutdown, .message = "the node is stopping"};
     }
-    if (is_interrupted()) {
-        return {.sqlstate = sqlstate::kQueryCanceled,
-                .message = "canceling statement due to user request"};
-    }
+    if (is_interrupted()) return statement_cancelled();
     return {.sqlstate = sqlstate::kCannotConnectNow,
             .message = "the commit timed out, and has no effect",
             .hint = kUnavailableHint};

@@ -11,11 +11,13 @@
 #include "base/result.h"
 #include "client/partition_text.h"
 #include "client/producer/producer.h"
+#include "contract/log.h"
 #include "control/batch_calls.h"
 #include "metadata/features.h"
 #include "protocol/messages/produce.h"
 #include "snapshots/cuts.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
 
@@ -72,7 +74,10 @@ class DeliveryRound {
         const bool is_transactional = !transactional_id_.empty();
         const bool is_unknown = batch.may_be_written && !is_transactional;
         if (context_.core().view->find(batch.destination.topic) == nullptr) {
-            return CommitFailure{was_dropped(batch.span.topic_name)};
+            return CommitFailure{was_replaced(context_.core(), batch.span.topic_name)};
+        }
+        if (error.code == node::kOutdatedDefinition && !is_unknown) {
+            return CommitFailure{contract::outdated_definition(batch.span.topic_name)};
         }
         if (is_transactional && is_fenced(error)) {
             return CommitFailure{.error = engine_error(error), .is_retriable = true};
@@ -112,7 +117,8 @@ class DeliveryRound {
                 .partition = batch.destination.partition,
                 .batch = std::move(bytes),
                 .transactional_id = transactional_id_,
-                .above = above_};
+                .above = above_,
+                .definition = batch.definition};
     }
 
     port::Task<void> append_here(CommitBatch* batch) {
@@ -170,7 +176,9 @@ class DeliveryRound {
             const auto token = static_cast<std::uint32_t>(options.externals.size());
             topic.partition_data.push_back(
                 {.index = batch->destination.partition,
-                 .records = protocol::Records::external(batch->bytes.size(), token)});
+                 .records = protocol::Records::external(batch->bytes.size(), token),
+                 .definition_version = batch->definition.version,
+                 .change_id = batch->definition.change});
             options.externals.push_back(batch->bytes);
         }
         const auto response = co_await (*connection)->call(std::move(request), std::move(options));
@@ -231,7 +239,7 @@ port::Task<contract::Result<void>> await_leaders(CommitContext* context,
         const auto& [destination, share] = *next++;
         if ((co_await context->leader_of(destination)).node) continue;
         if (context->core().view->find(destination.topic) == nullptr) {
-            co_return std::unexpected(was_dropped(share.topic_name));
+            co_return std::unexpected(was_replaced(context->core(), share.topic_name));
         }
         if (!co_await context->pause(&backoff, false)) {
             co_return std::unexpected(

@@ -59,7 +59,7 @@ protocol::AddPartitionsToTxnRequest request_for(const transaction::Add& add) {
     one.producer_id = add.producer.id.value;
     one.producer_epoch = add.producer.epoch.value;
     for (const auto& [topic, numbers] : add.partitions) {
-        one.topics.push_back({.name = topic, .partitions = {numbers.begin(), numbers.end()}});
+        one.topics.push_back({.name = topic.name, .partitions = {numbers.begin(), numbers.end()}});
     }
     return request;
 }

@@ -29,7 +29,12 @@ class LastingProducer {
         : names_(names), name_(names.take(is_preferred)), created_(now) {}
     LastingProducer(const LastingProducer&) = delete;
     LastingProducer& operator=(const LastingProducer&) = delete;
-    ~LastingProducer() { names_.give_back(name_); }
+    ~LastingProducer() {
+        if (!is_retired_) names_.give_back(name_);
+    }
+
+    /// Keeps this process from ever using the transactional id again.
+    void retire() { is_retired_ = true; }
 
     [[nodiscard]] const std::string& name() const { return name_; }
     /// Has no producer id before the first `initialize`.
@@ -63,6 +68,7 @@ class LastingProducer {
     const Instant created_;
     coordination::Producer identity_;
     bool is_remote_ = false;  ///< The last call went to another node.
+    bool is_retired_ = false;
 };
 
 /// Completes when the markers of a discarded transaction are written.

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/result.h"
 #include "client/producer/partitioner.h"
 #include "client/producer/producer.h"
 #include "ipc/log_messages.h"
@@ -41,6 +42,12 @@ std::size_t bytes_in_batch(const WireRecord& record) {
     return bytes;
 }
 
+/// A batch names the oldest version among its records, so that its leader rejects it if any of them
+/// is outdated.
+std::int64_t oldest_version(std::int64_t first, std::int64_t second) {
+    return first < 0 || second < 0 ? std::max(first, second) : std::min(first, second);
+}
+
 Timestamp timestamp_in(const RoutedRecords& commit, std::size_t index) {
     const Timestamp given{commit.message->records[index].timestamp_ms};
     return given == kNoTimestamp ? commit.now : given;
@@ -67,6 +74,7 @@ class PartitionPacker {
              std::vector<CommitBatch>& batches) {
         span_.topic_name = share.topic_name;
         span_.is_keyed = span_.is_keyed || share.is_keyed;
+        version_ = oldest_version(version_, share.version);
         for (const std::size_t index : share.records) {
             const WireRecord& record = commit.message->records[index];
             const bool fits = bytes_ + bytes_in_batch(record) <= kCommitBatchBytesMax;
@@ -84,7 +92,10 @@ class PartitionPacker {
         next_sequence_ += span_.record_count;
         auto bytes = builder_.build();
         DLOG_ASSERT(bytes.has_value());  // Only compression can fail.
-        batches.push_back({.destination = destination_, .bytes = *std::move(bytes), .span = span_});
+        batches.push_back({.destination = destination_,
+                           .bytes = *std::move(bytes),
+                           .span = span_,
+                           .definition = {.version = version_}});
         bytes_ = 0;
     }
 
@@ -95,6 +106,7 @@ class PartitionPacker {
     std::int64_t next_sequence_;
     std::size_t bytes_ = 0;
     WrittenSpan span_;
+    std::int64_t version_ = -1;
 };
 
 }  // namespace
@@ -122,11 +134,9 @@ Footprint RoutedRecords::footprint() const {
 contract::Result<RoutedRecords> route_records(const node::Core& core,
                                               const ipc::WriteRecords& message) {
     std::vector<const node::TopicView*> topics;
-    for (const auto& [name, id] : message.topics) {
-        if (core.view == nullptr || !is_there(core, name, id)) {
-            return std::unexpected(was_dropped(name));
-        }
-        topics.push_back(core.view->find(std::string_view(name)));
+    for (const auto& [name, id, version] : message.topics) {
+        DLOG_TRY_ASSIGN(const node::TopicView* const topic, find_expected(core, name, id, version));
+        topics.push_back(topic);
     }
     RoutedRecords routed{.message = &message, .now = core.ports.clock.wall_now()};
     const auto chance = static_cast<std::int32_t>(core.ports.entropy.next() >> 33U);
@@ -150,6 +160,8 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
             share.topic_name = topic.topic->name;
             share.load.bytes_max = limit - std::min(limit, record::kBatchHeaderSize);
         }
+        share.version = oldest_version(
+            share.version, message.topics[static_cast<std::size_t>(record.topic)].version);
         share.records.push_back(i);
         share.positions.push_back(counts[topic.topic->id]++);
         share.load.bytes += bytes_in_batch(record);

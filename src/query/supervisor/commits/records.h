@@ -17,6 +17,7 @@
 #include "contract/error.h"
 #include "ipc/messages/log.h"
 #include "node/core.h"
+#include "node/expected_definition.h"
 #include "record/builder.h"
 #include "supervisor/commits/grouping.h"
 
@@ -33,6 +34,8 @@ struct RoutedRecords {
         Footprint::Load load = {};
         /// The records change the rows of a table.
         bool is_keyed = false;
+        /// The definition for which the records were built; negative if it is not checked.
+        std::int64_t version = -1;
     };
     const ipc::WriteRecords* message = nullptr;
     /// The timestamp of the records that have none.
@@ -78,6 +81,7 @@ struct CommitBatch {
     Buffer bytes;
     /// Has its offsets once the batch is written.
     WrittenSpan span;
+    node::ExpectedDefinition definition = {};
     /// The result of the last attempt, if it failed.
     std::optional<client::Error> error = {};
     /// An attempt had an unknown outcome.

@@ -63,7 +63,7 @@ port::Task<CommitAttempt> KafkaTransaction::prepare(CommitContext* context,
     for (const RoutedRecords* const commit : commits) {
         for (const auto& [destination, share] : commit->shares) {
             if (written_.contains(destination)) continue;
-            added[share.topic_name].insert(destination.partition);
+            added[{share.topic_name, destination.topic}].insert(destination.partition);
         }
     }
     if (!added.empty()) {
@@ -117,7 +117,16 @@ port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
     auto is_unchanged = co_await check_unchanged(context, message, &written_);
     if (!is_unchanged) co_return std::unexpected(CommitFailure{std::move(is_unchanged).error()});
     if (producer_ == nullptr) co_return {};
-    DLOG_CO_TRY(co_await producer_->commit(context, &observed_, batches_until(written_)));
+    DLOG_CO_TRY(co_await decide(context));
+    co_return co_await complete(context);
+}
+
+port::Task<CommitAttempt> KafkaTransaction::decide(CommitContext* context) {
+    DLOG_ASSERT(prepared_.empty() && producer_ != nullptr);
+    return producer_->commit(context, &observed_, batches_until(written_));
+}
+
+port::Task<CommitAttempt> KafkaTransaction::complete(CommitContext* context) {
     // The coordinator responds before the partitions have the commit markers (KIP-98).
     const bool is_visible = co_await snapshots::are_snapshots_enabled(&context->core());
     const bool has_markers = co_await await_markers(
@@ -139,6 +148,20 @@ port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
     };
     if (has_markers || std::ranges::none_of(written_, hides_rows)) co_return {};
     co_return std::unexpected(CommitFailure{not_visible()});
+}
+
+metadata::Committer KafkaTransaction::join(metadata::ChangeId change) {
+    if (producer_ == nullptr) return {};
+    // The commit timestamp is above the barrier because the last batches are.
+    DLOG_ASSERT(!prepared_.empty());
+    for (CommitBatch& batch : prepared_) batch.definition.change = change;
+    return {.transactional_id = producer_->name(),
+            .producer_id = identity_.id.value,
+            .producer_epoch = identity_.epoch.value};
+}
+
+void KafkaTransaction::abandon() {
+    if (producer_ != nullptr) std::exchange(producer_, nullptr)->retire();
 }
 
 void KafkaTransaction::abort() {

@@ -8,6 +8,7 @@
 
 #include "base/time.h"
 #include "ipc/messages/log.h"
+#include "metadata/catalog/definition.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/commits/producers.h"
@@ -36,6 +37,14 @@ class KafkaTransaction {
     /// Validates the topics in `message->unchanged`, commits, and waits for the markers.
     [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context,
                                                    const ipc::WriteRecords* message);
+    /// The last two steps of `commit`, for DDL. The producer is not reused before `complete`, so
+    /// the coordinator keeps the outcome.
+    [[nodiscard]] port::Task<CommitAttempt> decide(CommitContext* context);
+    [[nodiscard]] port::Task<CommitAttempt> complete(CommitContext* context);
+    /// Makes the remaining batches the rows of a pending change. Call it after the last `prepare`.
+    [[nodiscard]] metadata::Committer join(metadata::ChangeId change);
+    /// Leaves the transaction to whoever finishes that change.
+    void abandon();
     /// Starts to abort the transaction, unless it is committed.
     void abort();
     /// Waits until the aborted records no longer block their keys, in the partitions of `records`

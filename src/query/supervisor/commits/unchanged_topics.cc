@@ -3,13 +3,12 @@
 #include <cstdint>
 #include <numeric>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "base/sqlstate.h"
 #include "client/admin/admin.h"
-#include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -36,12 +35,10 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
                                                    const WrittenSpans* own) {
     const node::Core& core = context->core();
     for (const auto& read : message->unchanged) {
-        if (core.view == nullptr || !is_there(core, read.name, read.id)) {
-            co_return std::unexpected(was_dropped(read.name));
-        }
-        const node::TopicView& topic = *core.view->find(std::string_view(read.name));
-        const TopicId id = topic.topic->id;
-        std::vector<std::int32_t> partitions(static_cast<std::size_t>(topic.partition_count()));
+        DLOG_CO_TRY_ASSIGN(const node::TopicView* const topic,
+                           find_expected(core, read.name, read.id, read.version));
+        const TopicId id = topic->topic->id;
+        std::vector<std::int32_t> partitions(static_cast<std::size_t>(topic->partition_count()));
         std::iota(partitions.begin(), partitions.end(), 0);
         const auto watermarks = co_await client::list_offsets(
             context->client().cluster(), read.name, std::move(partitions), client::kLatestOffset,

@@ -124,6 +124,7 @@ grants::Access AccessCalls::present_access() const {
 grants::Tables AccessCalls::tables(bool is_only_known) const {
     grants::Tables tables;
     for (const auto& [id, view] : log_.core().view->topics()) {
+        if (view->is_hidden()) continue;
         if (is_only_known && !log_.may(Operation::kDescribe, view->topic->name)) continue;
         grants::Table& table = tables[view->topic->name];
         table.is_keyed = metadata::model_of(view->topic->configs) != "log";

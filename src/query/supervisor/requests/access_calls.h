@@ -27,6 +27,7 @@ class AccessCalls {
     /// Both arguments must outlive this object.
     AccessCalls(NodeLog& log, const InternalAccess& access) : log_(log), access_(access) {}
 
+    [[nodiscard]] grants::Access present_access() const;
     [[nodiscard]] std::vector<contract::Role> roles() const;
     [[nodiscard]] contract::Result<std::vector<contract::TablePrivileges>> grants() const;
     [[nodiscard]] contract::Result<contract::UserPrivileges> privileges_of(
@@ -44,7 +45,6 @@ class AccessCalls {
 
     /// Returns whether the ACLs allow the operation now, and also did when the session started.
     [[nodiscard]] bool may_at_cluster(access::Operation operation) const;
-    [[nodiscard]] grants::Access present_access() const;
     [[nodiscard]] grants::Tables tables(bool is_only_known) const;
     /// Plans the transaction's uncommitted role and privilege statements against the current ACLs.
     /// The resulting ACLs are left in `access`.

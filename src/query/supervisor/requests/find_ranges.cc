@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "metadata/features.h"
+#include "node/expected_definition.h"
 #include "snapshots/cuts.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
@@ -26,19 +27,27 @@ constexpr Duration kCutsTimeout = seconds(30);
 /// Far more than a cluster has. Each RPC repeats the list, which a statement can supply.
 constexpr std::size_t kSnapshotNodesMax = 1024;
 
+std::int64_t version_in(const ipc::FindRanges& request, std::size_t index) {
+    return index < request.versions.size() ? request.versions[index] : contract::kAnyVersion;
+}
+
 /// Fails unless the user may read the topics, and they are still those that the engine knows.
 contract::Result<std::vector<const node::TopicView*>> requested_topics(
     const NodeLog& log, const ipc::FindRanges& request) {
     std::vector<const node::TopicView*> topics;
     for (const std::string& name : request.topics) {
         DLOG_TRY(log.check_read(name));
-        const node::TopicView* const topic = log.core().view->find(std::string_view(name));
-        if (topic == nullptr) return std::unexpected(no_such_topic(name));
-        const bool is_same = topics.size() < request.ids.size() &&
-                             id_text(topic->topic->id) == request.ids[topics.size()];
-        if (!is_same || request.partition >= topic->partition_count()) {
-            return std::unexpected(was_dropped(name));
+        const std::size_t index = topics.size();
+        const bool is_rebound = has_catalog(log.core()) && !request.versions.empty();
+        if (!is_rebound && log.core().view->find(std::string_view(name)) == nullptr) {
+            return std::unexpected(no_such_topic(name));
         }
+        if (index >= request.ids.size()) return std::unexpected(was_dropped(name));
+        DLOG_TRY_ASSIGN(
+            const node::TopicView* const topic,
+            find_expected(log.core(), name, request.ids[index], version_in(request, index)));
+        if (request.partition >= topic->partition_count())
+            return std::unexpected(was_dropped(name));
         topics.push_back(topic);
     }
     return topics;
@@ -106,13 +115,12 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
     };
     snapshots::CutsRequest wanted{.deadline = core.ports.clock.now() + kCutsTimeout,
                                   .is_cancelled = [log] { return log->interruption()->load(); }};
-    if (wanted.is_cancelled()) {
-        co_return contract::fail(sqlstate::kQueryCanceled,
-                                 "canceling statement due to user request");
-    }
-    for (const node::TopicView* const topic : topics) {
-        for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
-            if (is_requested(i)) wanted.partitions.push_back({topic->topic->id, PartitionId(i)});
+    if (wanted.is_cancelled()) co_return std::unexpected(statement_cancelled());
+    for (std::size_t index = 0; index < topics.size(); ++index) {
+        for (std::int32_t i = 0; i < topics[index]->partition_count(); ++i) {
+            if (!is_requested(i)) continue;
+            wanted.partitions.push_back(
+                {topics[index]->topic->id, PartitionId(i), version_in(*request, index)});
         }
     }
     if (request->snapshot_time >= 0) {
@@ -123,7 +131,11 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
     const std::size_t count = wanted.partitions.size();
     auto found = co_await snapshots::find_cuts(&core, std::move(wanted));
     if (!found) {
+        const bool is_outdated = found.error().code == node::kOutdatedDefinition;
+        if (is_outdated) co_await log->await_definitions(request->topics);
         DLOG_CO_TRY(requested_topics(*log, *request));
+        if (is_outdated)
+            co_return std::unexpected(contract::outdated_definition(request->topics.at(0)));
         co_return std::unexpected(cuts_error(*log, std::move(found).error()));
     }
     if (found->snapshot.time == HybridTime{}) {

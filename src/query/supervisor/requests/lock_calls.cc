@@ -13,7 +13,6 @@
 #include "locking/mode.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
-#include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -83,12 +82,16 @@ contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks
     if (!locking::is_mode(request.mode) || request.wait < 0 || wait > contract::LockWait::kSkip ||
         !(request.is_table || has_valid_rows))
         return invalid_lock_request();
-    DLOG_TRY(log_.check_write(request.topic));
+    // DDL locks its table, and needs no privilege to write.
+    const bool may_change = request.is_table && log_.core().view != nullptr &&
+                            (log_.may(access::Operation::kAlterConfigs, request.topic) ||
+                             log_.check_delete(request.topic));
+    if (!may_change) DLOG_TRY(log_.check_write(request.topic));
     DLOG_TRY(check_key_sizes(request));
-    if (!is_there(log_.core(), request.topic, request.topic_id))
-        return std::unexpected(was_dropped(request.topic));
+    DLOG_TRY_ASSIGN(const node::TopicView* const topic,
+                    find_expected(log_.core(), request.topic, request.topic_id, request.version));
     lockmanager::LockCall call{
-        .topic = log_.core().view->find(std::string_view(request.topic))->topic->id,
+        .topic = topic->topic->id,
         .options = {mode, wait, request.timeout_ms, static_cast<std::uint64_t>(request.step)},
         .may_wait = request.may_wait};
     if (!request.is_table) call.grants_max = static_cast<std::size_t>(request.grants_max);
@@ -115,6 +118,8 @@ port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* requ
     const contract::Result<lockmanager::LockProgress> progress = co_await std::move(locking);
     open->is_busy = false;
     if (!progress) co_return std::unexpected(progress.error());
+    // DDL releases its lock only after every reachable node has its change.
+    DLOG_CO_TRY(find_expected(log_.core(), request->topic, request->topic_id, request->version));
     ipc::LockGrants response;
     response.must_wait = progress->must_wait;
     // The sessions of an older node take no locks. Only a rewrite of the row at COMMIT excludes

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
+#include "metadata/catalog/hidden_names.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/find_ranges.h"
 #include "supervisor/requests/topic_identity.h"
@@ -53,6 +54,13 @@ RecordRange range_in(const ipc::ReadNext& request) {
 /// Returns true if the shared page could have provided the cut.
 bool fits_page(const contract::OffsetRange& range) {
     return !range.is_remote && range.excluded.empty();
+}
+
+std::vector<std::string> names_in(const ipc::WriteRecords& request) {
+    std::vector<std::string> names;
+    for (const auto& topic : request.topics) names.push_back(topic.name);
+    for (const auto& change : request.changes) names.push_back(change.name);
+    return names;
 }
 
 std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
@@ -115,14 +123,21 @@ void LogCalls::tell_done(std::int64_t call, const contract::Result<void>& result
     fail(call, result.error());
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, ipc::ListTopics /*question*/) {
-    tell(call, log_.list_topics());
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::ListTopics question) {
+    tell(call, question.is_dropped ? log_.list_dropped() : log_.list_topics());
     co_return;
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindTopic question) {
-    tell(call, log_.find_topic(question.name));
-    co_return;
+    if (session_ != ipc::kMaintenanceSession && log_.is_changing(question.name)) {
+        const contract::Result<void> settled = co_await log_.await_settled(question.name);
+        if (!settled) co_return fail(call, settled.error());
+    }
+    if (question.time < 0) co_return tell(call, log_.find_topic(question.name));
+    node::TopicView earlier;
+    const auto found = log_.find_topic_at(question.name, HybridTime(question.time), earlier);
+    if (!found) co_return fail(call, found.error());
+    tell(call, *found);
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::MayKnow question) {
@@ -141,11 +156,16 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckPrivilege request
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindRanges question) {
+    // Background readers follow the log, whatever its definition.
+    if (session_ == ipc::kMaintenanceSession) question.versions.clear();
     const auto find = session_ == ipc::kMaintenanceSession ? find_background_ranges : find_ranges;
     const auto cuts = co_await find(&log_, &question);
     if (!cuts) co_return fail(call, cuts.error());
     committer_.observed().observe(core_.id(), HybridTime(cuts->snapshot.time_ns));
-    tell(call, ipc::to_message(*cuts));
+    ipc::RangeList response = ipc::to_message(*cuts);
+    response.has_pending_change = std::ranges::any_of(
+        question.topics, [this](const std::string& name) { return log_.is_changing(name); });
+    tell(call, std::move(response));
     if (question.needs_snapshot) co_return;
     for (std::size_t i = 0; i < question.topics.size(); ++i) {
         const std::span<const contract::OffsetRange> all = cuts->ranges[i];
@@ -158,7 +178,9 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindRanges question) {
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindOffsets question) {
-    auto offsets = co_await log_.find_offsets(question.topic, question.timestamp_ms);
+    const auto name = present_name(core_, question.topic, question.topic_id);
+    if (!name) co_return fail(call, name.error());
+    auto offsets = co_await log_.find_offsets(*name, question.timestamp_ms);
     if (!offsets) co_return fail(call, offsets.error());
     ipc::OffsetList list;
     list.offsets = *std::move(offsets);
@@ -166,7 +188,9 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindOffsets question) 
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckMark question) {
-    const auto has = co_await log_.still_has(question.topic, question.partition,
+    const auto name = present_name(core_, question.topic, question.topic_id);
+    if (!name) co_return fail(call, name.error());
+    const auto has = co_await log_.still_has(*name, question.partition,
                                              {.end = question.end, .epoch = question.epoch});
     if (!has) co_return fail(call, has.error());
     ipc::Truth truth;
@@ -175,6 +199,9 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckMark question) {
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
+    // A transaction keeps its cuts across RENAME and DROP.
+    question.topic =
+        present_name(core_, question.topic, question.topic_id).value_or(question.topic);
     if (const auto allowed = log_.check_read(question.topic); !allowed) {
         co_return fail(call, allowed.error());
     }
@@ -187,6 +214,9 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
     }
     if (reader == nullptr || reader->is_reading()) co_return fail(call, nonsense());
     auto piece = co_await reader->next();
+    if (!piece && has_catalog(core_) && !reader->has_same_name()) {
+        co_return fail(call, contract::outdated_definition(question.topic));
+    }
     if (!piece) co_return fail(call, piece.error());
     ipc::Batches message;
     message.is_end = piece->is_end;
@@ -232,7 +262,10 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
         DLOG_TRY(log_.check_write(topic.name));
         // If the topic was recreated, the offsets that conditional writes expect would refer to
         // different rows.
-        if (!is_there(core_, topic.name, topic.id)) return std::unexpected(was_dropped(topic.name));
+        DLOG_TRY(find_expected(core_, topic.name, topic.id, topic.version));
+    }
+    if (!question.changes.empty() && !(question.is_commit && has_catalog(core_))) {
+        return std::unexpected(nonsense());
     }
     for (const auto& topic : question.unchanged) DLOG_TRY(log_.check_read(topic.name));
     for (const auto& record : question.records) {
@@ -242,7 +275,23 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
     return {};
 }
 
+port::Task<contract::Result<ipc::Appended>> LogCalls::write(TopicWriter* writer,
+                                                            const ipc::WriteRecords* request) {
+    DLOG_CO_TRY(check_write(*request));
+    if (request->changes.empty()) co_return co_await writer->write(request);
+    DLOG_CO_TRY_ASSIGN(DdlCalls::Plan plan, co_await ddl_.plan(request));
+    auto done = co_await writer->write(request, &plan.change);
+    contract::Result<void> outcome;
+    if (!done) outcome = std::unexpected(done.error());
+    co_await ddl_.audit(std::move(plan.actions), std::move(outcome));
+    co_return done;
+}
+
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question) {
+    if (question.is_check) {
+        const auto plan = co_await ddl_.plan(&question);
+        co_return plan ? tell(call, ipc::Done()) : fail(call, plan.error());
+    }
     if (!writers_.contains(question.writer)) {
         if (writers_.size() >= kWritersMax) co_return fail(call, nonsense());
         auto writer = std::make_unique<TopicWriter>(
@@ -253,15 +302,13 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question)
     if (used->is_busy) co_return fail(call, nonsense());
     used->is_busy = true;
     if (question.is_commit) ++commits_;
-    contract::Result<ipc::Appended> done;
-    if (const auto allowed = check_write(question); allowed) {
-        done = co_await used->object->write(&question);
-    } else {
-        done = std::unexpected(allowed.error());
-    }
+    contract::Result<ipc::Appended> done = co_await write(used->object.get(), &question);
     // Abort before responding, because the engine then releases the transaction's row locks.
     if (question.is_commit) co_await used->object->close();
     if (question.is_commit) --commits_;
+    if (!done && contract::is_outdated_definition(done.error())) {
+        co_await log_.await_definitions(names_in(question));
+    }
     if (done) {
         tell(call, *std::move(done));
     } else {
@@ -283,10 +330,16 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::EndWrite question) {
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CreateTopic question) {
-    tell_done(call, co_await log_.create(question));
+    if (!question.is_hidden) co_return tell_done(call, co_await log_.create(question));
+    const auto id = co_await ddl_.create_hidden(std::move(question));
+    if (!id) co_return fail(call, id.error());
+    tell(call, log_.list_one(*id));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::DropTopic question) {
+    if (metadata::is_hidden_name(question.name)) {
+        co_return tell_done(call, co_await ddl_.purge(question.name, question.is_check));
+    }
     if (question.is_check) co_return tell_done(call, log_.check_drop(question.name));
     tell_done(call, co_await log_.drop(question.name));
 }
@@ -360,6 +413,7 @@ port::Task<void> LogCalls::close() {
     for (const auto& [number, writer] : writers_) co_await writer->object->close();
     writers_.clear();
     copies_.clear();
+    co_await ddl_.close();
     co_await log_.close();
 }
 

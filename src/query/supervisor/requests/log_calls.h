@@ -20,6 +20,7 @@
 #include "supervisor/internal_client.h"
 #include "supervisor/privileges.h"
 #include "supervisor/record_memory.h"
+#include "supervisor/requests/ddl_calls.h"
 #include "supervisor/requests/node_log.h"
 #include "supervisor/requests/range_reader.h"
 #include "supervisor/requests/writer.h"
@@ -98,6 +99,8 @@ class LogCalls {
     port::Task<std::vector<Buffer>> show(std::vector<Buffer> batches, const RangeReader* reader,
                                          ipc::Batches* message);
     [[nodiscard]] contract::Result<void> check_write(const ipc::WriteRecords& question) const;
+    port::Task<contract::Result<ipc::Appended>> write(TopicWriter* writer,
+                                                      const ipc::WriteRecords* request);
     void tell(std::int64_t call, const ipc::ToEngine& message, std::vector<Buffer> payload = {});
     void tell_done(std::int64_t call, const contract::Result<void>& result);
     void fail(std::int64_t call, const contract::Error& error);
@@ -109,6 +112,7 @@ class LogCalls {
     RecordMemory& records_;
     const std::int64_t session_;
     NodeLog log_;
+    DdlCalls ddl_{log_, access_};
     RangeListener on_ranges_ = [](const std::string&, std::int32_t) {};
     std::map<std::int64_t, std::shared_ptr<RangeReader>> readers_;
     ByNumber<TopicWriter> writers_;

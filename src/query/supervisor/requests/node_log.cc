@@ -13,18 +13,26 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/time_text.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
 #include "client/admin/topic_check.h"
 #include "client/ranges.h"
 #include "contract/node.h"
 #include "contract/topic_name.h"
+#include "control/catalog_calls.h"
+#include "definitions/leader_checks.h"
+#include "grants/roles.h"
 #include "keyrings/keyrings.h"
+#include "metadata/catalog/hidden_names.h"
+#include "metadata/catalog/history.h"
 #include "metadata/client_quotas.h"
 #include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "metadata/topic_config.h"
+#include "metadata/topic_name.h"
+#include "node/topic_access.h"
 #include "port/clock.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
@@ -34,6 +42,7 @@
 #include "schema/live.h"
 #include "schema/sequence.h"
 #include "supervisor/column_policy.h"
+#include "supervisor/detached.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/topic_settings.h"
@@ -47,6 +56,18 @@ namespace {
 
 /// A statement throttled by its quota notices an interrupt within this time.
 constexpr Duration kQuotaInterval = milliseconds(50);
+
+/// As long as a cut waits for a leader.
+constexpr Duration kPendingChangeWait = seconds(30);
+constexpr Duration kCatchUpWait = seconds(5);
+
+contract::Error expired_definition(const std::string& name, HybridTime oldest) {
+    constexpr std::int64_t kMillisecond = milliseconds(1).ns;
+    return {.sqlstate = sqlstate::kSnapshotTooOld,
+            .message = "the definition of \"" + name + "\" at that time is no longer kept",
+            .hint = "The earliest readable time is " +
+                    utc_text({(oldest.value + kMillisecond - 1) / kMillisecond}) + "."};
+}
 
 std::vector<std::int32_t> all_partitions(const node::TopicView& view) {
     std::vector<std::int32_t> partitions;
@@ -73,12 +94,36 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
 
 }  // namespace
 
+template <class NewTopic>
+NewTopic new_topic_in(ipc::CreateTopic request) {
+    NewTopic topic;
+    topic.name = std::move(request.name);
+    std::map<std::string, std::string> settings;
+    for (auto& [name, value] : request.settings)
+        settings.emplace(std::move(name), std::move(value));
+    const auto partitions = take_number(settings, "partitions");
+    const auto replicas = take_number(settings, "replication_factor");
+    topic.partition_count = partitions.value_or(-1);
+    topic.replication_factor = static_cast<std::int16_t>(replicas.value_or(-1));
+    for (auto& [name, value] : settings) topic.configs.emplace_back(name, std::move(value));
+    if (!request.schema.empty()) {
+        topic.configs.emplace_back(schema::kSetting, as_text(request.schema));
+    }
+    return topic;
+}
+template metadata::NewTopic new_topic_in(ipc::CreateTopic request);
+
+std::string_view NodeLog::last_name(std::string_view topic) const {
+    const auto id = metadata::hidden_topic_id(topic);
+    const node::TopicView* const hidden =
+        id && core_.view != nullptr ? core_.view->find(*id) : nullptr;
+    return hidden == nullptr ? topic : hidden->topic->catalog.current.name;
+}
+
 bool NodeLog::may(Operation operation, std::string_view topic) const {
-    const access::Rules& rules = core_.view->state().rules();
-    const access::Policy& policy = core_.config.access;
-    const access::Caller& caller = privileges_.caller();
-    return privileges_.may(operation, topic) &&
-           rules.may(policy, caller, operation, ResourceType::kTopic, topic);
+    return privileges_.may(operation, last_name(topic)) &&
+           node::may_use_topic(core_.view->state(), core_.config.access, privileges_.caller(),
+                               operation, topic);
 }
 
 bool NodeLog::is_granted(std::string_view user, contract::Privilege privilege,
@@ -91,8 +136,8 @@ bool NodeLog::is_granted(std::string_view user, contract::Privilege privilege,
     if (!caller) return false;
     const auto allows = [&](Operation operation) {
         return may(Operation::kDescribe, topic) &&
-               core_.view->state().rules().may(core_.config.access, *caller, operation,
-                                               ResourceType::kTopic, topic);
+               node::may_use_topic(core_.view->state(), core_.config.access, *caller, operation,
+                                   topic);
     };
     switch (privilege) {
         case contract::Privilege::kDescribe:
@@ -130,9 +175,15 @@ contract::Result<void> NodeLog::check_not_new(Operation operation, const std::st
 
 ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     ipc::TopicList::TopicData topic;
-    topic.name = view.topic->name;
+    const metadata::Definition& definition = view.topic->catalog.current;
+    topic.name = view.is_hidden() ? definition.name : view.topic->name;
+    if (view.is_hidden()) topic.log_name = view.topic->name;
+    topic.version = definition.version;
+    topic.defined_ns = definition.time.value;
+    if (!definition.owner.empty()) topic.owner = grants::shown_name(definition.owner);
+    for (const Offset start : definition.start_offsets) topic.start_offsets.push_back(start.value);
     topic.id = id_text(view.topic->id);
-    if (const auto origin = metadata::copy_origin_of(topic.name, view.topic->configs)) {
+    if (const auto origin = metadata::copy_origin_of(view.first_name(), view.topic->configs)) {
         topic.origin_id = id_text(origin->topic_id);
     }
     topic.partition_count = view.partition_count();
@@ -171,15 +222,106 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     return topic;
 }
 
-ipc::TopicList NodeLog::list_topics() const {
+ipc::TopicList NodeLog::empty_list() const {
     ipc::TopicList list;
     list.version = version();
     if (core_.view == nullptr) return list;
     list.is_metered = has_fetch_quota();
     list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
+    list.has_catalog = has_catalog(core_);
+    return list;
+}
+
+ipc::TopicList NodeLog::list_dropped() const {
+    ipc::TopicList list = empty_list();
+    if (core_.view == nullptr) return list;
+    for (const metadata::TopicPtr& topic : node::list_dropped_topics(
+             core_.view->state(), core_.config.access, privileges_.caller())) {
+        if (!may(Operation::kDescribe, topic->name)) continue;
+        list.topics.push_back(describe(*core_.view->find(topic->id)));
+        list.topics.back().is_readable = may(Operation::kRead, topic->name);
+    }
+    return list;
+}
+
+ipc::TopicList NodeLog::list_one(TopicId id) const {
+    ipc::TopicList list = empty_list();
+    if (const node::TopicView* const topic = core_.view->find(id))
+        list.topics.push_back(describe(*topic));
+    return list;
+}
+
+contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, HybridTime time,
+                                                        node::TopicView& earlier) const {
+    ipc::TopicList list = find_topic(name);
+    if (!has_catalog(core_)) return list;
+    std::vector<std::string> spellings = {std::string(name), lower_ascii(name)};
+    if (!list.topics.empty()) spellings.push_back(list.topics.front().name);
+    list.topics.clear();
+    for (const std::string& spelling : spellings) {
+        if (!may(Operation::kDescribe, spelling)) continue;
+        const metadata::TopicAtTime found = metadata::topic_at(core_.view->state(), spelling, time);
+        if (!found) return std::unexpected(expired_definition(spelling, found.error().oldest));
+        const node::TopicView* const present = *found ? core_.view->find((*found)->id) : nullptr;
+        if (present == nullptr || !may(Operation::kDescribe, present->topic->name)) continue;
+        earlier = *present;
+        earlier.topic = *found;
+        earlier.config =
+            metadata::effective_topic_config((*found)->configs, core_.view->broker_effective());
+        // These describe the records that the log has now.
+        earlier.config.min_compaction_lag_ms = present->config.min_compaction_lag_ms;
+        earlier.config.delete_retention_ms = present->config.delete_retention_ms;
+        auto& topic = list.topics.emplace_back(describe(earlier));
+        if (topic.name != present->topic->name) topic.log_name = present->topic->name;
+        if (*found != present->topic) topic.version = contract::kAnyVersion;
+        break;
+    }
+    return list;
+}
+
+bool NodeLog::is_changing(std::string_view name) const {
+    if (core_.view == nullptr || core_.view->state().pending_changes().empty()) return false;
+    const auto is_pending = [this](std::string_view spelling) {
+        const node::TopicView* const topic = core_.view->find(spelling);
+        return (topic == nullptr ? core_.view->state().is_reserved(spelling)
+                                 : topic->topic->catalog.is_pending()) &&
+               may(Operation::kDescribe, spelling);
+    };
+    return is_pending(name) || is_pending(lower_ascii(name));
+}
+
+port::Task<contract::Result<void>> NodeLog::await_settled(std::string name) {
+    port::Clock& clock = core_.ports.clock;
+    const Instant deadline = clock.now() + kPendingChangeWait;
+    while (is_changing(name)) {
+        if (is_interrupted()) co_return std::unexpected(statement_cancelled());
+        if (clock.now() >= deadline) {
+            co_return contract::fail(
+                sqlstate::kCannotConnectNow, "a DDL commit on \"" + name + "\" has not finished",
+                "The controller or a coordinator is unavailable: see dlog cluster status.");
+        }
+        (void)co_await core_.part<definitions::LeaderChecks>().metadata_changed().wait_until(
+            clock, clock.now() + kInterruptInterval);
+    }
+    co_return {};
+}
+
+port::Task<void> NodeLog::await_definitions(std::vector<std::string> names) {
+    const Instant deadline = core_.ports.clock.now() + kCatchUpWait;
+    // After a failure the engine finds the same definitions, and its statement fails again.
+    (void)co_await await_detached(&core_, control::catch_up_with_controller(&core_, deadline),
+                                  [this] { return is_interrupted(); });
+    for (std::string& name : names) {
+        if (!co_await await_settled(std::move(name))) break;
+    }
+}
+
+ipc::TopicList NodeLog::list_topics() const {
+    ipc::TopicList list = empty_list();
+    if (core_.view == nullptr) return list;
     for (const auto& [name, topic] : core_.view->state().topics()) {
         const node::TopicView* const known = core_.view->find(topic->id);
-        if (known == nullptr || !may(Operation::kDescribe, known->topic->name)) continue;
+        if (known == nullptr || known->is_hidden() || !may(Operation::kDescribe, name)) continue;
         list.topics.push_back(describe(*known));
         list.topics.back().is_readable = may(Operation::kRead, known->topic->name);
     }
@@ -187,11 +329,8 @@ ipc::TopicList NodeLog::list_topics() const {
 }
 
 ipc::TopicList NodeLog::find_topic(std::string_view name) const {
-    ipc::TopicList list;
-    list.version = version();
-    if (core_.view == nullptr) return list;
-    list.is_metered = has_fetch_quota();
-    list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
+    ipc::TopicList list = empty_list();
+    if (core_.view == nullptr || metadata::is_hidden_name(name)) return list;
     const node::MetadataSnapshot& now = *core_.view;
     const auto may_describe = [&](std::string_view topic) {
         return may(Operation::kDescribe, topic);
@@ -217,27 +356,48 @@ bool NodeLog::may_know(std::string_view name) const {
            may(Operation::kDescribe, lower_ascii(name));
 }
 
+contract::Result<void> NodeLog::check(Operation operation, std::string_view action,
+                                      std::string_view topic) const {
+    if (core_.view != nullptr && may(operation, topic)) return {};
+    DLOG_TRY(check_not_new(operation, std::string(action), last_name(topic)));
+    // The name of a hidden topic is known only to those who may describe it.
+    const bool is_known = core_.view != nullptr && may(Operation::kDescribe, topic);
+    return std::unexpected(
+        not_allowed(std::string(action), std::string(is_known ? last_name(topic) : topic)));
+}
+
 contract::Result<void> NodeLog::check_read(std::string_view topic) const {
-    if (core_.view != nullptr && may(Operation::kRead, topic)) return {};
-    DLOG_TRY(check_not_new(Operation::kRead, "read", topic));
-    return std::unexpected(not_allowed("read", std::string(topic)));
+    return check(Operation::kRead, "read", topic);
 }
 
 contract::Result<void> NodeLog::check_write(std::string_view topic) const {
-    if (core_.view != nullptr && may(Operation::kWrite, topic)) return {};
-    DLOG_TRY(check_not_new(Operation::kWrite, "write to", topic));
-    return std::unexpected(not_allowed("write to", std::string(topic)));
+    return check(Operation::kWrite, "write to", topic);
 }
 
-/// DeleteTopics has no validate-only mode, so check locally. The real request still decides.
+contract::Result<void> NodeLog::check_on_topic_or_cluster(Operation operation,
+                                                          std::string_view action,
+                                                          std::string_view topic) const {
+    DLOG_TRY(check_not_new(operation, std::string(action), last_name(topic)));
+    const bool is_ordinary =
+        !metadata::is_for_super_users(topic) && !metadata::is_hidden_name(topic);
+    if (is_ordinary && core_.view != nullptr &&
+        core_.view->state().rules().may(core_.config.access, privileges_.caller(), operation,
+                                        ResourceType::kCluster, access::kClusterName)) {
+        return {};
+    }
+    return check(operation, action, topic);
+}
+
+contract::Result<void> NodeLog::check_create(std::string_view topic) const {
+    return check_on_topic_or_cluster(Operation::kCreate, "create", topic);
+}
+
+contract::Result<void> NodeLog::check_delete(std::string_view topic) const {
+    return check_on_topic_or_cluster(Operation::kDelete, "delete", topic);
+}
+
 contract::Result<void> NodeLog::check_drop(std::string_view topic) const {
-    DLOG_TRY(check_not_new(Operation::kDelete, "delete", topic));
-    const bool is_allowed =
-        core_.view != nullptr && (may(Operation::kDelete, topic) ||
-                                  core_.view->state().rules().may(
-                                      core_.config.access, privileges_.caller(), Operation::kDelete,
-                                      ResourceType::kCluster, access::kClusterName));
-    if (!is_allowed) return std::unexpected(not_allowed("delete", std::string(topic)));
+    DLOG_TRY(check_delete(topic));
     if (core_.config.delete_topic_enable) return {};
     return contract::fail(sqlstate::kObjectNotInPrerequisiteState,
                           "cannot drop topics: delete.topic.enable is false on this node");
@@ -317,21 +477,12 @@ port::Task<void> NodeLog::charge(std::size_t bytes) {
 
 port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
     DLOG_CO_TRY(check_not_new(Operation::kCreate, "create", wanted.name));
-    client::NewTopic topic{.name = std::move(wanted.name)};
-    std::map<std::string, std::string> settings;
-    for (auto& [name, value] : wanted.settings) settings.emplace(std::move(name), std::move(value));
-    const auto partitions = take_number(settings, "partitions");
-    const auto replicas = take_number(settings, "replication_factor");
-    if (partitions) topic.partition_count = *partitions;
-    if (replicas) topic.replication_factor = static_cast<std::int16_t>(*replicas);
-    for (auto& [name, value] : settings) topic.configs.emplace_back(name, std::move(value));
-    if (!wanted.schema.empty()) {
-        topic.configs.emplace_back(schema::kSetting, as_text(wanted.schema));
-    }
+    const bool is_check = wanted.is_check;
+    auto topic = new_topic_in<client::NewTopic>(std::move(wanted));
     const std::string name = topic.name;
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
-    if (wanted.is_check) {
+    if (is_check) {
         co_return engine_result(
             co_await client::check_new_topic(client.cluster(), std::move(topic),
                                              client.cluster().default_deadline()),
@@ -370,10 +521,7 @@ port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
 
 port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) {
     const std::string action = "delete records of";
-    DLOG_CO_TRY(check_not_new(Operation::kDelete, action, wanted.name));
-    if (core_.view == nullptr || !may(Operation::kDelete, wanted.name)) {
-        co_return std::unexpected(not_allowed(action, wanted.name));
-    }
+    DLOG_CO_TRY(check(Operation::kDelete, action, wanted.name));
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     for (std::size_t i = 0; i < wanted.ends.size(); ++i) {

@@ -42,6 +42,20 @@ class NodeLog {
     /// Lists the topics that the user may describe, sorted by name. The message points into the
     /// core's metadata, so it must be encoded before any other task runs.
     [[nodiscard]] ipc::TopicList list_topics() const;
+    [[nodiscard]] ipc::TopicList list_dropped() const;
+    /// Lists one topic, which may be hidden, without a privilege check.
+    [[nodiscard]] ipc::TopicList list_one(TopicId id) const;
+    /// See `contract::Log::find_at`. The message also points into `earlier`.
+    [[nodiscard]] contract::Result<ipc::TopicList> find_topic_at(std::string_view name,
+                                                                 HybridTime time,
+                                                                 node::TopicView& earlier) const;
+    /// True if a pending change may alter the topic to which the name refers.
+    [[nodiscard]] bool is_changing(std::string_view name) const;
+    /// Waits while `is_changing`. The change may have committed, and its rows may be visible.
+    [[nodiscard]] port::Task<contract::Result<void>> await_settled(std::string name);
+    /// Call it before reporting `contract::outdated_definition`, so that the next lookups of these
+    /// names are at least as recent as the leader's that has rejected them.
+    [[nodiscard]] port::Task<void> await_definitions(std::vector<std::string> names);
     /// See `contract::Log::find`. The message has the same lifetime limit as in `list_topics`.
     [[nodiscard]] ipc::TopicList find_topic(std::string_view name) const;
     /// Returns whether the user may learn whether a topic with this name exists.
@@ -56,6 +70,12 @@ class NodeLog {
 
     [[nodiscard]] contract::Result<void> check_read(std::string_view topic) const;
     [[nodiscard]] contract::Result<void> check_write(std::string_view topic) const;
+    /// `action` is a verb for the error, such as "read".
+    [[nodiscard]] contract::Result<void> check(access::Operation operation, std::string_view action,
+                                               std::string_view topic) const;
+    [[nodiscard]] contract::Result<void> check_create(std::string_view topic) const;
+    [[nodiscard]] contract::Result<void> check_delete(std::string_view topic) const;
+    /// Also fails if the node does not delete topics.
     [[nodiscard]] contract::Result<void> check_drop(std::string_view topic) const;
 
     [[nodiscard]] port::Task<contract::Result<std::vector<std::int64_t>>> find_offsets(
@@ -82,6 +102,7 @@ class NodeLog {
 
     /// While set, a statement that waits for the log fails promptly.
     void set_interrupted(bool is_interrupted) { *is_interrupted_ = is_interrupted; }
+    [[nodiscard]] bool is_interrupted() const { return *is_interrupted_; }
     [[nodiscard]] std::shared_ptr<const std::atomic<bool>> interruption() const {
         return is_interrupted_;
     }
@@ -92,6 +113,13 @@ class NodeLog {
 
   private:
     [[nodiscard]] bool has_fetch_quota() const;
+    [[nodiscard]] ipc::TopicList empty_list() const;
+    /// Returns the last name of a hidden topic, to which its ACLs refer, and any other name itself.
+    [[nodiscard]] std::string_view last_name(std::string_view topic) const;
+    /// CreateTopics and DeleteTopics also accept the privilege on the cluster.
+    [[nodiscard]] contract::Result<void> check_on_topic_or_cluster(access::Operation operation,
+                                                                   std::string_view action,
+                                                                   std::string_view topic) const;
     /// Fails if the operation is allowed only by an ACL created after the session started. `action`
     /// is a verb for the error, such as "read".
     [[nodiscard]] contract::Result<void> check_not_new(access::Operation operation,
@@ -108,5 +136,9 @@ class NodeLog {
     /// Clients shut down by an interrupt. Cursors may still refer to them.
     std::vector<std::unique_ptr<InternalClient>> ended_clients_;
 };
+
+/// Converts the request to a `client::NewTopic` or a `metadata::NewTopic`.
+template <class NewTopic>
+[[nodiscard]] NewTopic new_topic_in(ipc::CreateTopic request);
 
 }  // namespace dlog::supervisor

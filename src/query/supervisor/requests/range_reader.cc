@@ -22,11 +22,6 @@ std::int32_t fetch_bytes_for(const RecordRange& range) {
     return static_cast<std::int32_t>(std::min(count, kFetchBytes / kRecordBytes) * kRecordBytes);
 }
 
-/// A cut that excludes nothing ends at or before the last stable offset.
-client::Isolation isolation_for(const RecordRange& range) {
-    return range.excluded.empty() ? client::Isolation::kReadCommitted : client::Isolation::kReadCut;
-}
-
 /// Merges batches that are contiguous in the response frame into one buffer.
 std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
     std::vector<Buffer> pieces;
@@ -50,7 +45,7 @@ RangeReader::RangeReader(InternalClient& client, RecordRange range)
       range_(std::move(range)),
       fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
                                   .partition_bytes_max = fetch_bytes_for(range_),
-                                  .isolation = isolation_for(range_)}),
+                                  .isolation = client::Isolation::kReadCut}),
       hold_(client.users().enter()) {
     fetcher_.assign(range_.topic, range_.partition, Offset(range_.first),
                     {.end = Offset(range_.end), .excluded = range_.excluded});
@@ -61,6 +56,10 @@ bool RangeReader::is_secret() const {
     const node::TopicView* const topic =
         view == nullptr ? nullptr : view->find(std::string_view(range_.topic));
     return topic == nullptr || topic->config.encrypts_values;
+}
+
+bool RangeReader::has_same_name() const {
+    return is_there(client_.core(), range_.topic, range_.topic_id);
 }
 
 port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
@@ -75,7 +74,7 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
         }
         if (!answers) co_return std::unexpected(std::move(answers).error());
         // A recreated topic has different records, and may never reach the end of the range.
-        if (!is_there(client_.core(), range_.topic, range_.topic_id)) {
+        if (!has_same_name()) {
             co_return std::unexpected(
                 client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition, range_.topic));
         }

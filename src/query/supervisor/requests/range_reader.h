@@ -40,6 +40,8 @@ class RangeReader {
 
     /// Returns the next batches. Calls must not overlap.
     [[nodiscard]] port::Task<contract::Result<BatchPiece>> next();
+    /// False once the topic was renamed, dropped or deleted, which ends the read.
+    [[nodiscard]] bool has_same_name() const;
     [[nodiscard]] bool is_reading() const { return is_reading_; }
     /// Returns whether the topic's values are stored encrypted and can be erased on request.
     [[nodiscard]] bool is_secret() const;

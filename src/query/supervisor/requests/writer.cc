@@ -4,6 +4,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
+#include "supervisor/commits/ddl.h"
 #include "supervisor/commits/delivery.h"
 #include "supervisor/commits/records.h"
 
@@ -13,22 +15,30 @@ TopicWriter::~TopicWriter() {
     DLOG_ASSERT(transaction_ == nullptr);
 }
 
-port::Task<contract::Result<ipc::Appended>> TopicWriter::write(const ipc::WriteRecords* message) {
+port::Task<contract::Result<ipc::Appended>> TopicWriter::write(const ipc::WriteRecords* message,
+                                                               const metadata::Prepare* change) {
+    DLOG_ASSERT(change == nullptr || message->is_commit);
+    if (change != nullptr && transaction_ != nullptr && message->records.empty()) {
+        co_return contract::fail(sqlstate::kInternalError, "a streamed DDL commit needs a record");
+    }
     if (transaction_ == nullptr) {
-        if (message->is_commit) co_return co_await committer_.commit(user_, message);
+        if (message->is_commit && change == nullptr) {
+            co_return co_await committer_.commit(user_, message);
+        }
         transaction_ =
             std::make_unique<KafkaTransaction>(committer_.producers(), committer_.observed());
     }
     while (writing_.held() > 0) co_await writing_.left().wait();
     if (!failure_) {
-        const contract::Result<void> done = co_await stream(message);
+        const contract::Result<void> done = co_await stream(message, change);
         if (!done) failure_ = done.error();
     }
     if (!failure_) co_return ipc::Appended();
     co_return std::unexpected(*failure_);
 }
 
-port::Task<contract::Result<void>> TopicWriter::stream(const ipc::WriteRecords* message) {
+port::Task<contract::Result<void>> TopicWriter::stream(const ipc::WriteRecords* message,
+                                                       const metadata::Prepare* change) {
     node::Core& core = committer_.clients().core();
     CommitContext* const context =
         &context_.emplace(committer_.clients(), user_, core.ports.clock.now() + kCommitTimeout);
@@ -43,6 +53,10 @@ port::Task<contract::Result<void>> TopicWriter::stream(const ipc::WriteRecords* 
     if (done && !message->is_commit) {
         core.ports.spawn.spawn(write_prepared());
         co_return {};
+    }
+    if (done && change != nullptr) {
+        co_return co_await commit_ddl(context, &committer_.observed(), transaction_.get(), message,
+                                      *change);
     }
     if (done) done = co_await transaction_->write(context, {}, kCommitTimeout);
     if (done) done = co_await transaction_->commit(context, message);

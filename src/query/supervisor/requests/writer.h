@@ -7,6 +7,7 @@
 
 #include "contract/error.h"
 #include "ipc/messages/log.h"
+#include "metadata/catalog/changes.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/commits/committer.h"
@@ -16,9 +17,9 @@
 namespace dlog::supervisor {
 
 /// Writes one SQL transaction. If all its records arrive with the commit, the committer takes them.
-/// A larger write is streamed in a Kafka transaction of its own, which cannot be retried: each
-/// message is written while the engine prepares the next. Belongs to its core. Call
-/// `co_await close()` before destroying it.
+/// A larger write, or one with DDL, has a Kafka transaction of its own, which cannot be retried:
+/// each message is written while the engine prepares the next. Belongs to its core. Call `co_await
+/// close()` before destroying it.
 class TopicWriter {
   public:
     /// `committer` must outlive this object. The caller checks the user's write access.
@@ -30,19 +31,21 @@ class TopicWriter {
 
     /// After a commit, readers see all records; after an error, none. Returns the locations of
     /// committed records where they are known. Calls must not overlap. Each record's topic index
-    /// must be valid in `message`.
+    /// must be valid in `message`. A commit also applies `change`, unless that is null (ddl.h). It
+    /// must then have a record, if an earlier message had one.
     [[nodiscard]] port::Task<contract::Result<ipc::Appended>> write(
-        const ipc::WriteRecords* message);
+        const ipc::WriteRecords* message, const metadata::Prepare* change = nullptr);
     /// Aborts uncommitted writes.
     [[nodiscard]] port::Task<void> close();
 
   private:
-    [[nodiscard]] port::Task<contract::Result<void>> stream(const ipc::WriteRecords* message);
+    [[nodiscard]] port::Task<contract::Result<void>> stream(const ipc::WriteRecords* message,
+                                                            const metadata::Prepare* change);
     [[nodiscard]] port::Task<void> write_prepared();
 
     Committer& committer_;
     const CommitUser user_;
-    /// Null unless the write is streamed.
+    /// Null unless the write is streamed, or has DDL.
     std::unique_ptr<KafkaTransaction> transaction_;
     /// The context of the latest streamed message.
     std::optional<CommitContext> context_;

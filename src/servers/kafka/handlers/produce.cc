@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "coordinators/transactions.h"
+#include "definitions/leader_checks.h"
 #include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
 #include "kafka/core_affinity.h"
@@ -28,6 +29,8 @@
 #include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "node/log_start.h"
+#include "node/topic_access.h"
 #include "partition/hybrid_clock.h"
 #include "port/turn.h"
 #include "protocol/messages/produce.h"
@@ -70,6 +73,33 @@ void reject_append(ProduceResult& answer, partition::Error error) {
     }
     const bool is_full = error == partition::Error::kStorageFull;
     reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
+}
+
+/// Returns false if an SQL batch was built for another definition of the topic.
+bool meets_definition(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
+    if (!part.definition.is_checked()) return true;
+    using enum definitions::Verdict;
+    const auto verdict =
+        owner.part<definitions::LeaderChecks>().check_append(partition, part.definition);
+    if (verdict == kOutdated) {
+        reject_produce(*part.answer, node::kOutdatedDefinition, "The table has been changed.");
+    } else if (verdict != kServe) {
+        // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
+        reject_produce(*part.answer, ErrorCode::kNotEnoughReplicas,
+                       "The partition's leader has not caught up with the controller.");
+    }
+    return verdict == kServe;
+}
+
+/// Selects the value rules for an SQL batch. They must be those of the definition that it names.
+void select_rules(const node::Core& owner, ProducePart& part, const ProduceWork& work) {
+    part.sql_topic =
+        definitions::with_pending_rules(*owner.view, part.topic_id, part.definition.change);
+    if (part.sql_topic == nullptr && owner.view != work.view) {
+        const auto current = owner.view->topics().find(part.topic_id);
+        if (current != owner.view->topics().end()) part.sql_topic = current->second;
+    }
+    if (part.sql_topic != nullptr) part.topic = part.sql_topic.get();
 }
 
 /// Checks a conditional write, and returns false if a condition fails. The conflict is reported
@@ -125,7 +155,8 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     ++owner.metrics.produced_batches;
     owner.metrics.produced_records += static_cast<std::uint64_t>(part.record_count);
     owner.metrics.produced_bytes += part.batch.size();
-    if (!meets_expectations(owner, part, partition) || !seal(owner, part, *partition)) {
+    if (!meets_definition(owner, part, *partition) || !meets_expectations(owner, part, partition) ||
+        !seal(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
     }
@@ -147,7 +178,7 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     // committed.
     if (admitted->base_offset == kNoOffset) answer.error_code = ErrorCode::kDuplicateSequenceNumber;
     answer.log_append_time_ms = admitted->log_append_time.ms;
-    answer.log_start_offset = admitted->log_start_offset.value;
+    answer.log_start_offset = node::visible_start(owner, *partition).value;
     part.admitted = *admitted;
     part.appended_to = std::move(partition);
 }
@@ -235,7 +266,7 @@ port::Task<bool> join(node::Core* owner, ProducePart* part, const ProduceWork* w
     const ErrorCode code = co_await coordinators::join_transaction(
         owner, {.transactional_id = work->transactional_id,
                 .producer = part->producer,
-                .topic = part->topic->topic->name,
+                .topic = {part->topic->topic->name, part->topic_id},
                 .partition = PartitionId(part->partition),
                 .may_add = work->version >= kFirstProduceVersionThatAdds});
     if (code != ErrorCode::kNone) reject_produce(*part->answer, join_error(code, work->version));
@@ -313,6 +344,9 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas);
     }
+    // This check precedes validation, whose errors would hide the cause. `write_part` repeats it.
+    if (!meets_definition(owner, part, *partition)) return;
+    if (part.definition.is_checked()) select_rules(owner, part, work);
     prepare_on_loop(owner, part, work, *partition, now, budget);
     if (part.stage == BatchStage::kRejected) {
         ++owner.metrics.produce_errors;
@@ -394,7 +428,8 @@ bool accepts_writer(const node::TopicView& topic, std::string_view transactional
 
 /// Resolves the partition and adds its batch to `work`, or sets its error immediately.
 void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
-              const protocol::Records& records, ProduceResult& answer) {
+              const ProduceRequest::PartitionProduceData& data, ProduceResult& answer) {
+    const protocol::Records& records = data.records;
     const ErrorCode error = named.error_of(answer.index);
     if (error != ErrorCode::kNone) return reject_produce(answer, error);
     const node::TopicView* const topic = named.topic;
@@ -429,6 +464,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     part.topic_id = topic->topic->id;
     part.topic = topic;
     part.partition = answer.index;
+    if (work.caller->is_owner) part.definition = {data.definition_version, data.change_id};
     part.batch = frame.slice_of(records.view());
     part.answer = &answer;
     part.order = static_cast<std::uint32_t>(work.parts.size());
@@ -449,7 +485,7 @@ void plan_produce(ProduceWork& work, ProduceRequest& body, Request& request,
         for (std::size_t k = 0; k < asked.partition_data.size(); ++k) {
             ProduceResult& answer = answers.partition_responses[k];
             answer.index = asked.partition_data[k].index;
-            add_part(work, named, request.frame.bytes, asked.partition_data[k].records, answer);
+            add_part(work, named, request.frame.bytes, asked.partition_data[k], answer);
         }
         answers.name = std::move(asked.name);
         answers.topic_id = asked.topic_id;
@@ -520,9 +556,8 @@ const node::TopicView* find_inner_topic(const node::Core& home,
     const node::TopicView* const topic = home.view->find(wanted.topic);
     if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
     if (!accepts_writer(*topic, wanted.transactional_id)) return nullptr;
-    const access::Rules& rules = home.view->state().rules();
-    const bool is_free = rules.may(home.config.access, wanted.caller, access::Operation::kWrite,
-                                   access::ResourceType::kTopic, topic->topic->name) &&
+    const bool is_free = node::may_use_topic(home.view->state(), home.config.access, wanted.caller,
+                                             access::Operation::kWrite, topic->topic->name) &&
                          !has_produce_quota(home, wanted.caller, wanted.client_id);
     return is_free ? topic : nullptr;
 }
@@ -565,6 +600,7 @@ port::Task<node::InternalAppended> produce_inner(node::Core* home, node::Interna
     part.topic = find_inner_topic(*home, *wanted);
     part.topic_id = wanted->topic;
     part.partition = wanted->partition;
+    part.definition = wanted->definition;
     part.batch = std::move(wanted->batch);
     part.answer = &answer;
     ProduceWork work;

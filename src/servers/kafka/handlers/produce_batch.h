@@ -15,6 +15,7 @@
 #include "kafka/handlers/produce_trace.h"
 #include "kafka/partition_leaders.h"
 #include "kafka/record_rules.h"
+#include "node/expected_definition.h"
 #include "node/metadata_snapshot.h"
 #include "storage/latest_records.h"
 
@@ -38,6 +39,9 @@ struct ProducePart {
     TopicId topic_id;
     const node::TopicView* topic = nullptr;  // kept alive by ProduceWork::view
     std::int32_t partition = 0;
+    node::ExpectedDefinition definition;
+    /// Keeps `topic` alive, if an SQL batch needs another than that of the request's metadata.
+    node::TopicViewPtr sql_topic;
     std::uint32_t order = 0;  // position in the request
     Buffer batch;
     BatchStage stage = BatchStage::kValidate;

@@ -12,10 +12,10 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
-#include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
+#include "node/topic_authors.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
@@ -170,19 +170,6 @@ CreateTopicsResponse::CreatableTopicResult creation_answer(
     return answer;
 }
 
-/// A verified topic's checkpoints (signed Merkle roots) carry a log name, the origin. A client that
-/// could choose the origin could make the cluster sign conflicting checkpoints for another log.
-bool may_name_origin(const Request& request, const metadata::NewTopic& topic) {
-    bool has_origin = false;
-    bool is_verified = false;
-    for (const auto& [name, value] : topic.configs) {
-        if (!value) continue;
-        has_origin |= name == metadata::kMirrorOriginSetting && !value->empty();
-        is_verified |= name == "verification" && metadata::parse_boolean(*value).value_or(true);
-    }
-    return !has_origin || !is_verified || is_super(request);
-}
-
 }  // namespace
 
 port::Task<Response> handle_create_topics(Request request) {
@@ -196,8 +183,8 @@ port::Task<Response> handle_create_topics(Request request) {
     for (auto& asked : body->topics) {
         co_await share_loop(&request);
         metadata::NewTopic topic = new_topic(asked);
-        if (!may_change_topic(request, topic.name) || !name_owner(request, topic) ||
-            !may_name_origin(request, topic)) {
+        if (!may_change_topic(request, topic.name) ||
+            !node::authorize_settings(core, *request.caller, topic)) {
             refused.emplace_back(std::move(topic.name), std::unexpected(not_allowed()));
         } else if (body->validate_only || admit(request, topic)) {
             creation.topics.push_back(std::move(topic));

@@ -1,0 +1,64 @@
+#include "node/topic_authors.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "access/caller_text.h"
+#include "access/rules.h"
+#include "metadata/config_definition.h"
+#include "metadata/copy_origin.h"
+#include "node/core.h"
+#include "schema/live.h"
+
+namespace dlog::node {
+
+namespace {
+
+bool is_super_caller(const Core& core, const access::Caller& caller) {
+    return access::is_super_user(
+        core.view->state().rules().without_rules(core.config.access, caller));
+}
+
+/// A verified topic's checkpoints (signed Merkle roots) carry a log name, the origin. A client that
+/// could choose the origin could make the cluster sign conflicting checkpoints for another log.
+bool names_origin(const metadata::NewTopic& topic) {
+    bool has_origin = false;
+    bool is_verified = false;
+    for (const auto& [name, value] : topic.configs) {
+        if (!value) continue;
+        has_origin |= name == metadata::kMirrorOriginSetting && !value->empty();
+        is_verified |= name == "verification" && metadata::parse_boolean(*value).value_or(true);
+    }
+    return has_origin && is_verified;
+}
+
+}  // namespace
+
+metadata::Author author_of(const Core& core, const access::Caller& caller) {
+    const access::Rules& rules = core.view->state().rules();
+    // In a cluster without ACLs every client is an administrator, so record the node's owner as the
+    // author. Otherwise creating the first ACL would break all existing views.
+    const bool is_open = rules.size() == 0 && core.config.access.is_open_without_rules;
+    return {.user = access::caller_text(is_open ? access::Caller{.principal = {}, .is_owner = true}
+                                                : caller),
+            .may_add_others = rules.may(core.config.access, caller, access::Operation::kDescribe,
+                                        access::ResourceType::kCluster, access::kClusterName),
+            .is_super = is_open || is_super_caller(core, caller)};
+}
+
+bool authorize_settings(const Core& core, const access::Caller& caller, metadata::NewTopic& topic) {
+    std::erase_if(topic.configs, [](const auto& config) {
+        return config.second && schema::is_empty_live_setting(config.first, *config.second);
+    });
+    const auto has = [&](std::string_view name) {
+        return std::ranges::any_of(topic.configs,
+                                   [&](const auto& config) { return config.first == name; });
+    };
+    const bool names_owner = has(schema::kLiveOwnerSetting);
+    if (!names_owner && has(schema::kLiveQuerySetting)) {
+        topic.configs.emplace_back(schema::kLiveOwnerSetting, access::caller_text(caller));
+    }
+    return !(names_owner || names_origin(topic)) || is_super_caller(core, caller);
+}
+
+}  // namespace dlog::node

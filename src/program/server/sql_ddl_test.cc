@@ -1,0 +1,357 @@
+// Tests DDL commits (supervisor/commits/ddl.h) on a simulated cluster.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/split.h"
+#include "broker/testing_nodes.h"
+#include "broker/testing_transactions.h"
+#include "control/catalog_calls.h"
+#include "ipc/log_messages.h"
+#include "kafka/internal_net.h"
+#include "metadata/catalog/hidden_names.h"
+#include "node/engine_directories.h"
+#include "protocol/messages/alter_client_quotas.h"
+#include "sim/run_task.h"
+#include "snapshots/cuts.h"
+#include "supervisor/requests/writer.h"
+
+namespace dlog::supervisor {
+namespace {
+
+namespace ddl_nodes = broker::testing;
+
+/// The committer of one process.
+struct DdlProcess {
+    explicit DdlProcess(broker::Broker& node)
+        : core(*node.cores().front()),
+          access{.connect = std::bind_front(&broker::Broker::inner_net, &node),
+                 .address_of = kafka::inner_address,
+                 .append = std::bind_front(&broker::Broker::append, &node),
+                 .has_produce_quota = [](CoreId, const access::Caller&) { return false; }},
+          names(core.shared),
+          committer(core, access, names, observed) {}
+
+    node::Core& core;
+    InternalAccess access;
+    TransactionNames names;
+    ObservedTimes observed{1};
+    Committer committer;
+    std::deque<TopicWriter> writers;
+};
+
+/// A commit of one row, whose value is `label`, to each partition of "t" in `partitions`.
+struct DdlWrite {
+    std::string label;
+    std::int64_t version = 0;
+    std::vector<std::int32_t> partitions = {0, 1, 2};
+    /// It also makes `label` the owner of "t", and creates a table of that name with one row.
+    bool is_migration = false;
+    std::shared_ptr<std::atomic<bool>> is_interrupted = std::make_shared<std::atomic<bool>>(false);
+    /// Empty while it runs, and then "done" or the SQLSTATE.
+    std::string outcome = {};
+};
+
+port::Task<void> run_ddl_write(DdlProcess* process, DdlWrite* write) {
+    node::Core& core = process->core;
+    const TopicId table = core.view->find(std::string_view("t"))->topic->id;
+    ipc::WriteRecords message;
+    message.is_commit = true;
+    message.topics.push_back({.name = "t", .id = node::id_text(table), .version = write->version});
+    const auto add_row = [&](std::int32_t topic, std::int32_t partition) {
+        auto& record = message.records.emplace_back();
+        record.topic = topic;
+        record.partition = partition;
+        record.timestamp_ms = -1;
+        record.value = protocol::Bytes(as_bytes(write->label));
+        record.expected = ipc::kNoExpectation;
+    };
+    for (const std::int32_t partition : write->partitions) add_row(0, partition);
+    metadata::Prepare change;
+    if (write->is_migration) {
+        const TopicId id = control::random_id(core);
+        metadata::CreateHidden creation;
+        creation.topics.push_back({id, {.name = write->label, .partition_count = 1}});
+        const auto created =
+            co_await control::create_hidden(&core, creation, core.ports.clock.now() + seconds(30));
+        CHECK(created.message == "");
+        message.topics.push_back(
+            {.name = metadata::hidden_name(id), .id = node::id_text(id), .version = 0});
+        if (!write->partitions.empty()) add_row(1, 0);
+        change.topics = {{.id = table, .expected_version = write->version, .owner = write->label},
+                         {.id = id}};
+    }
+    TopicWriter& writer = process->writers.emplace_back(
+        process->committer, CommitUser{{.is_owner = true}, write->is_interrupted});
+    const auto done = co_await writer.write(&message, write->is_migration ? &change : nullptr);
+    co_await writer.close();
+    write->outcome = done ? "done" : done.error().sqlstate;
+}
+
+/// A cluster, or a standalone node, with the table "t" of three partitions.
+struct DdlCluster {
+    explicit DdlCluster(std::int32_t count = 3, std::uint64_t seed = 1)
+        : nodes(count == 1 ? 0 : count, seed) {
+        if (count == 1) nodes.add(1, {});
+        nodes.wait_for_all();
+        nodes.run(1, [](ddl_nodes::Wire& wire) { return create_replicated(wire, "t", 3); });
+        nodes.world.run_for(seconds(2));
+        REQUIRE(finish(start(1, {.label = "first"})) == "done");
+    }
+    ~DdlCluster() {
+        for (auto& [node, process] : processes) {
+            CHECK(sim::run_task(nodes.world, process->core.ports, process->committer.close(),
+                                seconds(60)));
+        }
+    }
+
+    node::Core& core(std::int32_t node) { return *nodes.program(node).node->cores().front(); }
+    const metadata::State& state(std::int32_t node) { return core(node).view->state(); }
+    const metadata::CatalogEntry& table(std::int32_t node) {
+        return state(node).topic("t")->catalog;
+    }
+
+    DdlWrite& start(std::int32_t node, DdlWrite write) {
+        auto& process = processes[node];
+        if (process == nullptr) process = std::make_unique<DdlProcess>(*nodes.program(node).node);
+        process->core.ports.spawn.spawn(
+            run_ddl_write(process.get(), &writes.emplace_back(std::move(write))));
+        return writes.back();
+    }
+    DdlWrite& migrate(std::string label, std::vector<std::int32_t> partitions = {0, 1, 2}) {
+        return start(1, {.label = std::move(label),
+                         .version = table(1).current.version,
+                         .partitions = std::move(partitions),
+                         .is_migration = true});
+    }
+    std::string finish(const DdlWrite& write, Duration limit = seconds(200)) {
+        nodes.world.run_until([&] { return !write.outcome.empty(); }, limit);
+        return write.outcome;
+    }
+    bool await_pending(std::int32_t node, bool is_pending, Duration limit = seconds(10)) {
+        return nodes.world.run_until(
+            [&] { return state(node).pending_changes().empty() != is_pending; }, limit);
+    }
+
+    /// As in a real crash, the destructors of the node's writers do not run.
+    void crash(std::int32_t node) {
+        static auto* const crashed = new std::vector<DdlProcess*>();
+        if (auto found = processes.extract(node)) crashed->push_back(found.mapped().release());
+        nodes.world.crash(nodes.host(node));
+    }
+    void isolate(std::int32_t node, bool is_blocked) {
+        for (sim::Host* const other : nodes.hosts) {
+            if (other == &nodes.host(node)) continue;
+            nodes.world.network().set_blocked(nodes.host(node).number(), other->number(),
+                                              is_blocked);
+            nodes.world.network().set_blocked(other->number(), nodes.host(node).number(),
+                                              is_blocked);
+        }
+    }
+
+    /// Counts the committed rows of "t" with this label.
+    int count(const std::string& label, std::int32_t node = 1) {
+        ddl_nodes::MetadataResponse metadata;
+        nodes.run(node, [&](ddl_nodes::Wire& wire) { return describe(&wire, &metadata); });
+        int found = 0;
+        for (const auto& partition : metadata.topics.at(0).partitions) {
+            std::string values;
+            nodes.run(partition.leader_id, [&](ddl_nodes::Wire& wire) {
+                return read_committed(wire, "t", partition.partition_index, values);
+            });
+            for (const std::string_view value : split_at(values, ' '))
+                found += value == label ? 1 : 0;
+        }
+        return found;
+    }
+    static port::Task<void> describe(ddl_nodes::Wire* wire, ddl_nodes::MetadataResponse* metadata) {
+        *metadata = co_await ask_metadata(*wire, "t");
+    }
+
+    using Cuts = std::optional<snapshots::Result<snapshots::Cuts>>;
+    /// Starts to cut partition 0 of "t".
+    void start_cut(std::int32_t node, std::int64_t version, std::optional<snapshots::Snapshot> at,
+                   Cuts& cuts) {
+        snapshots::CutsRequest request{
+            .partitions = {{state(node).topic("t")->id, PartitionId(0), version}},
+            .snapshot = std::move(at),
+            .wants_current_time = true,
+            .deadline = core(node).ports.clock.now() + seconds(30)};
+        core(node).ports.spawn.spawn(run_cut(&core(node), std::move(request), &cuts));
+    }
+    static port::Task<void> run_cut(node::Core* core, snapshots::CutsRequest request, Cuts* cuts) {
+        *cuts = co_await snapshots::find_cuts(core, std::move(request));
+    }
+    /// Returns the end of the rows of partition 0 at that time.
+    Offset end_at(HybridTime time) {
+        Cuts cuts;
+        start_cut(2, -1, snapshots::Snapshot{time}, cuts);
+        REQUIRE(nodes.world.run_until([&] { return cuts.has_value(); }, seconds(60)));
+        const snapshots::Cut& cut = cuts->value().cuts.at(0);
+        return cut.excluded.empty() ? cut.range.end : cut.excluded.front().first_offset;
+    }
+
+    ddl_nodes::Nodes nodes;
+    std::map<std::int32_t, std::unique_ptr<DdlProcess>> processes;
+    std::deque<DdlWrite> writes;
+};
+
+TEST_CASE("DDL has the timestamp of its rows, and every node knows it when the commit returns") {
+    DdlCluster cluster;
+    REQUIRE(cluster.finish(cluster.migrate("rows")) == "done");
+    for (const std::int32_t node : {1, 2, 3}) {
+        for (const node::Core* const core : cluster.nodes.program(node).node->cores()) {
+            CHECK(core->view->find(std::string_view("rows")) != nullptr);
+        }
+    }
+    const HybridTime time = cluster.table(1).current.time;
+    CHECK(cluster.end_at(HybridTime(time.value - 1)) == Offset(2));
+    CHECK(cluster.end_at(time) > Offset(2));
+    REQUIRE(cluster.finish(cluster.migrate("empty", {})) == "done");
+    CHECK(cluster.table(3).current.owner == "empty");
+    CHECK(cluster.table(3).current.time > time);
+}
+
+/// Crashes the first `victims` nodes at evenly spaced events of a migration that node 1 commits.
+void crash_migrations(std::int32_t count, std::int32_t victims) {
+    constexpr int kCrashes = 12;
+    DdlCluster cluster(count);
+    sim::World& world = cluster.nodes.world;
+    std::set<bool> recovered;
+    int events = 0;
+    for (int round = kCrashes; round >= 0; --round) {
+        const std::string label = "m" + std::to_string(round);
+        // A new process initializes its producers.
+        for (int i = 0; i < 2; ++i) {
+            REQUIRE(cluster.finish(cluster.start(1, {.label = "warm", .version = -1})) == "done");
+        }
+        const DdlWrite& write = cluster.migrate(label);
+        REQUIRE(cluster.await_pending(1, true));
+        int seen = 0;
+        world.run_until(
+            [&] {
+                if (round == kCrashes) events = seen;
+                return cluster.state(1).pending_changes().empty() ||
+                       ++seen > events * round / kCrashes + (round == kCrashes ? 1 : 0);
+            },
+            seconds(10));
+        const bool was_pending = !cluster.state(1).pending_changes().empty();
+        for (std::int32_t node = 1; node <= victims; ++node) cluster.crash(node);
+        if (victims < count) {
+            world.run_for(seconds(3));
+            CHECK(cluster.state(count).pending_changes().empty());
+        }
+        for (std::int32_t node = 1; node <= victims; ++node)
+            world.restart(cluster.nodes.host(node));
+        cluster.nodes.wait_for_all();
+        REQUIRE(cluster.await_pending(1, false, seconds(5)));
+        world.run_for(seconds(3));
+        const bool is_committed = cluster.state(1).topic(label) != nullptr;
+        CAPTURE(label);
+        CHECK((cluster.table(1).current.owner == label) == is_committed);
+        CHECK(cluster.count(label) == (is_committed ? 3 : 0));
+        CHECK((is_committed || write.outcome != "done"));
+        for (const auto& [name, topic] : cluster.state(1).topics())
+            CHECK(!topic->catalog.is_hidden());
+        if (was_pending) recovered.insert(is_committed);
+    }
+    CHECK(recovered == std::set{false, true});
+}
+
+TEST_CASE("a crash at any step of DDL with rows leaves all or nothing") {
+    SUBCASE("of the committing node") {
+        crash_migrations(3, 1);
+    }
+    SUBCASE("of the whole cluster") {
+        crash_migrations(3, 3);
+    }
+    SUBCASE("of a standalone node") {
+        crash_migrations(1, 1);
+    }
+}
+
+TEST_CASE("DDL whose node is cut off is rolled back, and a cut waits for that") {
+    DdlCluster cluster;
+    const DdlWrite& write = cluster.migrate("lost");
+    REQUIRE(cluster.await_pending(2, true));
+    cluster.isolate(1, true);
+    DdlCluster::Cuts cuts;
+    cluster.start_cut(2, 0, std::nullopt, cuts);
+    CHECK(cluster.await_pending(2, false, seconds(3)));
+    REQUIRE(cluster.nodes.world.run_until([&] { return cuts.has_value(); }, seconds(30)));
+    CHECK((!*cuts && cuts->error().code == node::kOutdatedDefinition));
+    *write.is_interrupted = true;
+    CHECK(cluster.finish(write, seconds(8)) == "57014");
+    cluster.isolate(1, false);
+    CHECK(cluster.await_pending(1, false));
+    CHECK(cluster.state(1).topic("lost") == nullptr);
+}
+
+port::Task<void> set_ddl_quota(ddl_nodes::Wire* wire) {
+    protocol::AlterClientQuotasRequest request;
+    auto& entry = request.entries.emplace_back();
+    entry.entity.push_back({.entity_type = "client-id", .entity_name = std::string(kClientId)});
+    entry.ops.push_back({.key = "producer_byte_rate", .value = 1e9});
+    const auto reply = co_await call(*wire, 1, std::move(request));
+    CHECK(reply.message.entries.at(0).error_code == protocol::ErrorCode::kNone);
+}
+
+TEST_CASE("no write lands under the old definition after a prepare, with or without a quota") {
+    DdlCluster cluster;
+    for (const std::int64_t version : {0, 1}) {
+        const DdlWrite& ddl = cluster.migrate("v" + std::to_string(version));
+        REQUIRE(cluster.nodes.world.run_until(
+            [&] {
+                return std::ranges::all_of(std::vector{1, 2, 3}, [&](std::int32_t node) {
+                    return cluster.table(node).is_pending();
+                });
+            },
+            seconds(10)));
+        // Their own nodes still have the version, so only the leaders can reject these writes.
+        std::vector<const DdlWrite*> late;
+        for (const std::int32_t partition : {0, 1, 2}) {
+            late.push_back(&cluster.start(
+                2, {.label = "late", .version = version, .partitions = {partition}}));
+        }
+        late.push_back(&cluster.start(3, {.label = "late", .version = version}));
+        for (const DdlWrite* const write : late) CHECK(cluster.finish(*write) == "40001");
+        CHECK(cluster.finish(ddl) == "done");
+        CHECK(cluster.finish(cluster.start(2, {.label = "new", .version = version + 1})) == "done");
+        cluster.nodes.run(1, [](ddl_nodes::Wire& wire) { return set_ddl_quota(&wire); });
+        cluster.nodes.world.run_for(seconds(1));
+    }
+    CHECK(cluster.count("late") == 0);
+}
+
+TEST_CASE("a node that has missed DDL accepts no old write when it becomes the leader") {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+        DdlCluster cluster(3, seed);
+        for (const std::int32_t i : {0, 1, 2}) {
+            REQUIRE(cluster.finish(cluster.start(3, {.label = "early", .partitions = {i}})) ==
+                    "done");
+        }
+        cluster.isolate(3, true);
+        cluster.nodes.world.run_for(seconds(3));
+        REQUIRE(cluster.finish(cluster.migrate("missed", {})) == "done");
+        REQUIRE(cluster.table(3).current.version == 0);
+        std::vector<const DdlWrite*> late;
+        for (const std::int32_t i : {0, 1, 2})
+            late.push_back(&cluster.start(3, {.label = "late", .partitions = {i}}));
+        cluster.crash(1);
+        cluster.isolate(3, false);
+        for (const DdlWrite* const write : late) CHECK(cluster.finish(*write) != "done");
+        cluster.nodes.world.run_for(seconds(3));
+        CHECK(cluster.count("late", 2) == 0);
+        CHECK(cluster.finish(cluster.start(3, {.label = "new", .version = 1})) == "done");
+    }
+}
+
+}  // namespace
+}  // namespace dlog::supervisor

@@ -1,0 +1,104 @@
+"""DDL commits on real nodes. src/program/server/sql_ddl_test.cc crashes a node at each step of one."""
+
+import concurrent.futures
+import itertools
+
+import psycopg
+import pytest
+from node import Node, NodeCluster
+from sql_clients import connect
+from waiting import eventually
+
+ROWS = 8
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with NodeCluster(tmp_path_factory.mktemp("ddl"), steady_leaders=False,
+                     settings={"failure-detection-ms": "1000"}) as running:
+        yield running
+
+
+def migration(table: str, number: int) -> str:
+    """Replaces the table by a new one, and adds a column and a row to its journal."""
+    return f"""BEGIN;
+        DROP TABLE IF EXISTS {table};
+        CREATE TABLE {table} (id INT PRIMARY KEY, number INT) WITH (partitions = 2);
+        INSERT INTO {table} SELECT range, {number} FROM range({ROWS});
+        ALTER TABLE {table}_journal ADD COLUMN step_{number} INT;
+        INSERT INTO {table}_journal (number) VALUES ({number});
+        COMMIT"""
+
+
+def last_migration(node: Node, table: str) -> int:
+    """Checks that the journal's rows and columns, and the table, are those of the same migrations."""
+    with connect(node) as sql:
+        sql.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        journal = sql.execute(f"SELECT * FROM {table}_journal ORDER BY number")
+        numbers = [row[0] for row in journal]
+        assert [column.name for column in journal.description[1:]] == [f"step_{number}" for number in numbers]
+        assert sql.execute(f"SELECT number FROM {table}").fetchall() == [(numbers[-1],)] * ROWS
+        return numbers[-1]
+
+
+def test_a_later_statement_on_another_node_sees_the_change(cluster):
+    with connect(cluster.nodes[1]) as sql, connect(cluster.nodes[2], prepare_threshold=None) as other:
+        sql.execute("CREATE TABLE seen_0 (id INT PRIMARY KEY); INSERT INTO seen_0 VALUES (1)")
+        for number in range(1, 6):
+            sql.execute(f"ALTER TABLE seen_{number - 1} RENAME TO seen_{number}")
+            assert other.execute(f"SELECT count(*) FROM seen_{number}").fetchone() == (1,)
+            sql.execute(f"ALTER TABLE seen_{number} ADD COLUMN c{number} INT")
+            assert len(other.execute(f"SELECT * FROM seen_{number}").description) == number + 1
+        sql.execute("DROP TABLE seen_5")
+        with pytest.raises(psycopg.errors.UndefinedTable):
+            other.execute("INSERT INTO seen_5 (id) VALUES (2)")
+        sql.execute("UNDROP TABLE seen_5")
+        assert other.execute("SELECT id FROM seen_5").fetchall() == [(1,)]
+
+
+def migrate_until_killed(node: Node, table: str, numbers: itertools.count, acknowledged: list[int]) -> None:
+    with connect(node) as sql:
+        while not sql.closed:
+            number = next(numbers)
+            try:
+                sql.execute(migration(table, number))
+                acknowledged.append(number)
+            except psycopg.OperationalError:
+                if not sql.closed:
+                    sql.rollback()
+
+
+def kill_during_migrations(victim: Node, witness: Node, table: str, rounds: int) -> None:
+    with connect(victim) as sql:
+        sql.execute(f"CREATE TABLE {table}_journal (number INT PRIMARY KEY) WITH (partitions = 2)")
+    numbers, acknowledged = itertools.count(), []
+
+    def assert_whole(node: Node) -> None:
+        last = eventually(lambda: last_migration(node, table), "the tables can be read", until=lambda _: True,
+                          ignoring=psycopg.OperationalError)
+        assert last >= acknowledged[-1]
+
+    for _ in range(rounds):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            wanted = len(acknowledged) + 2
+            migrating = pool.submit(migrate_until_killed, victim, table, numbers, acknowledged)
+            try:
+                eventually(lambda: len(acknowledged) >= wanted or migrating.done(), "migrations commit")
+            finally:
+                victim.kill()
+            migrating.result()
+        if witness is not victim:
+            assert_whole(witness)
+        victim.start()
+        assert_whole(victim)
+
+
+@pytest.mark.parametrize("rounds", [2, pytest.param(20, marks=pytest.mark.full)])
+def test_kill_during_migrations_leaves_all_or_nothing(cluster, rounds):
+    kill_during_migrations(cluster.nodes[1], cluster.nodes[2], f"killed_{rounds}", rounds)
+
+
+@pytest.mark.parametrize("rounds", [2, pytest.param(20, marks=pytest.mark.full)])
+def test_kill_of_a_standalone_node_during_migrations_leaves_all_or_nothing(tmp_path, rounds):
+    with Node(tmp_path) as node:
+        kill_during_migrations(node, node, "killed", rounds)
