@@ -155,15 +155,19 @@ class Client {
                                         std::int64_t offset);
     /// Verifies a receipt, and that the log has only been appended to since it was issued: the
     /// record's hash is still at its offset, even if retention has deleted the record. `key` is the
-    /// log's public key, as for `dlog::verify`. Fails with kCorrupt if a check fails.
+    /// log's public key, as for `dlog::verify`. Fails with kCorrupt if a check fails. For a renamed
+    /// table, `receipt.topic` must be its current name, and `first_name` its first.
     [[nodiscard]] Result<ProvenRecord> verify_record(const Receipt& receipt,
-                                                     std::string_view key = {});
+                                                     std::string_view key = {},
+                                                     std::string_view first_name = {});
     /// Reads the offsets [`first`, `end`) and compares each record with the hash that the log has
     /// signed. A negative `end` means the log end. `key` is described at `verify`. Fails with
     /// kCorrupt on a mismatch, and with kBadRequest for an invalid range or an encrypted topic.
+    /// A log signs under its first name: for a renamed table, pass that as `first_name`.
     [[nodiscard]] Result<VerifiedLog> verify_log(std::string_view topic, std::int32_t partition,
                                                  std::int64_t first = 0, std::int64_t end = -1,
-                                                 std::string_view key = {});
+                                                 std::string_view key = {},
+                                                 std::string_view first_name = {});
     /// Proves that data with this BLAKE3 hash exists now, by writing the hash to the topic
     /// `notary`, which it creates if necessary. Fails with kBadRequest unless `hash` has 32 bytes.
     [[nodiscard]] Result<Receipt> notarize(Bytes hash);

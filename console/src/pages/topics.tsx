@@ -1,7 +1,7 @@
 /// Lists and creates topics. `topic.tsx` shows a single topic.
 import { useMemo, useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
-import { send } from '../node';
+import { get, send, useAnswer } from '../node';
 import { Change } from '../parts/Change';
 import { SearchBox, useSought } from '../parts/SearchBox';
 import { Empty, Field, State, Waiting } from '../parts/small';
@@ -9,7 +9,7 @@ import { type Column, Table } from '../parts/Table';
 import { useTopics } from '../records';
 import { momentSeen, to } from '../route';
 import type { Group, Topic } from '../shapes';
-import { bytes, count, lastWord, plural, rough, word } from '../text';
+import { bytes, count, lastWord, moment, plural, rough, word } from '../text';
 import { TopicPage } from './topic';
 
 const figure = (
@@ -120,6 +120,27 @@ function NewTopic({ first, close }: { first: string; close: () => void }) {
   );
 }
 
+type Dropped = { name: string; reserved_name: string; dropped_ms: number };
+
+/// `visible` is the number of topics: a DROP or UNDROP changes it, and the list is then loaded again.
+function DroppedTopics({ visible }: { visible: number }) {
+  const { value: dropped } = useAnswer((signal) => get<Dropped[]>('v1/dropped-topics', signal), [visible], 30_000);
+  if (!dropped?.length) return null;
+  return (
+    <details>
+      <summary>{plural(dropped.length, 'dropped topic')}</summary>
+      <p class="soft small">UNDROP TABLE restores a table until its history period ends.</p>
+      <ul style={{ maxHeight: '30vh', overflow: 'auto' }}>
+        {dropped.map((one) => (
+          <li key={one.reserved_name} title={one.reserved_name}>
+            {one.name} <span class="soft">dropped {moment(new Date(one.dropped_ms))}</span>
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
 /// Without `groups`, the topics are those of today, and their figures are not those of the moment in view.
 function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
   const sought = useSought();
@@ -160,6 +181,7 @@ function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
           columns={groups ? [...columns, ...lagColumn(topics, groups)] : columns.slice(0, 3)}
         />
       )}
+      {!momentSeen() && <DroppedTopics visible={topics.length} />}
       {isCreating && <NewTopic first={sought} close={() => setCreating(false)} />}
     </main>
   );

@@ -114,7 +114,7 @@ Task<void> survey_topic(partition::Shard* shard, const metadata::State* state,
         if (std::ranges::find(line.replicas, survey->node) != line.replicas.end()) {
             const PartitionId number(line.number);
             const auto log = co_await shard->open(
-                {.topic = topic->name, .topic_id = topic->id, .partition = number},
+                {.topic = topic->catalog.first_name, .topic_id = topic->id, .partition = number},
                 node::log_config_of(config), kNoEpoch);
             if (log) line.end = (*log)->log_end_offset();
             co_await shard->close(topic->id, number);

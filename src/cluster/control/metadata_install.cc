@@ -1,6 +1,7 @@
 #include "control/metadata_install.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,7 @@ struct Changes {
     std::vector<Place> removed;
     std::vector<Place> left;  ///< Partitions that were reassigned to other nodes.
     std::vector<Place> reconfigured;
+    std::vector<Place> truncated;
 };
 
 /// The partitions that one core is opening; lives on that core while its workers run.
@@ -51,8 +53,9 @@ port::Task<void> open_some(Opening* opening) {
             co_await core.cluster_side->keeper().open(topic.id, place.partition, place.topic);
             continue;
         }
-        partition::PartitionKey key{
-            .topic = topic.name, .topic_id = topic.id, .partition = PartitionId(place.partition)};
+        partition::PartitionKey key{.topic = place.topic->first_name(),
+                                    .topic_id = topic.id,
+                                    .partition = PartitionId(place.partition)};
         const auto opened = co_await core.shard.open(std::move(key), place.topic->log_config,
                                                      core.shared.dir.meta.epoch);
         if (opened) continue;
@@ -99,6 +102,10 @@ void compare(const node::TopicView* before, const node::TopicView& topic,
     const bool has_other_config = before != nullptr && before->log_config != topic.log_config;
     for (std::int32_t partition = 0; partition < topic.partition_count(); ++partition) {
         const bool was_here = partition < known && before->is_held(partition);
+        if (was_here && before->topic->catalog.current.start_offset(partition) !=
+                            topic.topic->catalog.current.start_offset(partition)) {
+            add_place(cores, &Changes::truncated, topic, partition);
+        }
         if (!topic.is_held(partition)) {
             if (was_here) add_place(cores, &Changes::left, topic, partition);
         } else if (!was_here ||
@@ -113,16 +120,22 @@ void compare(const node::TopicView* before, const node::TopicView& topic,
 /// The difference between two consecutive metadata snapshots.
 struct Difference {
     std::vector<Changes> cores;
-    std::vector<coordination::DeletedTopic> deleted_topics;
+    std::vector<coordination::DeletedTopic> deleted_topics = {};
+    std::vector<std::string> deleted_directories = {};
 };
 
 Difference compare(const node::MetadataSnapshot* old, const node::MetadataSnapshot& next,
                    std::size_t core_count) {
-    Difference difference{.cores = std::vector<Changes>(core_count), .deleted_topics = {}};
+    Difference difference{.cores = std::vector<Changes>(core_count)};
     std::vector<Changes>& cores = difference.cores;
     next.visit_changes(old, [&](const node::TopicView* before, const node::TopicView* after) {
+        if (before != nullptr && (after == nullptr || after->topic->name != before->topic->name)) {
+            difference.deleted_topics.push_back({.name = before->topic->name,
+                                                 .id = before->topic->id,
+                                                 .is_renamed = after != nullptr});
+        }
         if (after != nullptr) return compare(before, *after, cores);
-        difference.deleted_topics.push_back({.name = before->topic->name, .id = before->topic->id});
+        difference.deleted_directories.push_back(before->first_name());
         for (std::int32_t partition = 0; partition < before->partition_count(); ++partition) {
             if (before->is_held(partition)) add_place(cores, &Changes::removed, *before, partition);
         }
@@ -150,6 +163,13 @@ void switch_to(node::Core& core, const Changes& changes, node::MetadataPtr next,
         core.shard.set_config(place.topic->topic->id, PartitionId(place.partition),
                               place.topic->log_config);
     }
+    for (const Place& place : changes.truncated) {
+        const auto log = core.shard.find(place.topic->topic->id, PartitionId(place.partition));
+        if (log == nullptr) continue;
+        // The visible log start has moved (node/log_start.h).
+        log->bounds().notify_all();
+        log->progress().notify_all();
+    }
     for (const auto& part : core.parts.all()) part->view_changed(deleted_topics);
     if (core.cluster_side != nullptr) core.cluster_side->keeper().view_changed();
 }
@@ -167,7 +187,7 @@ port::Task<void> clear_away(node::Core& core, const Changes* changes) {
 port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr old,
                                   node::MetadataPtr next) {
     const std::vector<node::Core*>& cores = controller_core.shared.cores;
-    const auto [changes, deleted] = compare(old.get(), *next, cores.size());
+    const auto [changes, deleted, directories] = compare(old.get(), *next, cores.size());
     port::Gate opening;
     for (std::size_t i = 0; i < cores.size(); ++i) {
         if (changes[i].opened.empty()) continue;
@@ -186,9 +206,8 @@ port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr
         co_await node::on(&controller_core, cores[i],
                           [&](node::Core& core) { return clear_away(core, &changes[i]); });
     }
-    for (const coordination::DeletedTopic& topic : deleted) {
-        co_await remove_topic_dir(controller_core.ports, controller_core.config.data_dir,
-                                  topic.name);
+    for (const std::string& name : directories) {
+        co_await remove_topic_dir(controller_core.ports, controller_core.config.data_dir, name);
     }
 }
 

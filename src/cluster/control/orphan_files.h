@@ -13,7 +13,7 @@ namespace dlog::control {
 
 /// A topic that is deleted according to the metadata log.
 struct DeletedTopicFiles {
-    std::string name;
+    std::string name;  ///< Its first name.
     TopicId id;
     std::int32_t partition_count = 0;
 };

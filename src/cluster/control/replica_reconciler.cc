@@ -97,9 +97,11 @@ Task<void> ReplicaReconciler::open_now(GroupId group, const node::TopicView* des
     }
     if (replicas().find(group) == nullptr) {
         const std::string name = described->topic->name;
-        const auto opened = co_await replicas().open(
-            {.topic = name, .topic_id = group.topic, .partition = group.partition},
-            described->log_config, start_on(core_, *described, group.partition));
+        const auto opened = co_await replicas().open({.topic = described->first_name(),
+                                                      .topic_id = group.topic,
+                                                      .partition = group.partition},
+                                                     described->log_config,
+                                                     start_on(core_, *described, group.partition));
         if (!opened) {
             core_.ports.log.error("cannot open a replica; it is offline until it can be opened",
                                   {{"topic", name},
@@ -230,7 +232,7 @@ void ReplicaReconciler::find_departed(const node::MetadataSnapshot& view) {
         const bool is_elsewhere = topic != nullptr && topic->has(group.partition.value) &&
                                   !topic->is_held(group.partition.value);
         if (!is_elsewhere) continue;
-        departed_.try_emplace(group, Departed{.topic = topic->topic->name,
+        departed_.try_emplace(group, Departed{.topic = topic->first_name(),
                                               .due = due_of(*topic, group.partition.value)});
         start_tending();
     }

@@ -78,7 +78,7 @@ Task<WireReport> report_here(node::Core& core, raft::GroupId group) {
         co_return wire;
     }
     const auto report = co_await core.cluster_side->keeper().report(
-        {.topic = topic->topic->name, .topic_id = group.topic, .partition = group.partition},
+        {.topic = topic->first_name(), .topic_id = group.topic, .partition = group.partition},
         topic->log_config);
     wire.revision = topic->partition(group.partition.value).revision;
     if (report) put_report(*report, wire);

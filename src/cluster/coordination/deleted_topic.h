@@ -10,6 +10,9 @@ namespace dlog::coordination {
 struct DeletedTopic {
     std::string name;
     TopicId id;
+    /// The topic only lost this name: it was renamed or hidden. Kafka's clients see a deletion, but
+    /// state that is kept by id must stay.
+    bool is_renamed = false;
 };
 
 }  // namespace dlog::coordination

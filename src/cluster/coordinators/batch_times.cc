@@ -109,8 +109,8 @@ Task<std::optional<HybridTime>> latest_batch_time(
         const bool is_last = clock.now() >= deadline;
         bool are_known = true;
         std::vector<LogPlace> places;
-        for (const auto& [name, numbers] : partitions) {
-            const node::TopicView* const topic = home->view->find(name);
+        for (const auto& [added, numbers] : partitions) {
+            const node::TopicView* const topic = find_added_topic(*home->view, added);
             for (const std::int32_t number : numbers) {
                 const bool is_known = topic != nullptr && topic->has(number);
                 if (is_known) places.push_back({topic->topic->id, PartitionId(number)});

@@ -25,8 +25,8 @@ class SnapshotTopics final : public coordination::Topics {
     [[nodiscard]] std::vector<Topic> all() const override {
         std::vector<Topic> topics;
         for (const auto& [name, state] : view_.state().topics()) {
-            Topic& topic = topics.emplace_back();
-            (void)describe(view_.find(state->id), topic);
+            Topic topic;
+            if (describe(view_.find(state->id), topic)) topics.push_back(topic);
         }
         return topics;
     }
@@ -45,7 +45,7 @@ class SnapshotTopics final : public coordination::Topics {
         return metadata::parse_integer(found->second).transform(milliseconds);
     }
     static bool describe(const node::TopicView* topic, Topic& found) {
-        if (topic == nullptr) return false;
+        if (topic == nullptr || topic->is_hidden()) return false;
         found = {.id = topic->topic->id,
                  .name = topic->topic->name,
                  .partition_count = topic->partition_count()};

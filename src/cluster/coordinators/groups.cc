@@ -98,7 +98,7 @@ port::Task<GroupResult> join_and_commit(node::Core* owner, PartitionId partition
         const ErrorCode joined = co_await join_transaction(
             owner, {.transactional_id = std::move(commit.transactional_id),
                     .producer = commit.producer,
-                    .topic = std::string(kOffsetsTopicName),
+                    .topic = {std::string(kOffsetsTopicName), topic->topic->id},
                     .partition = partition,
                     .may_add = commit.may_add});
         if (joined != ErrorCode::kNone) co_return std::unexpected(as_group_error(joined));

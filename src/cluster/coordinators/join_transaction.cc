@@ -79,7 +79,7 @@ Task<ErrorCode> join_here(node::Core* core, JoinRequest request) {
 }
 
 Task<ErrorCode> join_transaction(node::Core* owner, JoinRequest request) {
-    const node::TopicView* const topic = owner->view->find(request.topic);
+    const node::TopicView* const topic = owner->view->find(request.topic.id);
     if (topic == nullptr) co_return ErrorCode::kUnknownTopicOrPartition;
     const auto log = owner->shard.find(topic->topic->id, request.partition);
     if (log == nullptr) co_return owner->missing_error(topic->topic->id);

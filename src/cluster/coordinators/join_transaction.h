@@ -22,7 +22,7 @@ namespace dlog::coordinators {
 struct JoinRequest {
     std::string transactional_id;
     coordination::transaction::Producer producer;
-    std::string topic;
+    coordination::transaction::Topic topic;
     PartitionId partition;
     /// If set, a partition missing from the transaction is added, as KIP-890 producers expect.
     /// Otherwise the request fails with kTransactionAbortable.

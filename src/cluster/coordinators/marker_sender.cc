@@ -53,10 +53,10 @@ void MarkerSender::add(const LedPartition& led, Ended ended) {
     auto marking = std::make_shared<Marking>(Marking{
         .led = led, .ended = std::move(ended), .began = core_.ports.clock.now(), .left = 0});
     Markers markers;
-    for (const auto& [name, numbers] : marking->ended.partitions) {
+    for (const auto& [topic, numbers] : marking->ended.partitions) {
         for (const std::int32_t number : numbers) {
             markers.push_back(
-                {.of = marking, .topic_name = name, .partition = PartitionId(number), .topic = {}});
+                {.of = marking, .added = &topic, .partition = PartitionId(number), .topic = {}});
         }
     }
     marking->left = markers.size();
@@ -65,7 +65,7 @@ void MarkerSender::add(const LedPartition& led, Ended ended) {
 }
 
 bool MarkerSender::is_needed(Marker& marker) const {
-    const node::TopicView* const topic = core_.view->find(marker.topic_name);
+    const node::TopicView* const topic = find_added_topic(*core_.view, *marker.added);
     const bool is_known = topic != nullptr && topic->has(marker.partition.value);
     marker.topic = is_known ? topic->topic->id : TopicId{};
     return is_known || core_.ports.clock.now() < marker.of->began + kNewsPatience;

@@ -5,7 +5,6 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -53,7 +52,7 @@ class MarkerSender {
     };
     struct Marker {
         std::shared_ptr<Marking> of;
-        std::string_view topic_name;  ///< points into `of`
+        const coordination::transaction::Topic* added = nullptr;  ///< points into `of`
         PartitionId partition;
         TopicId topic;  ///< zero while this core does not know the topic
     };

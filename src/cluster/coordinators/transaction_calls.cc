@@ -29,6 +29,21 @@ peers::Links& links_of(node::Core* core) {
 
 }  // namespace
 
+const node::TopicView* find_added_topic(const node::MetadataSnapshot& view,
+                                        const coordination::transaction::Topic& topic) {
+    if (!topic.id.is_zero()) return view.find(topic.id);
+    // It was added below feature level 15, when names were unique and never changed.
+    const auto is_original = [&](const node::TopicView& one) {
+        return one.first_name() == topic.name && one.topic->catalog.created_at == HybridTime{};
+    };
+    const node::TopicView* const named = view.find(topic.name);
+    if (named != nullptr && is_original(*named)) return named;
+    for (const auto& [id, other] : view.topics()) {
+        if (is_original(*other)) return other.get();
+    }
+    return named;
+}
+
 Task<std::vector<std::optional<NodeId>>> find_leaders(node::Core* core,
                                                       std::vector<LogPlace> places) {
     std::vector<std::optional<NodeId>> leaders(places.size(), core->config.node_id);
@@ -76,7 +91,8 @@ Task<ErrorCode> send_join_call(node::Core* core, NodeId node, JoinRequest reques
     call.transactional_id = std::move(request.transactional_id);
     call.producer_id = request.producer.id.value;
     call.producer_epoch = request.producer.epoch.value;
-    call.topic = std::move(request.topic);
+    call.topic = std::move(request.topic.name);
+    call.topic_id = request.topic.id;
     call.partition = request.partition.value;
     call.may_add = request.may_add;
     const auto reply = co_await links_of(core).call(node, replicas::kJoinCall,
@@ -96,7 +112,7 @@ Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question) 
         co_await join_here(&core, {.transactional_id = std::move(call->transactional_id),
                                    .producer = {.id = ProducerId(call->producer_id),
                                                 .epoch = ProducerEpoch(call->producer_epoch)},
-                                   .topic = std::move(call->topic),
+                                   .topic = {std::move(call->topic), call->topic_id},
                                    .partition = PartitionId(call->partition),
                                    .may_add = call->may_add});
     co_return encode_body(answer);

@@ -15,9 +15,15 @@
 
 namespace dlog::node {
 struct Core;
-}
+class MetadataSnapshot;
+struct TopicView;
+}  // namespace dlog::node
 
 namespace dlog::coordinators {
+
+/// Returns a transaction's topic under its current name, or null if this node does not know it.
+[[nodiscard]] const node::TopicView* find_added_topic(
+    const node::MetadataSnapshot& view, const coordination::transaction::Topic& topic);
 
 struct LogPlace {
     TopicId topic;

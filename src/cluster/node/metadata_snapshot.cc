@@ -69,12 +69,14 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
     by_id_ = previous->by_id_;
     by_name_ = previous->by_name_;
     neighbours_ = previous->neighbours_;
-    metadata::TopicMap::compare(
-        previous->image_->topics(), image_->topics(), true,
-        [&](const auto* before, const auto* after) {
-            if (before != nullptr) remove(before->second->id);
-            if (after != nullptr) add(make_topic_view(after->second, broker_effective_, viewer));
-        });
+    // A renamed topic appears under both names, in either order, so remove before adding.
+    std::vector<metadata::TopicPtr> added;
+    metadata::TopicMap::compare(previous->image_->topics(), image_->topics(), true,
+                                [&](const auto* before, const auto* after) {
+                                    if (before != nullptr) remove(before->second->id);
+                                    if (after != nullptr) added.push_back(after->second);
+                                });
+    for (const auto& topic : added) add(make_topic_view(topic, broker_effective_, viewer));
     DLOG_ASSERT(by_id_.size() == image_->topics().size(), by_id_.size(), image_->topics().size());
 }
 

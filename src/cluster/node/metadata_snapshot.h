@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -38,6 +39,10 @@ struct TopicView {
     [[nodiscard]] std::int32_t partition_count() const {
         return static_cast<std::int32_t>(topic->partitions.size());
     }
+    /// True for a topic that is being created or was dropped. No listing shows it.
+    [[nodiscard]] bool is_hidden() const { return topic->catalog.is_hidden(); }
+    /// The name of the topic's directory, which a rename does not change.
+    [[nodiscard]] const std::string& first_name() const { return topic->catalog.first_name; }
     [[nodiscard]] bool has(std::int32_t partition) const {
         return partition >= 0 && partition < partition_count();
     }
@@ -80,25 +85,17 @@ class MetadataSnapshot {
     [[nodiscard]] const SharedMap<TopicId, TopicViewPtr>& topics() const { return by_id_; }
     /// Returns the nodes that share a partition of any topic with this node.
     [[nodiscard]] std::set<NodeId> neighbours() const;
-    /// Calls `visit(before, after)` in name order for each topic that differs from `previous`,
+    /// Calls `visit(before, after)` in id order for each topic that differs from `previous`,
     /// which may be null. `before` is null for a new topic, and `after` is null for a deleted one.
     template <class Visit>
     void visit_changes(const MetadataSnapshot* previous, Visit visit) const {
-        const metadata::TopicMap none;
-        const bool only_changes = has_settings_of(previous);
-        metadata::TopicMap::compare(
-            previous == nullptr ? none : previous->state().topics(), state().topics(), only_changes,
-            [&](const auto* before, const auto* after) {
-                const TopicView* const old =
-                    before == nullptr ? nullptr : previous->find(before->second->id);
-                const TopicView* const now = after == nullptr ? nullptr : find(after->second->id);
-                if (old == nullptr || now == nullptr || old->topic->id == now->topic->id) {
-                    return visit(old, now);
-                }
-                // The topic was deleted and recreated with the same name.
-                visit(old, nullptr);
-                visit(nullptr, now);
-            });
+        using ById = SharedMap<TopicId, TopicViewPtr>;
+        const ById none;
+        ById::compare(previous == nullptr ? none : previous->by_id_, by_id_, true,
+                      [&](const auto* before, const auto* after) {
+                          visit(before == nullptr ? nullptr : before->second.get(),
+                                after == nullptr ? nullptr : after->second.get());
+                      });
     }
 
   private:

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/core.h"
+#include "node/log_start.h"
 #include "partition/partition.h"
 
 namespace dlog::node {
@@ -22,10 +23,11 @@ struct Alarm {
     }
 };
 
-bool has_moved(const partition::Partition& partition, const WatchedPartition& watched) {
+bool has_moved(const Core& owner, const partition::Partition& partition,
+               const WatchedPartition& watched) {
     return partition.is_closed() ||
            partition.readable_to(watched.isolation) != watched.readable_to ||
-           partition.log_start_offset() != watched.log_start_offset ||
+           fetch_start(owner, partition, watched.isolation) != watched.log_start_offset ||
            partition.leader_epoch() != watched.leader_epoch;
 }
 
@@ -35,15 +37,18 @@ class Trigger final : public port::Notifier::Listener {
   public:
     explicit Trigger(Alarm& alarm) : alarm_(alarm) {}
     /// `watched` must outlive the trigger.
-    Trigger(Alarm& alarm, partition::PartitionPtr partition, const WatchedPartition& watched)
-        : alarm_(alarm), partition_(std::move(partition)), watched_(&watched) {}
+    Trigger(Alarm& alarm, const Core& owner, partition::PartitionPtr partition,
+            const WatchedPartition& watched)
+        : alarm_(alarm), owner_(&owner), partition_(std::move(partition)), watched_(&watched) {}
 
   private:
     void notified() override {
-        if (partition_ == nullptr || has_moved(*partition_, *watched_)) return alarm_.raise();
+        if (partition_ == nullptr || has_moved(*owner_, *partition_, *watched_))
+            return alarm_.raise();
         partition_->progress().add(*this);
     }
     Alarm& alarm_;
+    const Core* owner_ = nullptr;
     partition::PartitionPtr partition_;
     const WatchedPartition* watched_ = nullptr;
 };
@@ -54,8 +59,8 @@ void listen(Core& owner, std::span<const WatchedPartition> partitions, Alarm& al
     for (const WatchedPartition& watched : partitions) {
         const auto partition = owner.shard.find(watched.topic, PartitionId(watched.partition));
         if (partition == nullptr) continue;
-        if (has_moved(*partition, watched)) return alarm.raise();
-        partition->progress().add(triggers.emplace_back(alarm, partition, watched));
+        if (has_moved(owner, *partition, watched)) return alarm.raise();
+        partition->progress().add(triggers.emplace_back(alarm, owner, partition, watched));
     }
     if (owner.stopping.is_raised()) return alarm.raise();
     owner.stopping.add(triggers.emplace_back(alarm));

@@ -19,7 +19,7 @@ from schema_file import BUILT_IN, INTEGER_BITS, NONE, NO_UPPER_BOUND, Range, par
 JAR_VERSION = "4.4.0"
 MESSAGES = "common/message/"
 # The keys of DLog's own APIs.
-OWN_KEYS = range(115, 128)
+OWN_KEYS = range(113, 128)
 
 
 def find_jar():
@@ -91,7 +91,7 @@ class Comparison:
     def struct(self, where, struct, definitions, scope, shared):
         """`scope` is the versions in which Kafka's struct is on the wire."""
         present = [d for d in definitions if not (parse_range(d["versions"]) & scope).empty]
-        ours = [letters(f.name) for f in struct.fields]
+        ours = [letters(f.name) for f in struct.fields if (f.tag or 0) < 100]  # Higher tags are DLog's.
         theirs = [letters(d["name"]) for d in present]
         self.differ(where, "the list of fields", ours, theirs)
         by_name = {letters(d["name"]): d for d in present}

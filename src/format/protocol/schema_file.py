@@ -385,7 +385,10 @@ class Parser:
                 self.fail(f"{f.name} is tagged in a version that is not flexible", f.line)
             if contains_records(f):
                 self.fail(f"{f.name}: a tagged field cannot contain records", f.line)
-        if sorted(f.tag for f in tagged) != list(range(len(tagged))):
+        # DLog's additions to Kafka's messages count from 100, so that Kafka's later tags do not collide with them.
+        tags = sorted(f.tag for f in tagged)
+        added = sum(tag >= 100 for tag in tags)
+        if tags != [*range(len(tags) - added), *range(100, 100 + added)]:
             self.fail(f"the tags of {struct.name} must be 0, 1, 2, … without gaps", struct.line)
 
 

@@ -20,11 +20,12 @@ struct CommittedRange {
     Offset compacted_end = {};  ///< See `CommitTimes::compacted_end`.
 };
 
-[[nodiscard]] inline CommittedRange committed_range(const Partition& partition) {
+/// `start` is the log start, or a later offset.
+[[nodiscard]] inline CommittedRange committed_range(const Partition& partition, Offset start) {
     const Offset end = partition.readable_to(Isolation::kCommitted);
-    return {.first = std::min(partition.log_start_offset(), end),
+    return {.first = std::min(start, end),
             .end = end,
-            .record_count = partition.count_committed(end),
+            .record_count = partition.count_committed(end, start),
             .epoch = partition.epoch_of(Offset(end.value - 1)),
             .compacted_end = partition.commit_times().compacted_end()};
 }

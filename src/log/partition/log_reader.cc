@@ -230,16 +230,17 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offlo
     co_return unexpected(Error::kClosed);
 }
 
-Task<Result<TimestampOffset>> LogReader::offset_for_timestamp(Timestamp time, Offload offload) {
+Task<Result<TimestampOffset>> LogReader::offset_for_timestamp(Timestamp time, Offload offload,
+                                                              Offset from) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
-    const auto scan = log_.find_time(time);
+    const auto scan = log_.find_time(time, from);
     if (!scan) co_return TimestampOffset{};
     co_return co_await scan_time(*scan, std::move(offload));
 }
 
-Task<Result<TimestampOffset>> LogReader::offset_of_max_timestamp(Offload offload) {
+Task<Result<TimestampOffset>> LogReader::offset_of_max_timestamp(Offload offload, Offset from) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
-    const auto scan = log_.find_max_time();
+    const auto scan = log_.find_max_time(from);
     if (!scan) co_return TimestampOffset{};
     co_return co_await scan_time(*scan, std::move(offload));
 }

@@ -31,8 +31,10 @@ class LogReader {
     [[nodiscard]] port::Task<Result<ReadResult>> read_held(ReadRequest request);
 
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time,
-                                                                           Offload offload);
-    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload);
+                                                                           Offload offload,
+                                                                           Offset from);
+    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload,
+                                                                              Offset from);
 
     /// Records that the latest batch, which ends at `end`, is a placeholder (header without
     /// records).

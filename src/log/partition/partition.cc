@@ -185,9 +185,9 @@ void Partition::set_config(const storage::LogConfig& config) {
     // write.
     if (begins_to_wait && state_.consensus != nullptr) state_.consensus->stored();
 }
-std::optional<std::int64_t> Partition::count_committed(Offset end) const {
+std::optional<std::int64_t> Partition::count_committed(Offset end, Offset from) const {
     if (end > last_stable_offset()) return std::nullopt;
-    return log_.count_committed(end);
+    return log_.count_committed(end, from);
 }
 Offset Partition::log_start_offset() const {
     return log_.log_start_offset();
@@ -488,11 +488,12 @@ Task<Result<ReadResult>> Partition::read(ReadRequest request) {
 Task<Result<Buffer>> Partition::read_records(ReadRequest request) {
     return parts_->reader.read_records(std::move(request));
 }
-Task<Result<TimestampOffset>> Partition::offset_for_timestamp(Timestamp time, Offload offload) {
-    return parts_->reader.offset_for_timestamp(time, std::move(offload));
+Task<Result<TimestampOffset>> Partition::offset_for_timestamp(Timestamp time, Offload offload,
+                                                              Offset from) {
+    return parts_->reader.offset_for_timestamp(time, std::move(offload), from);
 }
-Task<Result<TimestampOffset>> Partition::offset_of_max_timestamp(Offload offload) {
-    return parts_->reader.offset_of_max_timestamp(std::move(offload));
+Task<Result<TimestampOffset>> Partition::offset_of_max_timestamp(Offload offload, Offset from) {
+    return parts_->reader.offset_of_max_timestamp(std::move(offload), from);
 }
 Task<Result<Offset>> Partition::delete_records(std::optional<Offset> before) {
     return parts_->retention.delete_records(before);

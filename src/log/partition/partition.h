@@ -142,9 +142,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// Returns the start of the oldest open transaction, at most the high watermark. All
     /// transactions before it have a committed end marker. It advances with the high watermark.
     [[nodiscard]] Offset last_stable_offset() const { return state_.last_stable_offset(); }
-    /// Counts the read_committed records from the log start to `end`. Returns nullopt if that would
-    /// require reading them, or if `end` is past the last stable offset.
-    [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end) const;
+    /// Counts the read_committed records from the log start, or a later `from`, to `end`. Returns
+    /// nullopt if that would require reading them, or if `end` is past the last stable offset.
+    [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end, Offset from = {}) const;
     /// Returns the end of the log as visible at the given isolation level.
     [[nodiscard]] Offset readable_to(Isolation isolation) const {
         return state_.readable_to(isolation);
@@ -159,11 +159,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] bool has_transactions() const;
 
     /// Returns the first committed record with a timestamp at or after `time`, or offset kNoOffset.
-    /// Batches that are expensive to decode are searched through `offload`.
+    /// Batches that are expensive to decode are searched through `offload`. Records before `from`
+    /// are ignored.
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time,
-                                                                           Offload offload);
+                                                                           Offload offload,
+                                                                           Offset from = {});
     /// The committed record with the largest timestamp (KIP-734).
-    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload);
+    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload,
+                                                                              Offset from = {});
     /// Deletes the records before `before` (default: the high watermark) and returns the new,
     /// durable log start offset. The start never moves backwards. Returns kOffsetOutOfRange above
     /// the high watermark.

@@ -48,6 +48,7 @@ using Result = std::expected<T, Error>;
 
 /// Identifies a partition and determines its directory.
 struct PartitionKey {
+    /// The topic's first name, which a rename does not change.
     std::string topic;
     TopicId topic_id;
     PartitionId partition;

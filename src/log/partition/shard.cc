@@ -1,6 +1,7 @@
 #include "partition/shard.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -167,7 +168,8 @@ std::vector<PartitionPtr> Shard::partitions() const {
     // Sort, so that operations on all partitions run in a deterministic order.
     std::sort(all.begin(), all.end(), [](const PartitionPtr& a, const PartitionPtr& b) {
         if (a->key().topic != b->key().topic) return a->key().topic < b->key().topic;
-        return a->key().partition < b->key().partition;
+        return std::tie(a->key().topic_id, a->key().partition) <
+               std::tie(b->key().topic_id, b->key().partition);
     });
     return all;
 }

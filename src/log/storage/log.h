@@ -127,9 +127,9 @@ class Log {
     // The functions below plan reads and track corrupt data.
 
     [[nodiscard]] Result<ReadPlan> read(const ReadRequest& request) const;
-    /// Counts the read_committed records from the log start to `end`, which must not exceed the
-    /// last stable offset. Returns nullopt if that would require reading them.
-    [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end) const;
+    /// Counts the read_committed records from the log start, or a later `from`, to `end`, which
+    /// must not exceed the last stable offset. Returns nullopt if that would require reading them.
+    [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end, Offset from = {}) const;
     /// Returns the file ranges found intact or corrupt since startup.
     [[nodiscard]] VerifiedRanges& verified() { return verified_; }
     [[nodiscard]] const VerifiedRanges& verified() const { return verified_; }
@@ -140,10 +140,10 @@ class Log {
     /// Returns the in-memory part of the active segment's index. It changes with every append.
     [[nodiscard]] std::shared_ptr<const SegmentIndex> active_index() const { return active_index_; }
     void adopt_index_prefix(const SegmentIndex& prefix);
-    /// Returns nullopt if no record has a timestamp of at least `time`.
-    [[nodiscard]] std::optional<TimeScan> find_time(Timestamp time) const;
+    /// Returns nullopt if no record at or after `from` has a timestamp of at least `time`.
+    [[nodiscard]] std::optional<TimeScan> find_time(Timestamp time, Offset from = {}) const;
     /// Finds the batch with the largest timestamp (KIP-734), or nullopt if there are no timestamps.
-    [[nodiscard]] std::optional<TimeScan> find_max_time() const;
+    [[nodiscard]] std::optional<TimeScan> find_max_time(Offset from = {}) const;
 
     [[nodiscard]] std::size_t tail_bytes_held() const { return tail_.bytes_held(); }
     /// Evicts the oldest cached batches until at most `target_bytes` or only unwritten ones remain.

@@ -84,11 +84,12 @@ void Log::adopt_index_prefix(const SegmentIndex& prefix) {
     active_index_->prepend(prefix);
 }
 
-std::optional<TimeScan> Log::find_time(Timestamp time) const {
+std::optional<TimeScan> Log::find_time(Timestamp time, Offset from) const {
     for (const Segment& segment : segments_) {
         if (segment.max_timestamp < time || segment.is_empty()) continue;
+        if (segment.end_offset <= from) continue;
         TimeScan scan{.segment = segment.base_offset,
-                      .from = std::max(segment.base_offset, log_start_offset_),
+                      .from = std::max({segment.base_offset, log_start_offset_, from}),
                       .time = time};
         const auto index = index_in_memory(segment.base_offset);
         if (index != nullptr && index->is_complete()) {
@@ -101,11 +102,13 @@ std::optional<TimeScan> Log::find_time(Timestamp time) const {
     return std::nullopt;
 }
 
-std::optional<TimeScan> Log::find_max_time() const {
-    const auto latest = std::ranges::max_element(segments_, {}, &Segment::max_timestamp);
-    if (latest->max_timestamp < Timestamp{0}) return std::nullopt;
+std::optional<TimeScan> Log::find_max_time(Offset from) const {
+    const auto first = std::ranges::upper_bound(segments_, from, {}, &Segment::end_offset);
+    const auto latest =
+        std::ranges::max_element(first, segments_.end(), {}, &Segment::max_timestamp);
+    if (latest == segments_.end() || latest->max_timestamp < Timestamp{0}) return std::nullopt;
     return TimeScan{.segment = latest->base_offset,
-                    .from = std::max(latest->max_timestamp_offset, log_start_offset_),
+                    .from = std::max({latest->max_timestamp_offset, log_start_offset_, from}),
                     .time = latest->max_timestamp};
 }
 

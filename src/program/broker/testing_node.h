@@ -186,7 +186,7 @@ inline std::vector<std::string> values_in(ByteView bytes) {
         auto reader = record::BatchReader::open((*batch)->bytes, scratch);
         REQUIRE(reader.has_value());
         record::Record one;
-        while (*reader->next(one)) values.emplace_back(as_text(*one.value));
+        while (*reader->next(one)) values.emplace_back(as_text(one.value.value_or(ByteView())));
     }
 }
 

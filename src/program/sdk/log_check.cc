@@ -101,7 +101,8 @@ Task<client::Result<void>> learn(client::Cluster* cluster, const LogPart* part, 
     }
     // One key signs for all logs of a cluster. A log's name is CLUSTER/TOPIC/PARTITION/ID.
     const std::string& name = log->newest()->checkpoint.origin;
-    if (!name.contains("/" + part->topic + "/" + std::to_string(part->partition) + "/")) {
+    const std::string& topic = part->first_name.empty() ? part->topic : part->first_name;
+    if (!name.contains("/" + topic + "/" + std::to_string(part->partition) + "/")) {
         co_return unexpected(corrupt("the response is for another log, " + printable(name)));
     }
     if (log->find(offset) == nullptr) {
@@ -218,15 +219,15 @@ Task<client::Result<CheckedLog>> check_log(client::Cluster& cluster, LogPart par
                          .missing = part.end.since(part.first) - reading.records};
 }
 
-Task<client::Result<void>> check_record(client::Cluster& cluster, std::string topic,
-                                        std::int32_t partition, const proof::ProvenRecord* proven,
-                                        proof::Trust trust, Instant deadline) {
+Task<client::Result<void>> check_record(client::Cluster& cluster, LogPart part,
+                                        const proof::ProvenRecord* proven, proof::Trust trust,
+                                        Instant deadline) {
     const Offset offset = proven->content.record.offset;
     const proof::Hash leaf = proof::leaf_of(proven->content.record);
     // The responding node must not choose the key. If the caller gave none, use the receipt's key.
     if (trust.logs.empty()) trust.logs.push_back(proven->log.log_key);
     ProvenLog log(std::move(trust), proven->log);
-    const LogPart part{.topic = std::move(topic), .partition = partition, .first = offset};
+    part.first = offset;
     DLOG_CO_TRY(co_await learn(&cluster, &part, offset, &log, deadline));
     if (*log.find(offset) != leaf) {
         co_return unexpected(corrupt("the log has a different record at offset " +

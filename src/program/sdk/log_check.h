@@ -19,6 +19,9 @@ struct LogPart {
     std::int32_t partition = 0;
     Offset first;
     Offset end = kNoOffset;
+    /// The name in the log's origin, if the topic was renamed. The caller must know it, because a
+    /// node could otherwise pass off any log as the renamed one.
+    std::string first_name = {};
 };
 
 struct CheckedLog {
@@ -33,9 +36,7 @@ struct CheckedLog {
                                                                LogPart part, proof::Trust trust);
 
 /// Checks that the record is still at its offset, and that the log is consistent with the receipt.
-[[nodiscard]] port::Task<client::Result<void>> check_record(client::Cluster& cluster,
-                                                            std::string topic,
-                                                            std::int32_t partition,
+[[nodiscard]] port::Task<client::Result<void>> check_record(client::Cluster& cluster, LogPart part,
                                                             const proof::ProvenRecord* proven,
                                                             proof::Trust trust, Instant deadline);
 

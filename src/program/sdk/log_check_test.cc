@@ -120,8 +120,14 @@ struct LogCheckSetup {
         broker.start();
     }
 
+    std::string first_name;
+
     CheckResult check(Offset first = Offset{0}, Offset end = kNoOffset) {
-        const LogPart part{.topic = "orders", .partition = 0, .first = first, .end = end};
+        const LogPart part{.topic = "orders",
+                           .partition = 0,
+                           .first = first,
+                           .end = end,
+                           .first_name = first_name};
         std::optional<CheckResult> outcome;
         port::Ports& ports = client_host.ports();
         ports.spawn.spawn(run_check(ports, part, outcome));
@@ -196,6 +202,9 @@ TEST_CASE("another log of the cluster does not pass for the one that was asked f
     LogCheckSetup setup;
     setup.tree.origin = "cluster/others/0/00000000";
     CHECK(setup.reason() == "the response is for another log, cluster/others/0/00000000");
+    // The caller knows that the topic was renamed.
+    setup.first_name = "others";
+    CHECK(setup.check().has_value());
 }
 
 TEST_CASE("what cannot be compared is refused") {

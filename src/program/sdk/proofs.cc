@@ -102,7 +102,8 @@ Result<Receipt> Client::notarize(Bytes hash) {
     return write_with_proof({.topic = kNotary, .value = hash});
 }
 
-Result<ProvenRecord> Client::verify_record(const Receipt& receipt, std::string_view key) {
+Result<ProvenRecord> Client::verify_record(const Receipt& receipt, std::string_view key,
+                                           std::string_view first_name) {
     DLOG_TRY_ASSIGN(const proof::Trust trust, trust_in(key));
     DLOG_TRY_ASSIGN(const CheckedReceipt checked, CheckedReceipt::of(receipt.text, trust));
     const proof::ProvenRecord& proven = checked.proven;
@@ -110,15 +111,19 @@ Result<ProvenRecord> Client::verify_record(const Receipt& receipt, std::string_v
         return std::unexpected(no_proof("the receipt is for the record at offset " +
                                         std::to_string(proven.content.record.offset.value)));
     }
+    const sdk::LogPart part{.topic = receipt.topic,
+                            .partition = receipt.partition,
+                            .first = {},
+                            .first_name = std::string(first_name)};
     DLOG_TRY(without_retry(core_->call<void>([&](client::Cluster& cluster, Instant deadline) {
-        return sdk::check_record(cluster, receipt.topic, receipt.partition, &proven, trust,
-                                 deadline);
+        return sdk::check_record(cluster, part, &proven, trust, deadline);
     })));
     return public_record(proven);
 }
 
 Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int32_t partition,
-                                       std::int64_t first, std::int64_t end, std::string_view key) {
+                                       std::int64_t first, std::int64_t end, std::string_view key,
+                                       std::string_view first_name) {
     DLOG_TRY_ASSIGN(proof::Trust trust, trust_in(key));
     if (first < 0) {
         return std::unexpected(
@@ -127,7 +132,8 @@ Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int32_t part
     const sdk::LogPart part{.topic = std::string(topic),
                             .partition = partition,
                             .first = Offset{first},
-                            .end = end < 0 ? kNoOffset : Offset{end}};
+                            .end = end < 0 ? kNoOffset : Offset{end},
+                            .first_name = std::string(first_name)};
     DLOG_TRY_ASSIGN(
         const sdk::CheckedLog checked,
         without_retry(core_->call<sdk::CheckedLog>([&](client::Cluster& cluster, Instant) {

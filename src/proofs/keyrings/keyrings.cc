@@ -27,6 +27,7 @@ std::vector<node::Call> Keyrings::calls() {
 
 void Keyrings::view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) {
     for (const coordination::DeletedTopic& topic : deleted_topics) {
+        if (topic.is_renamed) continue;
         topics_.erase(topic.id);
         if (core_.id() == node::kControllerCore) store_.drop(topic.id);
     }

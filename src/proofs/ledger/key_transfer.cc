@@ -24,7 +24,7 @@ std::set<std::string> promoted_origins(const node::MetadataSnapshot& view) {
     std::set<std::string> clusters;
     for (const auto& [id, topic] : view.topics()) {
         if (!topic->config.verification || topic->config.is_copy) continue;
-        const auto origin = metadata::copy_origin_of(topic->topic->name, topic->topic->configs);
+        const auto origin = metadata::copy_origin_of(topic->first_name(), topic->topic->configs);
         if (origin) clusters.insert(origin->cluster_id);
     }
     return clusters;

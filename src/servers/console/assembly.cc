@@ -130,7 +130,7 @@ Layout::Layout(node::MetadataPtr from) : view(std::move(from)) {
     monitor::Topics all;
     for (const auto& [name, state] : view->state().topics()) {
         const node::TopicView& topic = *view->find(state->id);
-        if (topic.is_internal) continue;
+        if (topic.is_internal || topic.is_hidden()) continue;
         places[state->id] = {.first = all.partition_count(), .count = state->partitions.size()};
         all.add({.name = name,
                  .id = state->id,

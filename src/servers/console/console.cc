@@ -37,6 +37,7 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/cluster", get_cluster},
     {"GET", "/v1/cluster/past", get_history},
     {"GET", "/v1/groups/", get_group},
+    {"GET", "/v1/dropped-topics", get_dropped_topics},
     {"POST", "/v1/topics", create_topic, kBodyBytesMax},
     {"GET", "/v1/topics/", get_topic},
     {"PATCH", "/v1/topics/", alter_topic, kBodyBytesMax},

@@ -6,6 +6,7 @@
 #include "coordinators/groups.h"
 #include "kafka/api_table.h"
 #include "node/cross_core.h"
+#include "node/log_start.h"
 #include "node/metrics.h"
 #include "partition/partition.h"
 #include "port/disk.h"
@@ -42,7 +43,7 @@ void add_partitions(const node::Core& core, NodeReport& report) {
         // A new leader's high watermark may be lower than the previous leader's.
         if (!leadership.is_here || !leadership.knows_committed) continue;
         told.epoch = status.leader_epoch.value;
-        told.first = status.log_start_offset.value;
+        told.first = node::visible_start(core, *partition).value;
         told.end = status.high_watermark.value;
         told.live_replicas = static_cast<std::int32_t>(partition->live_replicas());
     }

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
+#include "client/admin/dropped_topics.h"
 #include "client/admin/overview.h"
 #include "client/admin/topic_check.h"
 #include "console/live_route.h"
@@ -332,6 +333,12 @@ Task<Response> get_topic(const Request* question) {
         co_await client::describe_topic(question->cluster, name, question->deadline);
     co_return described ? web::json_response(client::topic_json(*described))
                         : web::rejection_of(described.error());
+}
+
+Task<Response> get_dropped_topics(const Request* question) {
+    const auto topics = co_await client::list_dropped_topics(question->cluster, question->deadline);
+    if (!topics) co_return web::rejection_of(topics.error());
+    co_return web::json_response(client::dropped_topics_json(*topics));
 }
 
 Task<Response> create_topic(const Request* question) {

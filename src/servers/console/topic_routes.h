@@ -9,6 +9,8 @@ namespace dlog::console {
 
 /// `GET /v1/topics/NAME`, in the format of `dlog topic describe --json`, and its subpaths.
 [[nodiscard]] port::Task<http::Response> get_topic(const Request* question);
+/// `GET /v1/dropped-topics`, in the format of `dlog topic list --dropped --json`.
+[[nodiscard]] port::Task<http::Response> get_dropped_topics(const Request* question);
 /// `POST /v1/topics` takes {"name", "partitions", "replication_factor", "config": ["KEY=VALUE"]}.
 [[nodiscard]] port::Task<http::Response> create_topic(const Request* question);
 /// `PATCH /v1/topics/NAME` takes {"config": ["KEY=VALUE"], "delete_config": ["KEY"]}.

@@ -27,6 +27,7 @@ namespace dlog::kafka {
 [[nodiscard]] bool may_use_cluster(const Request& request);
 
 // Like the `may_use_` functions, but a denial is not audited. For responses that list resources.
+// Hidden topics are never listed.
 [[nodiscard]] bool is_topic_listed(const Request& request, std::string_view name);
 [[nodiscard]] bool is_group_listed(const Request& request, std::string_view group_id);
 [[nodiscard]] bool is_cluster_described(const Request& request);
@@ -60,6 +61,14 @@ struct NamedTopic {
 
 /// Returns the topics that were found without an error.
 [[nodiscard]] std::vector<const node::TopicView*> found_among(std::span<const NamedTopic> topics);
+
+/// True for backups and mirrors. They go by id, so they reach hidden topics, and may address any
+/// topic by its reserved name (metadata/catalog/hidden_names.h).
+[[nodiscard]] bool is_copy_client(const Request& request);
+/// Returns the current name of the topic that the client addresses as `name`.
+[[nodiscard]] std::string_view addressed_name(const Request& request,
+                                              const node::MetadataSnapshot& view,
+                                              std::string_view name);
 
 /// An unauthorized client gets the same error whether or not the topic exists.
 [[nodiscard]] NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,

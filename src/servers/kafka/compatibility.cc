@@ -30,6 +30,20 @@ constexpr std::string_view kNotServed =
     "versions (KIP-511).\n\n| feature | APIs | reason |\n| --- | --- | --- |\n";
 
 constexpr std::string_view kBehindApis =
+    "\n"
+    "## Renamed, dropped and truncated tables\n"
+    "\n"
+    "To Kafka clients, SQL's RENAME is a deletion and a creation, DROP is a deletion, and UNDROP "
+    "is\n"
+    "a creation. Committed offsets of the old name are deleted. The topic keeps its id and its\n"
+    "records, and a client that uses the id needs the ACLs of the new name. An open transaction "
+    "still\n"
+    "ends in the topic that it wrote to, not in a later one with that name.\n"
+    "\n"
+    "A dropped topic is in no listing, its id is unknown, and it rejects Produce and Fetch. Names "
+    "of the\n"
+    "form `dlog-hidden-ID` are reserved. TRUNCATE of a log advances its start offset, like "
+    "DeleteRecords.\n"
     "\n## Record batches\n\nMessage format 2 only, as in Kafka 4: formats 0 and 1 are rejected "
     "with INVALID_RECORD.\nBatches may be compressed with gzip, snappy (raw or xerial framing), "
     "lz4 or zstd.\nCompressed records are validated like uncompressed ones, in bounded "

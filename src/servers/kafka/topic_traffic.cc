@@ -5,7 +5,9 @@
 namespace dlog::kafka {
 
 void TopicTraffic::view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) {
-    for (const coordination::DeletedTopic& topic : deleted_topics) by_topic_.erase(topic.id);
+    for (const coordination::DeletedTopic& topic : deleted_topics) {
+        if (!topic.is_renamed) by_topic_.erase(topic.id);
+    }
 }
 
 void TopicTraffic::add(TopicId topic, const Counts& more) {

@@ -85,12 +85,13 @@ void add_core(const node::Core& core, ByTopic& topics, std::vector<std::string>&
     }
 }
 
-/// Returns the topics sorted by name, excluding internal topics.
+/// Returns the topics sorted by name, excluding internal and hidden topics.
 std::vector<TopicNumbers> with_names(const ByTopic& topics, const node::MetadataSnapshot& view) {
     std::vector<TopicNumbers> named;
     for (const auto& [name, state] : view.state().topics()) {
         const auto numbers = topics.find(state->id);
         if (numbers == topics.end() || view.find(state->id)->is_internal) continue;
+        if (state->catalog.is_hidden()) continue;
         named.emplace_back(numbers->second).topic = {.name = name, .id = state->id};
     }
     return named;

@@ -58,7 +58,7 @@ Response list_tables(const node::Core& core, const access::Caller& caller) {
     std::vector<std::string> names;
     for (const auto& [name, topic] : core.view->state().topics()) {
         const node::TopicView* const view = core.view->find(topic->id);
-        if (view != nullptr && supervisor::is_iceberg_table(*view) &&
+        if (view != nullptr && !view->is_hidden() && supervisor::is_iceberg_table(*view) &&
             may_access_topic(core, caller, Operation::kDescribe, topic->name))
             names.push_back(topic->name);
     }
@@ -70,7 +70,8 @@ std::expected<std::string, Response> find_table(const node::Core& core,
                                                 const access::Caller& caller,
                                                 const std::string& name) {
     const node::TopicView* const topic = core.view->find(std::string_view(name));
-    if (topic == nullptr || !may_access_topic(core, caller, Operation::kDescribe, name))
+    if (topic == nullptr || topic->is_hidden() ||
+        !may_access_topic(core, caller, Operation::kDescribe, name))
         return std::unexpected(reject(404, "NoSuchTableException",
                                       "The topic does not exist, or you may not describe it."));
     if (!may_access_topic(core, caller, Operation::kRead, name))

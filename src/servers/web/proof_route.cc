@@ -18,6 +18,7 @@
 #include "metadata/topic_name.h"
 #include "node/cross_core.h"
 #include "node/metadata_snapshot.h"
+#include "node/topic_access.h"
 #include "port/clock.h"
 #include "proof/consistency_proof.h"
 #include "proof/lines.h"
@@ -192,7 +193,8 @@ bool may_read(const node::Core& core, const access::Caller& caller, std::string_
         return may(core, caller, access::Operation::kDescribe, access::ResourceType::kCluster,
                    access::kClusterName);
     }
-    return may(core, caller, access::Operation::kRead, access::ResourceType::kTopic, topic);
+    return node::may_use_topic(core.view->state(), core.config.access, caller,
+                               access::Operation::kRead, topic);
 }
 
 /// One record, and the time as of which it is to be proven.

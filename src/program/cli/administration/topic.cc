@@ -9,13 +9,16 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "base/time_text.h"
 #include "cli/administration/replication.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
+#include "cli/table.h"
 #include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
+#include "client/admin/dropped_topics.h"
 #include "client/admin/topic_check.h"
 
 namespace dlog::cli {
@@ -105,6 +108,19 @@ port::Task<int> list_topics(Session& session, bool shows_internal, bool is_json)
         values.push_back(json_string(name));
     }
     static_cast<void>(write_out(is_json ? json_array(values) + '\n' : lines));
+    co_return kOk;
+}
+
+port::Task<int> print_dropped_topics(Session& session, bool is_json) {
+    const auto topics = co_await client::list_dropped_topics(session.cluster, session.deadline());
+    if (!topics) co_return tell(topics.error());
+    std::vector<std::vector<std::string>> rows{{"topic", "dropped", "reserved name"}};
+    for (const client::DroppedTopic& topic : *topics) {
+        rows.push_back({printable(topic.last_name), utc_text(topic.dropped_at),
+                        printable(topic.reserved_name)});
+    }
+    const std::string table = topics->empty() ? "" : table_text(std::move(rows));
+    static_cast<void>(write_out(is_json ? client::dropped_topics_json(*topics) + '\n' : table));
     co_return kOk;
 }
 
@@ -287,6 +303,7 @@ int topic_list(const Invocation& invocation) {
     const bool shows_internal = invocation.is_on("all");
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
+        if (invocation.is_on("dropped")) return print_dropped_topics(session, is_json);
         return list_topics(session, shows_internal, is_json);
     });
 }

@@ -49,6 +49,8 @@ Command topic_list_command() {
         .name = "topic list",
         .summary = "List topics",
         .options = {{.name = "all", .letter = 'a', .documentation = "Include internal topics."},
+                    {.name = "dropped",
+                     .documentation = "List only the dropped tables that UNDROP can restore."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},

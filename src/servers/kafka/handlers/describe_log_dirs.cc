@@ -33,9 +33,11 @@ port::Task<Sizes> measure(node::Core* home, const NamedPartitions* asked) {
         for (const auto& partition : owner->shard.partitions()) {
             const partition::PartitionKey& key = partition->key();
             // Skip the metadata log and partitions that are being removed.
-            if (owner->view->find(key.topic_id) == nullptr) continue;
-            if (asked != nullptr && !asked->contains(key.topic, key.partition.value)) continue;
-            sizes[key.topic][key.partition.value] =
+            const node::TopicView* const topic = owner->view->find(key.topic_id);
+            if (topic == nullptr || topic->is_hidden()) continue;
+            const std::string& name = topic->topic->name;
+            if (asked != nullptr && !asked->contains(name, key.partition.value)) continue;
+            sizes[name][key.partition.value] =
                 static_cast<std::int64_t>(partition->status().size_bytes);
         }
     }

@@ -54,6 +54,7 @@ std::vector<ElectionTarget> election_targets(const node::MetadataSnapshot& view,
     if (!body.topic_partitions) {
         for (const auto& [name, state] : view.state().topics()) {
             const node::TopicView* const topic = view.find(state->id);
+            if (topic->is_hidden()) continue;
             for (std::int32_t i = 0; i < topic->partition_count(); ++i) asked.push_back({topic, i});
         }
         return asked;

@@ -24,6 +24,7 @@
 #include "kafka/topic_traffic.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "node/log_start.h"
 #include "node/partition_watch.h"
 #include "port/entropy.h"
 #include "port/time_slice.h"
@@ -142,7 +143,8 @@ FetchSessionRequest session_request(FetchRequest& body, bool uses_topic_ids) {
 
 /// Finds the core that owns each partition, and sets the error of unknown partitions.
 std::vector<FetchPart> resolve(const Request& request, const node::MetadataSnapshot& view,
-                               FetchSession& session, bool uses_topic_ids) {
+                               FetchSession& session, Isolation isolation) {
+    const bool uses_topic_ids = request.version >= kFirstVersionWithTopicIds;
     std::vector<FetchPart> parts;
     parts.reserve(session.items().size());
     for (auto item = session.items().begin(); item != session.items().end(); ++item) {
@@ -152,6 +154,10 @@ std::vector<FetchPart> resolve(const Request& request, const node::MetadataSnaps
                                                 : find_topic(request, view, item->key.topic);
         part.owner = request.core->id();
         part.error = named.error_of(item->key.partition);
+        if (part.error == ErrorCode::kNone && named.topic->is_hidden() &&
+            isolation != Isolation::kCut && !is_copy_client(request)) {
+            part.error = ErrorCode::kUnknownTopicOrPartition;
+        }
         if (part.error == ErrorCode::kNone) {
             part.topic_id = named.topic->topic->id;
             part.owner = named.topic->owner(item->key.partition);
@@ -180,12 +186,13 @@ bool check_epochs(const Partition& partition, FetchPart& part) {
     return !is_diverging;
 }
 
-/// Whether `offset` can be read from this replica. A follower (KIP-392) never returns
+/// Whether the fetch offset can be read here. A follower (KIP-392) never returns
 /// OFFSET_OUT_OF_RANGE, because the client would then reset its offset.
-bool check_range(const Partition& partition, FetchPart& part, Offset offset, Isolation isolation) {
+bool check_range(const Partition& partition, FetchPart& part, Offset start, Isolation isolation) {
+    const Offset offset(part.item->fetch_offset);
     const partition::Leadership& leadership = partition.leadership();
     const bool is_beyond = offset > partition.log_end_offset();
-    if (offset < partition.log_start_offset() || (is_beyond && !leadership.is_here)) {
+    if (offset < start || (is_beyond && !leadership.is_here)) {
         part.error =
             leadership.is_here ? ErrorCode::kOffsetOutOfRange : ErrorCode::kNotLeaderOrFollower;
         return false;
@@ -251,10 +258,11 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     }
     if (!check_epochs(*partition, part)) co_return;
     const Offset from(part.item->fetch_offset);
-    if (!check_range(*partition, part, from, pass.isolation)) co_return;
+    const Offset start = node::fetch_start(owner, *partition, pass.isolation);
+    if (!check_range(*partition, part, start, pass.isolation)) co_return;
     part.high_watermark = partition->high_watermark().value;
     part.last_stable_offset = partition->last_stable_offset().value;
-    part.log_start_offset = partition->log_start_offset().value;
+    part.log_start_offset = start.value;
     part.nearer = nearer_replica(owner, *partition, pass.rack);
     if (part.nearer) co_return;
     const std::size_t left = pass.bytes_max - std::min(pass.bytes, pass.bytes_max);
@@ -281,7 +289,7 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     }
     part.high_watermark = (*read)->high_watermark.value;
     part.last_stable_offset = (*read)->last_stable_offset.value;
-    part.log_start_offset = (*read)->log_start_offset.value;
+    part.log_start_offset = std::max(start, (*read)->log_start_offset).value;
     part.records_bytes = (*read)->size_bytes;
     part.records = std::move((*read)->parts);
     part.aborted = std::move((*read)->aborted);
@@ -514,16 +522,16 @@ port::Task<Response> handle_fetch(Request request) {
         co_return respond(request, rejection);
     }
     node::MetadataPtr view = core.view;
-    std::vector<FetchPart> parts = resolve(request, *view, **session, uses_topic_ids);
+    const Isolation isolation = fetch_isolation_of(body->isolation_level);
+    std::vector<FetchPart> parts = resolve(request, *view, **session, isolation);
     for (const FetchPart& part : parts) request.affinity->visited(part.owner, 1);
     *request.fetch_session_id = (*session)->id();
-    const std::vector<FetchPart*> route = route_through(parts, core);
+    std::vector<FetchPart*> route = route_through(parts, core);
     const auto bytes_max = fetch_bytes_allowed(
         request,
         static_cast<std::size_t>(std::clamp(body->max_bytes, 0, core.config.fetch_bytes_max)));
     const auto bytes_min = static_cast<std::size_t>(std::max(0, body->min_bytes));
     const Instant deadline = begin + milliseconds(std::max(0, body->max_wait_ms));
-    const Isolation isolation = fetch_isolation_of(body->isolation_level);
     const bool may_read_followers = request.version >= kFirstVersionWithFollowers;
     std::string_view rack = body->rack_id;
     RequestQuota& quota = *request.quota;
@@ -549,6 +557,11 @@ port::Task<Response> handle_fetch(Request request) {
         busy.pause(core.ports.clock);
         co_await node::wait_for_progress(core, seen, deadline);
         busy.resume(core.ports.clock);
+        if (view == core.view) continue;
+        // A topic may have been renamed or dropped during the wait, or its ACLs changed.
+        view = core.view;
+        parts = resolve(request, *view, **session, isolation);
+        route = route_through(parts, core);
     }
     for (FetchPart& part : parts) {
         if (part.is_settling) part.error = ErrorCode::kNotLeaderOrFollower;

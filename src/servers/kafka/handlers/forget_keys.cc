@@ -49,6 +49,24 @@ std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& aske
     return {};
 }
 
+/// Returns `named`, which may be null, followed by the encrypted topics that were dropped under
+/// `name`. Otherwise time travel or UNDROP would bring the values back.
+std::vector<const node::TopicView*> topics_to_erase(const node::MetadataSnapshot& view,
+                                                    const node::TopicView* named,
+                                                    std::string_view name) {
+    std::vector<const node::TopicView*> topics;
+    if (named != nullptr) topics.push_back(named);
+    for (const auto& [id, topic] : view.topics()) {
+        const metadata::Definition& last = topic->topic->catalog.current;
+        const bool is_dropped =
+            last.visibility == metadata::Visibility::kDropped && last.name == name;
+        if (is_dropped && topic->config.encrypts_values && !topic->config.is_copy) {
+            topics.push_back(topic.get());
+        }
+    }
+    return topics;
+}
+
 /// Writes a tombstone for each key, so that consumers that keep the latest value see the deletion,
 /// and compaction removes the unreadable records.
 port::Task<ErrorCode> write_deletions(node::Core* core, const node::TopicView* topic,
@@ -95,9 +113,14 @@ port::Task<Response> handle_forget_keys(Request request) {
     const node::MetadataPtr view = core.view;
     ForgetKeysResponse response;
     const NamedTopic named = find_topic(request, *view, body->topic);
-    response.error_code = named.error;
-    if (named.topic == nullptr) co_return respond(request, response);
-    if (std::string fault = fault_of(*named.topic, *body); !fault.empty()) {
+    const bool is_denied = named.error == ErrorCode::kTopicAuthorizationFailed;
+    std::vector<const node::TopicView*> topics;
+    if (!is_denied) topics = topics_to_erase(*view, named.topic, body->topic);
+    if (topics.empty()) {
+        response.error_code = named.error;
+        co_return respond(request, response);
+    }
+    if (std::string fault = fault_of(*topics.front(), *body); !fault.empty()) {
         response.error_code = ErrorCode::kInvalidRequest;
         response.error_message = std::move(fault);
         co_return respond(request, response);
@@ -108,8 +131,19 @@ port::Task<Response> handle_forget_keys(Request request) {
     sort_unique(keys);
     const Duration patience =
         std::min(milliseconds(std::max(body->timeout_ms, 0)), kRequestTimeoutMax);
-    response =
-        co_await forget(&core, named.topic, std::move(keys), core.ports.clock.now() + patience);
+    const Instant deadline = core.ports.clock.now() + patience;
+    for (const node::TopicView* const topic : topics) {
+        ForgetKeysResponse one = co_await forget(&core, topic, keys, deadline);
+        response.pending_nodes.insert(response.pending_nodes.end(), one.pending_nodes.begin(),
+                                      one.pending_nodes.end());
+        // A dropped topic may have expired meanwhile, together with its keys.
+        const bool has_expired =
+            topic != named.topic && core.view->find(topic->topic->id) == nullptr;
+        if (has_expired || response.error_code != ErrorCode::kNone) continue;
+        response.error_code = one.error_code;
+        if (one.error_message) response.error_message = std::move(one.error_message);
+    }
+    sort_unique(response.pending_nodes);
     co_return respond(request, response);
 }
 

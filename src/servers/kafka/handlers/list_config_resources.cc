@@ -10,6 +10,8 @@
 #include "kafka/handlers/respond.h"
 #include "metadata/alter_configs.h"
 #include "node/core.h"
+#include "node/topic_access.h"
+#include "protocol/dropped_topics.h"
 
 namespace dlog::kafka {
 
@@ -28,12 +30,32 @@ constexpr std::int8_t kKnownTypes[] = {kTopics,        kBrokers, kBrokerLoggers,
 /// The first version with resource types. Version 0 lists only client metrics resources.
 constexpr std::int16_t kFirstTypedVersion = 1;
 
+/// Needs no privilege on the cluster, so that owners can find their tables.
+protocol::ListConfigResourcesResponse dropped_topics_response(const Request& request) {
+    const node::Core& core = *request.core;
+    protocol::ListConfigResourcesResponse response;
+    for (const metadata::TopicPtr& topic :
+         node::list_dropped_topics(core.view->state(), core.config.access, *request.caller)) {
+        const metadata::Definition& dropped = topic->catalog.current;
+        response.config_resources.push_back(
+            {.resource_name = topic->name,
+             .resource_type = protocol::kDroppedTopicResource,
+             .last_name = dropped.name,
+             .dropped_ms = dropped.time.value / milliseconds(1).ns});
+    }
+    return response;
+}
+
 }  // namespace
 
 port::Task<Response> handle_list_config_resources(Request request) {
     const node::Core& core = *request.core;
     const auto body = decode_request<protocol::ListConfigResourcesRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    if (body->resource_types == std::vector{protocol::kDroppedTopicResource}) {
+        auto dropped = dropped_topics_response(request);
+        co_return respond(request, dropped);
+    }
     if (!may_use_cluster(request)) {
         co_return reject_all<protocol::ListConfigResourcesResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
@@ -69,7 +91,9 @@ port::Task<Response> handle_list_config_resources(Request request) {
         for (const auto& [id, node] : state.nodes()) add(std::to_string(id.value), kBrokers);
     }
     if (is_asked(kTopics)) {
-        for (const auto& [name, topic] : state.topics()) add(std::string(name), kTopics);
+        for (const auto& [name, topic] : state.topics()) {
+            if (!topic->catalog.is_hidden()) add(std::string(name), kTopics);
+        }
     }
     co_return respond(request, response);
 }

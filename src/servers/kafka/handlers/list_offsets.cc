@@ -13,6 +13,7 @@
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "node/log_start.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/replica_id.h"
 
@@ -84,6 +85,7 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
     answer.error_code = check_known_epoch(part->asked->current_leader_epoch, epoch);
     if (answer.error_code != ErrorCode::kNone) co_return;
     const partition::Isolation isolation = isolation_of(request->isolation_level);
+    const Offset start = node::visible_start(*owner, *partition);
     partition::Result<partition::TimestampOffset> found;
     switch (timestamp) {
         case kLatest:
@@ -92,18 +94,19 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
             break;
         case kEarliest:
         case kEarliestLocal:
-            found->offset = partition->log_start_offset();
+            found->offset = start;
             found->leader_epoch = partition->epoch_of(found->offset);
             break;
         case kLatestTiered:
         case kEarliestPendingUpload:
             break;  // no tiered storage, so no such offset
         case kMaxTimestamp:
-            found = co_await partition->offset_of_max_timestamp(offload_for(*owner, *caller));
+            found =
+                co_await partition->offset_of_max_timestamp(offload_for(*owner, *caller), start);
             break;
         default:
             found = co_await partition->offset_for_timestamp(Timestamp{timestamp},
-                                                             offload_for(*owner, *caller));
+                                                             offload_for(*owner, *caller), start);
             break;
     }
     if (!found) {
@@ -129,7 +132,7 @@ port::Task<Response> handle_list_offsets(Request request) {
     std::map<std::pair<std::string_view, std::int32_t>, int> times_named;
     for (const auto& topic : body->topics) {
         for (const auto& asked : topic.partitions) {
-            ++times_named[{topic.name, asked.partition_index}];
+            ++times_named[{addressed_name(request, *core.view, topic.name), asked.partition_index}];
         }
     }
     const auto check = [&](const node::TopicView& topic, const auto& asked) {

@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/assert.h"
 #include "coordinators/groups.h"
 #include "coordinators/partition_of.h"
 #include "kafka/authorization.h"
@@ -105,17 +106,23 @@ void fill_in(std::vector<TopicResult>& results, ErrorCode error) {
     }
 }
 
-transaction::Partitions transaction_partitions(const RequestedTransaction& asked) {
+/// `check_partitions` must have accepted the request in the same metadata snapshot.
+transaction::Partitions transaction_partitions(const node::MetadataSnapshot& view,
+                                               const RequestedTransaction& asked) {
     transaction::Partitions partitions;
     for (const auto& topic : asked.topics) {
-        partitions[topic.name].insert(topic.partitions.begin(), topic.partitions.end());
+        if (topic.partitions.empty()) continue;
+        const node::TopicView* const known = view.find(topic.name);
+        DLOG_ASSERT(known != nullptr, topic.name);
+        partitions[{topic.name, known->topic->id}].insert(topic.partitions.begin(),
+                                                          topic.partitions.end());
     }
     return partitions;
 }
 
 port::Task<ErrorCode> verify(node::Core* core, const RequestedTransaction* asked,
                              std::vector<TopicResult>* results) {
-    const transaction::Partitions partitions = transaction_partitions(*asked);
+    const transaction::Partitions partitions = transaction_partitions(*core->view, *asked);
     const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         core, asked->transactional_id,
         transaction::Verify{.transactional_id = asked->transactional_id,
@@ -124,8 +131,8 @@ port::Task<ErrorCode> verify(node::Core* core, const RequestedTransaction* asked
     if (!answer) co_return answer.error();
     const auto& verified = std::get<transaction::Verified>(answer->message);
     for (TopicResult& topic : *results) {
-        const auto missing = verified.missing.find(topic.name);
-        if (missing == verified.missing.end()) continue;
+        const auto missing = verified.missing.lower_bound({topic.name});
+        if (missing == verified.missing.end() || missing->first.name != topic.name) continue;
         for (auto& partition : topic.results_by_partition) {
             if (!missing->second.contains(partition.partition_index)) continue;
             partition.partition_error_code = ErrorCode::kTransactionAbortable;
@@ -136,7 +143,7 @@ port::Task<ErrorCode> verify(node::Core* core, const RequestedTransaction* asked
 
 port::Task<ErrorCode> add(node::Core* core, const RequestedTransaction* asked,
                           std::int16_t client_version) {
-    const transaction::Partitions partitions = transaction_partitions(*asked);
+    const transaction::Partitions partitions = transaction_partitions(*core->view, *asked);
     const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         core, asked->transactional_id,
         transaction::Add{.transactional_id = asked->transactional_id,
@@ -216,7 +223,7 @@ port::Task<Response> handle_add_offsets_to_txn(Request request) {
         co_return reject_all<ResponseType>(request, ErrorCode::kCoordinatorNotAvailable);
     }
     const transaction::Partitions partitions{
-        {std::string(coordinators::kOffsetsTopicName),
+        {{std::string(coordinators::kOffsetsTopicName), topic->topic->id},
          {coordinators::partition_of(body->group_id, topic->partition_count())}}};
     const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         &core, body->transactional_id,

@@ -9,6 +9,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
+#include "node/log_start.h"
 #include "partition/committed_range.h"
 #include "protocol/messages/list_ranges.h"
 #include "snapshots/cuts.h"
@@ -58,7 +59,8 @@ port::Task<void> find_range(node::Core* owner, RangesPart* part,
         co_return;
     }
     const partition::PartitionPtr& partition = *latest;
-    const partition::CommittedRange range = partition::committed_range(*partition);
+    const partition::CommittedRange range =
+        partition::committed_range(*partition, node::visible_start(*owner, *partition));
     answer.topic_id = part->topic_id;
     answer.end = range.end.value;
     answer.first = range.first.value;

@@ -1,0 +1,26 @@
+/// Authorization of topics by name, including the reserved names of hidden topics.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "access/principal.h"
+#include "access/rules.h"
+#include "metadata/state.h"
+
+namespace dlog::node {
+
+/// Like `Rules::may`, except for a reserved name (metadata/catalog/hidden_names.h), to which ACLs
+/// do not apply. A hidden topic is open to cluster administrators (Alter on the cluster), and to
+/// its owner as far as the ACLs on its last name allow. Those ACLs alone are not enough, because
+/// they may have been granted for a later topic with that name.
+[[nodiscard]] bool may_use_topic(const metadata::State& state, const access::Policy& policy,
+                                 const access::Caller& caller, access::Operation operation,
+                                 std::string_view name);
+
+/// Returns the dropped topics that the caller may describe, most recently dropped first.
+[[nodiscard]] std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,
+                                                                  const access::Policy& policy,
+                                                                  const access::Caller& caller);
+
+}  // namespace dlog::node
