@@ -8,10 +8,12 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
+#include "control/catalog_calls.h"
 #include "control/membership.h"
 #include "control/metadata_install.h"
 #include "control/unclean_recovery.h"
 #include "metadata/acls.h"
+#include "metadata/features.h"
 #include "metadata/imported_secrets.h"
 #include "metadata/records.h"
 #include "metadata/scram_users.h"
@@ -23,6 +25,7 @@
 #include "node/core.h"
 #include "node/log_replay.h"
 #include "node/node_config.h"
+#include "partition/hybrid_clock.h"
 #include "port/entropy.h"
 #include "record/builder.h"
 #include "replicas/cluster.h"
@@ -55,11 +58,22 @@ storage::LogConfig metadata_log_config(const node::NodeConfig& node) {
     return config;
 }
 
-TopicId random_topic_id(port::Entropy& entropy) {
-    TopicId id;
-    // Id 0 means "no topic", and id 1 is reserved for the metadata log.
-    while (id.high == 0) id = TopicId{entropy.next(), entropy.next()};
-    return id;
+/// The whole state must fit in one batch. Otherwise no snapshot could be written, and the log would
+/// grow forever.
+std::int64_t snapshot_bytes_max(const node::NodeConfig& node) {
+    return std::min<std::int64_t>(node.metadata_segment_bytes, record::kBatchBytesMax);
+}
+
+/// Returns the timestamp that a record gives to definitions, or 0.
+HybridTime definition_time(const Record& record) {
+    if (const auto* one = std::get_if<metadata::CatalogEntryRecord>(&record)) {
+        return HybridTime(one->versions.empty() ? 0 : one->versions.back().time);
+    }
+    if (const auto* one = std::get_if<metadata::NextVersionRecord>(&record)) {
+        return HybridTime(one->time);
+    }
+    const auto* const finish = std::get_if<metadata::FinishRecord>(&record);
+    return HybridTime(finish == nullptr ? 0 : finish->time);
 }
 
 Rejection not_controller() {
@@ -97,8 +111,8 @@ std::expected<Buffer, Rejection> encode_change(const metadata::State& state,
         return std::unexpected(
             Rejection{ErrorCode::kInvalidRequest, std::string(record::error_text(batch.error()))});
     }
-    // The state is never larger than the log, so the metadata size limit needs no check while the
-    // log is small.
+    // Apart from history, which has its own budget, the state is never larger than the log. So the
+    // metadata size limit needs no check while the log is small.
     if (log_bytes + std::ssize(*batch) > metadata::tenant_bytes_max(snapshot_max)) {
         if (auto fits = metadata::check_growth(state, records, snapshot_max); !fits) {
             return std::unexpected(Rejection{ErrorCode::kPolicyViolation, std::move(fits.error())});
@@ -246,6 +260,10 @@ std::expected<void, std::string> Controller::fold(const record::Record& one) {
     auto known = metadata::decode_record(bytes);
     if (!known) return std::unexpected(known.error().text());
     const auto folded = replayer_.fold(*known, one.offset, bytes.size());
+    // A later snapshot or definition must not be older than a definition that this node knows.
+    if (const HybridTime time = definition_time(*known); time > HybridTime{}) {
+        core_.shard.hybrid_clock().observe(time);
+    }
     for (const metadata::TopicPtr& topic : folded.deleted) note_deleted(*topic);
     // Producer id records matter only to the controller, so they need not be published to the other
     // cores.
@@ -259,7 +277,7 @@ void Controller::note_deleted(const metadata::TopicState& topic) {
     // If the cores know the topic, its files are removed when they switch to the next metadata
     // snapshot.
     if (view_ != nullptr && view_->find(topic.id) != nullptr) return;
-    deleted_.push_back({.name = topic.name,
+    deleted_.push_back({.name = topic.catalog.first_name,
                         .id = topic.id,
                         .partition_count = static_cast<std::int32_t>(topic.partitions.size())});
 }
@@ -412,10 +430,7 @@ Controller::Outcome Controller::check_leadership() const {
 port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large,
                                                    Instant deadline) {
     port::Clock& clock = core_.ports.clock;
-    // The whole state must fit in one batch. Otherwise no snapshot could be written, and the log
-    // would grow forever.
-    const auto snapshot_max =
-        std::min<std::int64_t>(core_.config.metadata_segment_bytes, record::kBatchBytesMax);
+    const std::int64_t snapshot_max = snapshot_bytes_max(core_.config);
     const Outcome could_decide = check_leadership();
     const auto log_bytes = could_decide ? static_cast<std::int64_t>(log_->status().size_bytes) : 0;
     const Timestamp now = clock.wall_now();
@@ -466,10 +481,13 @@ metadata::Defaults Controller::defaults() const {
 }
 
 template <class Decide>
-auto Controller::decide_and_commit(Decide decide, bool is_large)
+auto Controller::decide_and_commit(Decide decide, bool is_large, HybridTime* now)
     -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>> {
     const Instant deadline = core_.ports.clock.now() + kChangePatience;
     co_await begin_change(deadline);
+    if (now != nullptr && state().feature_level() >= metadata::kCatalogLevel) {
+        *now = core_.shard.hybrid_clock().stamp();
+    }
     // Keep the metadata snapshot alive, since the settings refer to it. It is still null while the
     // first nodes of a new cluster register.
     const node::MetadataPtr view = view_;
@@ -510,9 +528,13 @@ template <class Named>
 void reject(std::pair<Named, Rejection>& answer, const Rejection& why) {
     reject(answer.second, why);
 }
+template <class Made>
+void reject(std::expected<Made, Rejection>& answer, const Rejection& why) {
+    if (answer || is_undecided(why)) answer = std::unexpected(why);
+}
 template <class Named, class Made>
 void reject(std::pair<Named, std::expected<Made, Rejection>>& answer, const Rejection& why) {
-    if (answer.second || is_undecided(why)) answer.second = std::unexpected(why);
+    reject(answer.second, why);
 }
 template <class ReplyType>
 void reject(std::vector<ReplyType>& answers, const Rejection& why) {
@@ -541,13 +563,13 @@ port::Task<Controller::ReplyTo<Request>> Controller::change(Request request) {
 port::Task<metadata::CreateTopicsReply> Controller::change(metadata::CreateTopics request) {
     std::vector<TopicId> ids;
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
-        ids.push_back(random_topic_id(core_.ports.entropy));
+        ids.push_back(random_id(core_));
     }
     co_return told(co_await decide_and_commit(
         [&](const auto& known, const auto& settings) {
             return metadata::decide(known, request, settings, ids);
         },
-        is_large_change(request)));
+        is_large_change(request), &request.now));
 }
 
 port::Task<metadata::CreatePartitionsReply> Controller::change(metadata::CreatePartitions request) {
@@ -558,14 +580,57 @@ port::Task<metadata::CreatePartitionsReply> Controller::change(metadata::CreateP
         is_large_change(request)));
 }
 
+metadata::BrokerRules Controller::broker_rules() const {
+    return {.node = core_.config.node_id,
+            .at_start = core_.config.settings,
+            .settings = node::broker_settings(),
+            .is_clustered = core_.shared.cluster != nullptr};
+}
+
 port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfigs request) {
-    const metadata::BrokerRules rules{.node = core_.config.node_id,
-                                      .at_start = core_.config.settings,
-                                      .settings = node::broker_settings(),
-                                      .is_clustered = core_.shared.cluster != nullptr};
+    const metadata::BrokerRules rules = broker_rules();
     co_return told(co_await decide_and_commit(
         [&](const auto& known, const auto&) { return metadata::decide(known, request, rules); },
-        is_large_change(request)));
+        is_large_change(request), &request.now));
+}
+
+port::Task<Rejection> Controller::change(metadata::CreateHidden request) {
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto& settings) {
+            return metadata::decide(known, request, settings);
+        },
+        is_large_change(request), &request.now));
+}
+
+port::Task<metadata::PrepareReply> Controller::change(metadata::Prepare request) {
+    const metadata::BrokerRules rules = broker_rules();
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto&) { return metadata::decide(known, request, rules); },
+        is_large_change(request), &request.now));
+}
+
+port::Task<metadata::FinishReply> Controller::change(metadata::Finish request) {
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto&) { return metadata::decide(known, request); }, false,
+        &request.now));
+}
+
+port::Task<metadata::SweepReply> Controller::change(metadata::Sweep request) {
+    constexpr std::size_t kTopicsOnLoopMax = 1024;
+    request.bytes_max = snapshot_bytes_max(core_.config) / 16;
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto& settings) {
+            return metadata::decide(known, request, settings);
+        },
+        state().topics().size() > kTopicsOnLoopMax));
+}
+
+std::expected<Offset, Rejection> Controller::read_index() const {
+    // The lease shows that no other node has been elected meanwhile (Raft dissertation §6.4.1).
+    const bool is_current = !is_closing_ && log_ != nullptr && log_->leadership().is_here &&
+                            log_->leadership().knows_committed && log_->may_serve_reads();
+    if (!is_current) return std::unexpected(not_controller());
+    return log_->high_watermark();
 }
 
 port::Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> Controller::allocate_producer_ids(
@@ -585,6 +650,7 @@ template port::Task<Rejection> Controller::change(metadata::UpgradeFeature);
 template port::Task<Rejection> Controller::change(metadata::FinishReassignment);
 template port::Task<Rejection> Controller::change(metadata::RotateLogKey);
 template port::Task<Rejection> Controller::change(metadata::RestoreReplicas);
+template port::Task<Rejection> Controller::change(metadata::Purge);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::RescuePartitions);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::ImportSecrets);
 template port::Task<metadata::DeleteTopicsReply> Controller::change(metadata::DeleteTopics);

@@ -15,6 +15,8 @@
 #include "base/time.h"
 #include "control/orphan_files.h"
 #include "metadata/alter_configs.h"
+#include "metadata/catalog/changes.h"
+#include "metadata/catalog/sweep.h"
 #include "metadata/client_quotas.h"
 #include "metadata/controller.h"
 #include "metadata/delegation_tokens.h"
@@ -78,6 +80,13 @@ class Controller {
     [[nodiscard]] port::Task<metadata::CreatePartitionsReply> change(
         metadata::CreatePartitions request);
     [[nodiscard]] port::Task<metadata::AlterConfigsReply> change(metadata::AlterConfigs request);
+    [[nodiscard]] port::Task<metadata::Rejection> change(metadata::CreateHidden request);
+    [[nodiscard]] port::Task<metadata::PrepareReply> change(metadata::Prepare request);
+    [[nodiscard]] port::Task<metadata::FinishReply> change(metadata::Finish request);
+    [[nodiscard]] port::Task<metadata::SweepReply> change(metadata::Sweep request);
+    /// Returns an offset above every change that was committed before the call. Fails unless this
+    /// node is still the leader.
+    [[nodiscard]] std::expected<Offset, metadata::Rejection> read_index() const;
     [[nodiscard]] port::Task<std::expected<metadata::ProducerIdBlock, protocol::ErrorCode>>
     allocate_producer_ids(metadata::AllocateProducerIds request);
 
@@ -102,6 +111,7 @@ class Controller {
 
     /// Returns true if every record in the log is committed and applied to the state.
     [[nodiscard]] bool knows_all() const;
+    [[nodiscard]] metadata::BrokerRules broker_rules() const;
     [[nodiscard]] bool may_wait(Instant deadline) const;
     /// Serializes changes: waits for the previous change to end, and for this leader to apply its
     /// whole log.
@@ -117,9 +127,10 @@ class Controller {
     [[nodiscard]] port::Task<partition::Result<void>> await_commit(partition::Admitted change,
                                                                    Instant deadline);
     /// Calls `decide(state, defaults)` after all earlier changes have ended, possibly on another
-    /// thread.
+    /// thread. Before that, sets `*now` to a timestamp above those of all earlier changes.
     template <class Decide>
-    [[nodiscard]] auto decide_and_commit(Decide decide, bool is_large = false)
+    [[nodiscard]] auto decide_and_commit(Decide decide, bool is_large = false,
+                                         HybridTime* now = nullptr)
         -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>>;
 
     node::Core& core_;
