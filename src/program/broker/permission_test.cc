@@ -10,6 +10,7 @@
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/add_partitions_to_txn.h"
 #include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/alter_copies.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
@@ -314,6 +315,15 @@ const Case kCases[] = {
          return request_error(wire, std::move(request));
      },
      kNoTopic},
+    {"AlterCopies",
+     [](Wire* wire) {
+         protocol::AlterCopiesRequest request;
+         request.timeout_ms = 1'000;
+         request.validate_only = true;
+         request.new_topics.push_back({kTopic, 1, 1, {{"mirror.source", "other"}}});
+         return request_error(wire, std::move(request));
+     },
+     kNoTopic},
     {"AppendLeaves",
      [](Wire* wire) { return request_error(wire, protocol::AppendLeavesRequest{.topic = kTopic}); },
      kNoTopic},
@@ -533,9 +543,10 @@ TEST_CASE("every API that looks at topics, groups or the cluster has its case") 
         const bool asks_rules =
             api.on_topics != Operation::kAny || api.on_groups != Operation::kAny ||
             api.on_transactional_ids != Operation::kAny || api.on_cluster != Operation::kAny;
-        // The first three filter their results instead, and AlterConfigs behaves like the next API.
+        // The first four filter their results instead, and AlterConfigs behaves like the next API.
         const bool is_apart = api.name == "ListGroups" || api.name == "ListTransactions" ||
-                              api.name == "DescribeCluster" || api.name == "AlterConfigs";
+                              api.name == "DescribeCluster" || api.name == "DescribeCatalog" ||
+                              api.name == "AlterConfigs";
         const bool has_case =
             std::ranges::any_of(kCases, [&](const Case& one) { return one.api == api.name; });
         CHECK_MESSAGE((has_case || is_apart) == asks_rules, api.name);

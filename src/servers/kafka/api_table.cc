@@ -278,6 +278,16 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kDescribeTopicPartitions,
      .handler = handle_describe_topic_partitions,
      .on_topics = Operation::kDescribe},
+    {.key = ApiKey::kAlterCopies,
+     .handler = handle_alter_copies,
+     .on_topics = Operation::kAlterConfigs,
+     .limits = "DLog extension, advertised only to DLog clients. Creates, renames, alters and "
+               "drops mirror topics."},
+    {.key = ApiKey::kDescribeCatalog,
+     .handler = handle_describe_catalog,
+     .on_topics = Operation::kDescribeConfigs,
+     .limits = "DLog extension, advertised only to DLog clients. Returns the definitions of topics "
+               "as of a snapshot."},
     {.key = ApiKey::kReadCommitIndex,
      .handler = handle_read_commit_index,
      .byte_quota = ByteQuota::kConsumer,

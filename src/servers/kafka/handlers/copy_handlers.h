@@ -1,4 +1,5 @@
-/// The handlers of the APIs that copy secrets and Merkle leaves to backups and other clusters.
+/// The handlers of the APIs that copy definitions, secrets and Merkle leaves to backups and other
+/// clusters.
 #pragma once
 
 #include "kafka/request.h"
@@ -6,6 +7,8 @@
 
 namespace dlog::kafka {
 
+port::Task<Response> handle_describe_catalog(Request request);
+port::Task<Response> handle_alter_copies(Request request);
 port::Task<Response> handle_export_secrets(Request request);
 port::Task<Response> handle_import_secrets(Request request);
 port::Task<Response> handle_copy_keyring(Request request);

@@ -181,7 +181,8 @@ port::Task<Response> handle_copy_keyring(Request request) {
     note_subject(request, "topic:" + body->topic);
     note_subject(request, is_import ? "keyring:import" : "keyring:export");
     if (!is_super(request)) co_return reject_other_users<CopyKeyringResponse>(request);
-    const node::TopicView* const topic = core.view->find(body->topic);
+    const node::TopicView* const topic =
+        core.view->find(addressed_name(request, *core.view, body->topic));
     if (topic == nullptr) {
         co_return reject_all<CopyKeyringResponse>(request, ErrorCode::kUnknownTopicOrPartition);
     }

@@ -184,6 +184,10 @@ port::Task<Response> handle_metadata(Request request) {
         if (topics[i].topic != nullptr) {
             answer.topics.push_back(
                 topic_metadata(request, leaders, *topics[i].topic, with_operations));
+            // A topic that is addressed by its reserved name is returned under that name.
+            if (!is_for_all && (*body->topics)[i].topic_id.is_zero()) {
+                answer.topics.back().name = (*body->topics)[i].name;
+            }
             continue;
         }
         const auto& asked = (*body->topics)[i];

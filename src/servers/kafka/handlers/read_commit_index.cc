@@ -37,7 +37,8 @@ port::Task<ReadCommitIndexResponse> read_index_page(node::Core* owner, TopicId t
     storage::put_page(*encoded, *page);
     co_return ReadCommitIndexResponse{.page = as_bytes(*encoded),
                                       .high_watermark = (*log)->high_watermark().value,
-                                      .compacted_end = times.compacted_end().value};
+                                      .compacted_end = times.compacted_end().value,
+                                      .stored_start = (*log)->log_start_offset().value};
 }
 
 }  // namespace
