@@ -449,14 +449,15 @@ def test_an_open_transaction_keeps_no_committed_record_out(node, tmp_path):
 
 @pytest.mark.parametrize("options", [[], ["--record-time"]])
 def test_a_restore_to_a_time_repeats_no_refresh_and_names_what_it_cannot_undo(node, tmp_path, options):
-    rows(node, "CREATE TABLE fed (n INT) WITH (partitions = 1); CREATE TABLE emptied AS SELECT 1 AS n")
+    rows(node, "CREATE TABLE fed (n INT) WITH (partitions = 1); CREATE TABLE emptied (n INT) WITH (partitions = 1)")
+    rows(node, "INSERT INTO emptied VALUES (1)")
     rows(node, "CREATE CONTINUOUS QUERY feed INTO feeds AS SELECT n FROM fed")
     backup(node, "create", tmp_path, "feed", "emptied", "--dependencies")
     # The row is older than the time of the restore, and the refresh that writes it is younger.
     rows(node, "INSERT INTO fed (n, _timestamp) VALUES (1, now() - INTERVAL 1 MINUTE)")
     rows(node, "REFRESH CONTINUOUS QUERY feed")
     at = iso(int(rows(node, "SELECT epoch_ms(max(_timestamp)) - 1 FROM feed").splitlines()[1]))
-    rows(node, "TRUNCATE emptied")
+    dlog(node, "topic", "erase", "emptied", "--partition", 0, "--before", 1)
     backup(node, "create", tmp_path, "feed", "emptied", "--dependencies")
     assert "each row" in dlog(owner(node), "backup", "restore", tmp_path, "feed", "--as", "feed2", code=1)
     dlog(node, "topic", "delete", "feed", "feeds", "fed", "emptied")
@@ -568,7 +569,7 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         return lambda data: data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
 
     def newer(data: bytes) -> bytes:
-        return with_checksum(data.split(b"\n", 2)[2].replace(b'"dlog_backup": 2', b'"dlog_backup": 3'))
+        return with_checksum(data.split(b"\n", 2)[2].replace(b'"dlog_backup": 3', b'"dlog_backup": 4'))
 
     cases = [
         (segment, flip(5000), "is corrupt: at byte 0"),
@@ -577,7 +578,7 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         (segment, lambda data: data[: len(data) // 2], "fewer than the expected"),
         (segment, lambda data: data + b"x", "more than the expected"),
         (manifest, flip(200), "checksum mismatch"),
-        (manifest, newer, "has format 3"),
+        (manifest, newer, "has format 4"),
         (segment, None, "is missing"),
     ]
     copy = tmp_path / "copy"

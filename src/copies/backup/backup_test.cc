@@ -88,7 +88,7 @@ TEST_CASE("a manifest is read as it was written, and not with any bit flipped") 
 }
 
 TEST_CASE("a manifest with a right checksum is still checked") {
-    CHECK(rejection_of("\"dlog_backup\": 2", "\"dlog_backup\": 3").starts_with("has format 3"));
+    CHECK(rejection_of("\"dlog_backup\": 2", "\"dlog_backup\": 4").starts_with("has format 4"));
     CHECK(rejection_of("\"snapshot\"", "\"other\"").contains("\"snapshot\""));
     CHECK(rejection_of("\"first\":6", "\"first\":7").contains("\"first\""));
     CHECK(rejection_of("\"end\":9,\"latest\"", "\"end\":8,\"latest\"").contains("commit_index"));

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "backup/history.h"
 #include "backup/source.h"
 #include "base/hybrid_conversions.h"
 #include "base/text.h"
@@ -45,6 +46,7 @@ Result<void> merge(Manifest& into, Manifest other) {
     // Group offsets are committed in list order and later commits overwrite earlier ones, so the
     // first backup's offsets go last.
     into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
+    into.invisible_ids.merge(other.invisible_ids);
     into.unselected.merge(other.unselected);
     into.incomplete.merge(other.incomplete);
     if (into.snapshot_time == HybridTime{} || other.snapshot_time == HybridTime{}) {
@@ -71,20 +73,36 @@ Timestamp covered_time(const Manifest& manifest) {
     return has_snapshot ? timestamp_of(manifest.snapshot_time) : manifest.started_at;
 }
 
+/// Reads a manifest, with the definitions of the time that `options` names.
+Task<Result<Chosen>> read_as_of(Destination at, Listed listed, const RestoreOptions* options) {
+    DLOG_CO_TRY_ASSIGN(Manifest manifest, co_await read_manifest(at, listed));
+    Chosen chosen{.ids = {listed.id}, .manifest = std::move(manifest)};
+    auto inexact = select_versions(chosen.manifest, options->time, options->uses_record_time);
+    for (const std::string& name : options->selection.among(std::move(inexact))) {
+        chosen.shortfalls.push_back("the definition that " + printable(name) +
+                                    " had at that time had expired before the backup, so a later "
+                                    "one applies; --backup ID selects an earlier backup");
+    }
+    co_return chosen;
+}
+
 Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
-                                std::vector<std::string> ids, bool has_time) {
+                                const RestoreOptions* options) {
+    const std::vector<std::string>& ids = options->backups;
     Chosen chosen;
     for (const std::string& id : ids) {
         DLOG_CO_TRY_ASSIGN(const Listed listed, find_backup(all, id));
-        DLOG_CO_TRY_ASSIGN(Manifest manifest, co_await read_manifest(at, listed));
+        DLOG_CO_TRY_ASSIGN(Chosen one, co_await read_as_of(at, listed, options));
+        chosen.shortfalls.insert(chosen.shortfalls.end(), one.shortfalls.begin(),
+                                 one.shortfalls.end());
         if (chosen.ids.empty()) {
-            chosen.manifest = std::move(manifest);
+            chosen.manifest = std::move(one.manifest);
         } else {
-            DLOG_CO_TRY(merge(chosen.manifest, std::move(manifest)));
+            DLOG_CO_TRY(merge(chosen.manifest, std::move(one.manifest)));
         }
         chosen.ids.push_back(listed.id);
     }
-    if (ids.size() > 1 && !has_time) {
+    if (ids.size() > 1 && !options->time) {
         at.observer.noted(
             "the backups are of different times, so a transaction may be restored in "
             "only some partitions; --to " +
@@ -110,13 +128,13 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
     std::optional<Error> first_rejection;
     std::optional<Chosen> narrower;
     for (const Listed& listed : all) {
-        auto manifest = co_await read_manifest(at, listed);
+        auto read = co_await read_as_of(at, listed, options);
         // Do not silently fall back to an older backup if this one is unreadable.
-        if (!manifest) {
-            if (manifest.error().hint.empty())
-                manifest.error().hint = "--backup ID selects another backup";
-            co_return unexpected(manifest.error());
+        if (!read) {
+            if (read.error().hint.empty()) read.error().hint = "--backup ID selects another backup";
+            co_return unexpected(read.error());
         }
+        const Manifest* const manifest = &read->manifest;
         if (!manifest->cluster_id.starts_with(options->cluster)) continue;
         const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
         if (!names) {
@@ -128,7 +146,7 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
             if (!first_rejection) first_rejection = names.error();
             continue;
         }
-        Chosen chosen{.ids = {listed.id}, .manifest = *std::move(manifest)};
+        Chosen chosen = *std::move(read);
         const bool is_of_cluster = chosen.manifest.scope.starts_with("cluster");
         if (!options->selection.is_all() || is_of_cluster) co_return chosen;
         if (!narrower) narrower = std::move(chosen);
@@ -148,8 +166,9 @@ Task<Result<void>> check_one_cluster(Destination at, std::vector<Listed> all,
                                      const RestoreOptions* options) {
     std::map<std::string, std::string> newest;
     for (const Listed& listed : all) {
-        const auto manifest = co_await read_manifest(at, listed);
-        if (!manifest || !manifest->cluster_id.starts_with(options->cluster)) continue;
+        const auto read = co_await read_as_of(at, listed, options);
+        if (!read || !read->manifest.cluster_id.starts_with(options->cluster)) continue;
+        const Manifest* const manifest = &read->manifest;
         if (!options->selection.choose(topic_names(*manifest), "")) continue;
         const std::size_t count = manifest->topics.size();
         newest[manifest->cluster_id] =
@@ -165,11 +184,18 @@ Task<Result<void>> check_one_cluster(Destination at, std::vector<Listed> all,
 
 /// Describes a change to a topic between two backups that a point-in-time restore cannot undo.
 /// Returns an empty string if there is none.
-std::string change_between(const SavedTopic& before, const SavedTopic* after) {
+std::string change_between(const SavedTopic& before, const Manifest& later) {
+    const TopicId id = before.definition.id;
+    if (later.invisible_ids.contains(id)) return {};
+    const auto versioned = std::ranges::find_if(later.topics, [id](const SavedTopic& one) {
+        return one.definition.catalog && one.definition.id == id;
+    });
+    const bool has_history = versioned != later.topics.end();
+    const SavedTopic* const after = has_history ? &*versioned : later.find(before.definition.name);
     if (after == nullptr) return "was deleted";
     if (after->definition.id != before.definition.id) return "was deleted and recreated";
-    if (transfer::setting_of(after->definition, "schema") !=
-        transfer::setting_of(before.definition, "schema")) {
+    if (!has_history && transfer::setting_of(after->definition, "schema") !=
+                            transfer::setting_of(before.definition, "schema")) {
         return "changed its schema";
     }
     // In a topic with limited retention, the start offset advances routinely.
@@ -179,23 +205,25 @@ std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     for (std::size_t i = 0; i < std::min(before.partitions.size(), after->partitions.size()); ++i) {
         const SavedPartition& old = before.partitions[i];
         const SavedPartition& now = after->partitions[i];
-        if (keeps_all && now.number == old.number && now.start > old.start) return "lost records";
+        const Offset start = std::max(old.start, after->definition.truncated_end(old.number));
+        if (keeps_all && now.number == old.number && now.start > start) return "lost records";
     }
     return {};
 }
 
-/// Reports a DROP, TRUNCATE or ALTER since the last backup before the target time. Users often
-/// restore to just before such a change, but the first backup after that time already includes it.
+/// Reports the changes since the last backup before the target time of which the chosen backup has
+/// no history. Users often restore to just before such a change.
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
                         const RestoreOptions* options, std::vector<std::string>* shortfalls) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
     for (int i = 0; i < kCandidateBackupsMax && listed != all.begin(); ++i) {
         --listed;
-        const auto earlier = co_await read_manifest(at, *listed);
+        auto earlier = co_await read_manifest(at, *listed);
         if (!earlier || earlier->cluster_id != chosen->cluster_id) continue;
         if (earlier->scope != chosen->scope) continue;
+        select_versions(*earlier, std::nullopt, false);
         for (const std::string& name : options->selection.among(topic_names(*earlier))) {
-            const std::string change = change_between(*earlier->find(name), chosen->find(name));
+            const std::string change = change_between(*earlier->find(name), *chosen);
             if (change.empty()) continue;
             shortfalls->push_back(name + ' ' + change + " since backup " + earlier->id +
                                   ", and the restore does not undo that; `--backup " + earlier->id +
@@ -216,9 +244,8 @@ std::vector<std::string> topic_names(const Manifest& manifest) {
 Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options) {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await list_finished(at));
     if (options->backups.empty()) DLOG_CO_TRY(co_await check_one_cluster(at, all, options));
-    auto read = options->backups.empty()
-                    ? read_best(at, all, options)
-                    : read_named(at, all, options->backups, options->time.has_value());
+    auto read =
+        options->backups.empty() ? read_best(at, all, options) : read_named(at, all, options);
     DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await std::move(read));
     if (options->selection.is_all() && chosen.manifest.scope.starts_with("cluster without ")) {
         at.observer.noted("backup " + chosen.manifest.id + " covers the " + chosen.manifest.scope +

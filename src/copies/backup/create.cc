@@ -9,6 +9,7 @@
 
 #include "backup/background.h"
 #include "backup/ending.h"
+#include "backup/history.h"
 #include "backup/incremental.h"
 #include "backup/source.h"
 #include "backup/written_ranges.h"
@@ -38,6 +39,8 @@ constexpr std::size_t kBaseBackupsMax = 32;
 constexpr Duration kHeartbeatInterval = seconds(60);
 /// The pause after a write of the in-progress manifest, as a multiple of the write's duration.
 constexpr std::int64_t kPauseFactor = 10;
+/// A backup starts again if a table is created between its listing of topics and its snapshot.
+constexpr int kListingAttemptsMax = 10;
 constexpr std::string_view kRunAgain = "run the command again; it reuses the saved files";
 constexpr std::string_view kWasDeleted = " was deleted during the backup, and is not saved";
 
@@ -61,6 +64,14 @@ struct Job {
 
 bool is_leaderless(const client::PartitionInfo& partition) {
     return partition.leader.value < 0;
+}
+
+/// Returns false if the topic is deleted, or is hidden from this user.
+Task<bool> is_reachable(client::Cluster* cluster, std::string address) {
+    cluster->forget_topic(address);
+    const auto shape = co_await cluster->shape_of(address, cluster->default_deadline());
+    co_return shape || (shape.error().code != protocol::ErrorCode::kUnknownTopicOrPartition &&
+                        shape.error().code != protocol::ErrorCode::kTopicAuthorizationFailed);
 }
 
 bool has_transactional_batches(const SavedTopic& topic) {
@@ -91,13 +102,19 @@ class Creator {
           saving_{.at = at, .cluster = cluster, .limits = options_.limits},
           manifest_(saving_.manifest) {}
 
+    /// Returns false if the snapshot has a selected table that the backup lacks. Writes nothing.
+    Task<Result<bool>> take_snapshot();
     Task<Result<Created>> run();
 
   private:
     using Step = Task<Result<void>> (Creator::*)(Job*);
 
     Task<Result<std::vector<TopicDefinition>>> read_topics();
-    Task<Result<void>> choose_partitions(std::vector<TopicDefinition> topics);
+    Task<Result<std::vector<SavedTopic>>> add_histories(std::vector<TopicDefinition> definitions);
+    Task<Result<void>> choose_partitions(std::vector<SavedTopic> topics);
+    Task<Result<bool>> read_final_catalog();
+    Task<Result<void>> find_stored_start(Job* job);
+    void apply_final_catalog();
     Task<Result<void>> find_earlier();
     void take_earlier(Manifest earlier, bool is_finished);
     Task<Result<void>> find_ends();
@@ -126,6 +143,10 @@ class Creator {
     Saving saving_;
     Manifest& manifest_;
     std::vector<Job> jobs_;
+    bool has_catalog_ = false;
+    /// The definitions as of the snapshot. Until the records are saved, the manifest has earlier
+    /// ones, whose names identify the topics here.
+    std::optional<transfer::Catalog> final_catalog_;
     FileSizes sizes_;
     /// The ids of the base backups, whose files this backup reuses.
     std::set<std::string> bases_;
@@ -136,23 +157,31 @@ class Creator {
     port::StopSignal stopping_;
 };
 
-Task<Result<Created>> Creator::run() {
+Task<Result<bool>> Creator::take_snapshot() {
     manifest_.started_at = at_.ports.clock.wall_now();
     manifest_.id = make_id(manifest_.started_at, at_.ports.entropy.next());
     manifest_.scope = scope_of(options_);
     manifest_.is_full = options_.is_full;
-    DLOG_CO_TRY_ASSIGN(std::vector<TopicDefinition> topics, co_await read_topics());
+    DLOG_CO_TRY_ASSIGN(std::vector<TopicDefinition> definitions, co_await read_topics());
+    DLOG_CO_TRY_ASSIGN(std::vector<SavedTopic> topics,
+                       co_await add_histories(std::move(definitions)));
     DLOG_CO_TRY(co_await choose_partitions(std::move(topics)));
     // Read the earlier backups first, so that none of them extends past the end offsets that are
     // read next.
     DLOG_CO_TRY(co_await find_earlier());
     DLOG_CO_TRY(co_await find_ends());
+    co_return co_await read_final_catalog();
+}
+
+Task<Result<Created>> Creator::run() {
+    DLOG_CO_TRY(co_await attempt_all(&Creator::find_stored_start));
     DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
     DLOG_CO_TRY(co_await attempt_all(&Creator::choose_base));
     DLOG_CO_TRY(co_await announce());
     DLOG_CO_TRY(co_await save_records());
     DLOG_CO_TRY(remove_failed());
     report_compacted();
+    apply_final_catalog();
     DLOG_CO_TRY(co_await finish());
     co_return Created{.manifest = std::move(manifest_),
                       .written_bytes = saving_.written_bytes,
@@ -199,17 +228,114 @@ Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
     co_return topics;
 }
 
-Task<Result<void>> Creator::choose_partitions(std::vector<TopicDefinition> topics) {
+/// Also adds the topics that were dropped or renamed, for point-in-time recovery.
+Task<Result<std::vector<SavedTopic>>> Creator::add_histories(
+    std::vector<TopicDefinition> definitions) {
+    DLOG_CO_TRY_ASSIGN(has_catalog_,
+                       co_await transfer::has_catalog(cluster_, cluster_.default_deadline()));
+    client::Result<transfer::Catalog> catalog;
+    if (has_catalog_) {
+        catalog = co_await transfer::read_catalog(cluster_, {.wants_history = true},
+                                                  cluster_.default_deadline());
+    }
+    // The records of a cluster without a controller are still worth saving.
+    if (!catalog) {
+        shortfalls_.push_back("dropped topics and earlier definitions are not saved: " +
+                              catalog.error().text());
+        has_catalog_ = false;
+        catalog.emplace();
+    }
+    std::vector<SavedTopic> topics;
+    std::set<TopicId> chosen;
+    for (TopicDefinition& definition : definitions) {
+        const transfer::TopicHistory* const history = catalog->find(definition.id);
+        chosen.insert(definition.id);
+        if (history != nullptr) {
+            topics.push_back(saved_topic_of(*history));
+        } else if (has_catalog_) {
+            at_.observer.noted(definition.name + std::string(kWasDeleted));
+        } else {
+            topics.push_back({.definition = std::move(definition)});
+        }
+    }
+    for (const auto* const history : further_topics(*catalog, options_.selection, chosen)) {
+        topics.push_back(saved_topic_of(*history));
+    }
+    co_return topics;
+}
+
+Task<Result<bool>> Creator::read_final_catalog() {
+    if (!has_catalog_ || manifest_.snapshot_time == HybridTime{}) co_return true;
+    const transfer::CatalogQuery query{.time = manifest_.snapshot_time, .wants_history = true};
+    DLOG_CO_TRY_ASSIGN(final_catalog_, co_await transfer::read_catalog(
+                                           cluster_, query, cluster_.default_deadline()));
+    // A backup of one node is never a complete state.
+    if (options_.node) co_return true;
+    std::set<TopicId> chosen;
+    for (const SavedTopic& topic : manifest_.topics) chosen.insert(topic.definition.id);
+    bool is_complete = true;
+    for (const auto* const history : further_topics(*final_catalog_, options_.selection, chosen)) {
+        const TopicDefinition& last = history->versions.back();
+        if (!last.is_table() || !last.catalog->is_visible) continue;
+        is_complete = false;
+        manifest_.incomplete.insert(last.name);
+        shortfalls_.push_back(last.name +
+                              " was created while the backup started, and is not saved");
+    }
+    co_return is_complete;
+}
+
+/// Extends the range to the records that TRUNCATE has removed, as far as they are still stored.
+Task<Result<void>> Creator::find_stored_start(Job* job) {
+    const auto* const history = final_catalog_ ? final_catalog_->find(job->topic->id) : nullptr;
+    if (history == nullptr || !job->range.cut) co_return {};
+    const std::int32_t number = job->saved->number;
+    const Offset oldest = history->versions.front().truncated_end(number);
+    if (oldest == history->versions.back().truncated_end(number)) co_return {};
+    DLOG_CO_TRY_ASSIGN(const IndexPage found,
+                       co_await read_index_page(cluster_, job->topic, number, job->range.end));
+    job->range.start = std::min(job->range.start, std::max(oldest, found.stored_start));
+    co_return {};
+}
+
+void Creator::apply_final_catalog() {
+    if (!final_catalog_) return;
+    std::set<std::string> renamed;
+    for (SavedTopic& topic : std::exchange(manifest_.topics, {})) {
+        const transfer::TopicHistory* const history = final_catalog_->find(topic.definition.id);
+        if (history == nullptr) {
+            at_.observer.noted(topic.definition.name + std::string(kWasDeleted));
+            continue;
+        }
+        SavedTopic& final = manifest_.topics.emplace_back(saved_topic_of(*history));
+        final.partitions = std::move(topic.partitions);
+        // Partitions that were added since the listing are not saved.
+        final.definition.partition_count = topic.definition.partition_count;
+        for (TopicDefinition& version : final.history.versions)
+            version.partition_count = topic.definition.partition_count;
+        if (final.definition.name != topic.definition.name) renamed.insert(topic.definition.name);
+    }
+    forget_group_offsets(manifest_, renamed);
+}
+
+Task<Result<void>> Creator::choose_partitions(std::vector<SavedTopic> topics) {
     DLOG_CO_TRY_ASSIGN(manifest_.cluster_id,
                        co_await transfer::read_cluster_id(cluster_, cluster_.default_deadline()));
-    for (TopicDefinition& definition : topics) {
-        auto found = co_await cluster_.shape_of(definition.name, cluster_.default_deadline());
+    for (SavedTopic& topic : topics) {
+        const TopicDefinition& definition = topic.definition;
+        // Only a backup of one node needs the replicas.
+        if (has_catalog_ && !options_.node) {
+            for (std::int32_t i = 0; i < definition.partition_count; ++i)
+                topic.partitions.push_back({.number = i});
+            manifest_.topics.push_back(std::move(topic));
+            continue;
+        }
+        auto found = co_await cluster_.shape_of(definition.address(), cluster_.default_deadline());
         if (!found && found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) {
             at_.observer.noted(definition.name + std::string(kWasDeleted));
             continue;
         }
         DLOG_CO_TRY_ASSIGN(const auto shape, std::move(found));
-        SavedTopic topic{.definition = std::move(definition)};
         for (std::int32_t i = 0; i < topic.definition.partition_count; ++i) {
             const auto index = static_cast<std::size_t>(i);
             const bool is_chosen =
@@ -252,10 +378,15 @@ Task<Result<void>> Creator::find_earlier() {
 
 void Creator::take_earlier(Manifest earlier, bool is_finished) {
     std::map<std::string_view, SavedTopic*> topics;
-    for (SavedTopic& topic : earlier.topics) topics[topic.definition.name] = &topic;
+    std::map<TopicId, std::string_view> names;
+    for (SavedTopic& topic : earlier.topics) {
+        topics[topic.definition.name] = &topic;
+        if (has_catalog_) names[topic.definition.id] = topic.definition.name;
+    }
     const bool is_usable = !options_.is_full || (earlier.is_full && !is_finished);
     for (Job& job : jobs_) {
-        const auto topic = topics.find(job.topic->name);
+        const auto name = names.find(job.topic->id);
+        const auto topic = topics.find(name != names.end() ? name->second : job.topic->name);
         if (job.has_finished_one || topic == topics.end()) continue;
         if (topic->second->definition.id != job.topic->id) {
             // Several clusters may share a destination, and have topics of the same name.
@@ -275,7 +406,9 @@ void Creator::take_earlier(Manifest earlier, bool is_finished) {
 
 Task<Result<void>> Creator::find_ends() {
     std::vector<std::string> names;
-    for (const SavedTopic& topic : manifest_.topics) names.push_back(topic.definition.name);
+    for (const SavedTopic& topic : manifest_.topics) {
+        if (!transfer::is_address(topic.definition.name)) names.push_back(topic.definition.name);
+    }
     // Read the group offsets before the end offsets. After a restore a group may then reprocess
     // records, but it never skips a record whose output is missing from the backup.
     auto groups = co_await transfer::read_group_offsets(cluster_, std::move(names),
@@ -327,7 +460,8 @@ Task<Result<void>> Creator::find_ranges() {
 
 Task<Result<void>> Creator::probe_topic(const SavedTopic* topic, std::set<std::string>* failing) {
     const std::string& name = topic->definition.name;
-    const auto shape = co_await cluster_.shape_of(name, cluster_.default_deadline());
+    const auto shape =
+        co_await cluster_.shape_of(topic->definition.address(), cluster_.default_deadline());
     // Do not wait for a leader election here: the preceding request for all partitions already
     // waited.
     bool is_readable = shape && std::ranges::none_of((*shape)->partitions, is_leaderless);
@@ -340,7 +474,7 @@ Task<Result<void>> Creator::probe_topic(const SavedTopic* topic, std::set<std::s
 }
 
 Task<Result<void>> Creator::find_own_range(Job* job) {
-    const std::string& name = job->topic->name;
+    const std::string name = job->topic->address();
     DLOG_CO_TRY_ASSIGN(const auto shape,
                        co_await cluster_.shape_of(name, cluster_.default_deadline()));
     const auto index = static_cast<std::size_t>(job->saved->number);
@@ -442,7 +576,7 @@ Task<Result<void>> Creator::choose_base(Job* job) {
         if (!kept.segments.empty()) {
             DLOG_CO_TRY_ASSIGN(
                 const bool is_same,
-                co_await has_batch(cluster_, job->topic->name, number,
+                co_await has_batch(cluster_, job->topic->address(), number,
                                    kept.segments.back().contents.last, compacts, job->topic->id));
             if (!is_same) continue;
         }
@@ -515,8 +649,8 @@ Task<Result<void>> Creator::keep_progress() {
     co_return {};
 }
 
-/// Updates `deleted_`. A recreated topic is omitted even if it was read without an error: fetches
-/// identify topics by name, so they may have returned records of the new topic.
+/// Updates `deleted_`. A recreated topic is omitted even if it was read without an error: without
+/// a catalog, fetches identify topics by name, so they may have returned records of the new topic.
 Task<Result<void>> Creator::check_topics() {
     DLOG_CO_TRY_ASSIGN(const auto all, co_await cluster_.all_topics(cluster_.default_deadline()));
     std::map<std::string_view, TopicId> ids;
@@ -524,6 +658,11 @@ Task<Result<void>> Creator::check_topics() {
     for (const SavedTopic& topic : manifest_.topics) {
         const std::string& name = topic.definition.name;
         const auto found = ids.find(name);
+        const bool is_listed = found != ids.end() && found->second == topic.definition.id;
+        if (has_catalog_ && !is_listed && !deleted_.contains(name)) {
+            if (co_await is_reachable(&cluster_, topic.definition.address())) continue;
+            deleted_.insert(name);
+        }
         if (found != ids.end() && found->second != topic.definition.id) {
             deleted_.insert(name);
             manifest_.incomplete.insert(name);
@@ -567,8 +706,8 @@ Task<Result<void>> Creator::save_keyring(const TopicDefinition* topic) {
         at_.observer.noted(topic->name + " cannot be restored without its keyring, a secret");
         co_return {};
     }
-    auto keyring =
-        co_await transfer::export_keyring(cluster_, topic->name, "", cluster_.default_deadline());
+    auto keyring = co_await transfer::export_keyring(cluster_, topic->address(), "",
+                                                     cluster_.default_deadline());
     if (!keyring) {
         leave_out(topic->name,
                   Error("cannot read its keyring: " + keyring.error().text(),
@@ -604,8 +743,11 @@ Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOpt
     // With any other client id, the broker would return the values of encrypted topics as
     // plaintext.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
-    Creator creator(at, cluster, std::move(options));
-    co_return co_await creator.run();
+    for (int attempt = 1;; ++attempt) {
+        Creator creator(at, cluster, options);
+        DLOG_CO_TRY_ASSIGN(const bool is_complete, co_await creator.take_snapshot());
+        if (is_complete || attempt == kListingAttemptsMax) co_return co_await creator.run();
+    }
 }
 
 }  // namespace dlog::backup

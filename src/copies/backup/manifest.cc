@@ -101,6 +101,8 @@ std::string partition_json(const SavedPartition& partition) {
 
 std::string topic_json(const SavedTopic& topic) {
     return json_object({{"definition", transfer::definition_json(topic.definition)},
+                        {"created_at", number(topic.history.created_at)},
+                        {"history", lines(topic.history.versions, 4, transfer::definition_json)},
                         {"partitions", lines(topic.partitions, 4, partition_json)}});
 }
 
@@ -114,6 +116,12 @@ std::string offset_json(const client::CommittedOffset& offset) {
 std::string group_json(const transfer::GroupOffsets& group) {
     return json_object(
         {{"group", json_string(group.group)}, {"offsets", lines(group.offsets, 4, offset_json)}});
+}
+
+std::int64_t format_version_of(const Manifest& manifest) {
+    const auto has_history = [](const SavedTopic& one) { return !one.history.versions.empty(); };
+    if (std::ranges::any_of(manifest.topics, has_history)) return kFormatVersion;
+    return manifest.snapshot_time == HybridTime{} ? 1 : 2;
 }
 
 }  // namespace
@@ -185,8 +193,7 @@ std::string with_checksum(std::string_view body) {
 
 std::string manifest_text(const Manifest& manifest) {
     const std::pair<std::string_view, std::string> members[] = {
-        {"dlog_backup",
-         std::to_string(manifest.snapshot_time == HybridTime{} ? 1 : kFormatVersion)},
+        {"dlog_backup", std::to_string(format_version_of(manifest))},
         {"id", json_string(manifest.id)},
         {"started_at", json_string(utc_text(manifest.started_at))},
         {"written_at", json_string(utc_text(manifest.written_at))},

@@ -16,15 +16,16 @@
 #include "proof/blake3.h"
 #include "record/batch.h"
 #include "storage/timestamps/cut.h"
+#include "transfer/catalog.h"
 #include "transfer/group_offsets.h"
 #include "transfer/merkle_trees.h"
 #include "transfer/topics.h"
 
 namespace dlog::backup {
 
-/// Version 2 adds the snapshot, which an older reader must not ignore. A backup without one keeps
-/// version 1, so that a cluster can still be downgraded.
-inline constexpr std::int64_t kFormatVersion = 2;
+/// Version 2 adds the snapshot and version 3 the histories, which an older reader must not ignore.
+/// A backup gets the lowest version that can express it, so that a cluster can still be downgraded.
+inline constexpr std::int64_t kFormatVersion = 3;
 inline constexpr std::size_t kManifestBytesMax = std::size_t{256} << 20;
 /// Every file in a manifest is under this directory, in the subdirectory of the backup that wrote
 /// it.
@@ -135,6 +136,8 @@ struct SavedTopic {
     /// Sorted by partition number. A single-node backup omits the partitions that the node does not
     /// host.
     std::vector<SavedPartition> partitions = {};
+    /// The definitions up to the snapshot (history.h).
+    transfer::TopicHistory history = {};
     bool operator==(const SavedTopic&) const = default;
 };
 
@@ -165,6 +168,8 @@ struct Manifest {
     /// lack records, because they were compacted during the backup.
     /// Contains `kGroupOffsetsTopic` if the group offsets could not be read.
     std::set<std::string> incomplete = {};
+    /// The saved topics that `select_versions` has removed. Not stored.
+    std::set<TopicId> invisible_ids = {};
 
     [[nodiscard]] std::vector<const File*> files() const;
     [[nodiscard]] const SavedTopic* find(std::string_view topic) const;

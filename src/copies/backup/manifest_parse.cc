@@ -109,6 +109,7 @@ class Reader {
     Cut cut(const json& value, Offset end);
     std::vector<IndexFile> index(const json& partition, Offset end);
     SavedPartition partition(const json& value, std::int32_t least);
+    transfer::TopicHistory history(const json& topic, const transfer::TopicDefinition& last);
     SavedTopic topic(const json& value);
     transfer::GroupOffsets group(const json& value);
 
@@ -216,10 +217,24 @@ SavedPartition Reader::partition(const json& value, std::int32_t least) {
     return read;
 }
 
+transfer::TopicHistory Reader::history(const json& topic, const transfer::TopicDefinition& last) {
+    transfer::TopicHistory read{.created_at = hybrid_time(topic, "created_at")};
+    for (const json& value : array(topic, "history")) {
+        auto version = transfer::parse_definition(value.dump());
+        const bool is_valid = version && version->catalog && version->id == last.id &&
+                              version->partition_count == last.partition_count &&
+                              transfer::is_copied(version->name);
+        if (!require(is_valid, "history")) break;
+        read.versions.push_back(*std::move(version));
+    }
+    return read;
+}
+
 SavedTopic Reader::topic(const json& value) {
     auto definition = transfer::parse_definition(member(value, "definition").dump());
     if (!require(definition.has_value(), "definition")) return {};
     SavedTopic read{.definition = *std::move(definition)};
+    if (has_value(value, "history")) read.history = history(value, read.definition);
     std::int32_t least = 0;
     for (const json& one : array(value, "partitions")) {
         read.partitions.push_back(partition(one, least));

@@ -162,7 +162,10 @@ Task<Result<Restored>> Restorer::run() {
                             .partition_count = plan.copy.definition.partition_count,
                             .was_there = plan.stage == Stage::kFinished};
         for (std::size_t i = 0; i < plan.endings.size(); ++i) {
-            topic.offset_count += plan.endings[i].end.since(plan.saved->partitions[i].start);
+            const SavedPartition& saved = plan.saved->partitions[i];
+            const Offset end = plan.endings[i].end;
+            const Offset truncated_end = plan.saved->definition.truncated_end(saved.number);
+            topic.offset_count += end.since(std::max(saved.start, std::min(truncated_end, end)));
         }
         restored_.topics.push_back(std::move(topic));
     }
@@ -172,6 +175,10 @@ Task<Result<Restored>> Restorer::run() {
 
 Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
     Plan plan{.saved = &saved, .copy = {.definition = saved.definition}};
+    // A copy under another name may coexist with its original, and so is a new log.
+    if (plan.copy.definition.catalog && name != saved.definition.name) {
+        plan.copy.definition.catalog->first_name = name;
+    }
     plan.copy.definition.name = std::move(name);
     for (const auto& [key, value] : options_.settings) {
         plan.copy.definition.settings[key] = value;

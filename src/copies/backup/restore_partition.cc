@@ -55,9 +55,9 @@ class PartitionRestorer {
             DLOG_CO_TRY(co_await transfer::complete_tree(
                 cluster_, {copy_.definition.name, saved_.number}, copy_.source, pieces));
         }
-        if (start_ < saved_.start) {
-            DLOG_CO_TRY(co_await send({.to = position_, .start = saved_.start}));
-        }
+        const Offset truncated_end = copy_.definition.truncated_end(saved_.number);
+        const Offset start = std::max(saved_.start, std::min(truncated_end, position_));
+        if (start_ < start) DLOG_CO_TRY(co_await send({.to = position_, .start = start}));
         co_return {};
     }
 

@@ -113,8 +113,9 @@ Task<Result<void>> PartitionSaver::run(std::optional<Cut> cut) {
 Task<Result<void>> PartitionSaver::copy() {
     while (saved_.end < end_ && !saving_.has_failed) {
         position_ = saved_.end;
-        client::Fetcher fetcher(cluster_, fetcher_config(saving_.limits.fetch_bytes));
-        fetcher.assign(topic_.name, saved_.number, position_);
+        client::Fetcher fetcher(cluster_,
+                                fetcher_config(saving_.limits.fetch_bytes, topic_.address()));
+        fetcher.assign(topic_.address(), saved_.number, position_);
         const auto fetched = co_await fetch_all(&fetcher);
         co_await fetcher.close();
         // Keep the batches fetched before a failure for the next attempt.
@@ -135,7 +136,7 @@ Task<Result<void>> PartitionSaver::copy() {
 Task<Result<void>> PartitionSaver::fetch_all(client::Fetcher* fetcher) {
     while (position_ < end_ && !saving_.has_failed) {
         DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
-                           co_await fetch_next(cluster_, *fetcher, topic_.name, topic_.id));
+                           co_await fetch_next(cluster_, *fetcher, topic_.address(), topic_.id));
         DLOG_CO_TRY_ASSIGN(const std::vector<Buffer> blocks, clip(fetched));
         for (const Buffer& block : blocks) {
             auto appended = co_await append(block);
@@ -248,8 +249,8 @@ Task<Result<void>> PartitionSaver::commit(std::unique_ptr<OpenSegment> open) {
 
 Task<Result<LeafFile>> PartitionSaver::save_leaves(transfer::Gaps* gaps) {
     DLOG_CO_TRY_ASSIGN(const transfer::Piece piece,
-                       co_await transfer::read_leaves(cluster_, {topic_.name, saved_.number}, gaps,
-                                                      cluster_.default_deadline()));
+                       co_await transfer::read_leaves(cluster_, {topic_.address(), saved_.number},
+                                                      gaps, cluster_.default_deadline()));
     DLOG_CO_TRY_ASSIGN(File file,
                        co_await write_small(at_, name_of(piece.first, ".leaves"), piece.bytes));
     saving_.count_written(file);
@@ -265,9 +266,9 @@ Task<Result<void>> PartitionSaver::save_tree() {
         saved_.early_leaves.push_back(std::move(leaves));
     }
     if (end_ == Offset{0}) co_return {};
-    DLOG_CO_TRY_ASSIGN(saved_.tree,
-                       co_await transfer::read_signed_tree(cluster_, {topic_.name, saved_.number},
-                                                           end_, cluster_.default_deadline()));
+    DLOG_CO_TRY_ASSIGN(saved_.tree, co_await transfer::read_signed_tree(
+                                        cluster_, {topic_.address(), saved_.number}, end_,
+                                        cluster_.default_deadline()));
     co_return {};
 }
 
@@ -276,7 +277,7 @@ Task<Result<void>> PartitionSaver::save_tree() {
 Task<Result<void>> PartitionSaver::follow_start() {
     DLOG_CO_TRY_ASSIGN(
         const auto starts,
-        co_await client::list_offsets(cluster_, topic_.name, std::vector(1, saved_.number),
+        co_await client::list_offsets(cluster_, topic_.address(), std::vector(1, saved_.number),
                                       client::kEarliestOffset, cluster_.default_deadline()));
     if (starts.empty() || starts.front().offset <= position_) {
         co_return failed(place_ + " has lost the records from offset " +

@@ -77,7 +77,8 @@ Task<client::Result<IndexPage>> request_index_page(client::Cluster& cluster,
     }
     co_return IndexPage{.page = *std::move(page),
                         .high_watermark = Offset(response->high_watermark),
-                        .compacted_end = Offset(response->compacted_end)};
+                        .compacted_end = Offset(response->compacted_end),
+                        .stored_start = Offset(response->stored_start)};
 }
 
 Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, client::Fetcher& fetcher,
@@ -102,16 +103,17 @@ Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<Sav
                                                                      cluster.default_deadline()));
     if (cuts.snapshot.time > HybridTime{}) {
         for (const SavedTopic& topic : *topics) {
-            sizes[topic.definition.name] = topic.partitions.back().number + 1;
+            sizes[topic.definition.address()] = topic.partitions.back().number + 1;
         }
         DLOG_CO_TRY_ASSIGN(cuts, co_await client::list_cuts(cluster, sizes, std::nullopt,
                                                             cluster.default_deadline()));
     }
     if (cuts.snapshot.time == HybridTime{}) co_return co_await read_written_ranges(cluster, topics);
     Ranges ranges{.snapshot_time = cuts.snapshot.time};
-    for (const auto& [name, partitions] : cuts.ranges) {
+    for (const SavedTopic& topic : *topics) {
+        const auto& partitions = cuts.ranges.at(topic.definition.address());
         for (std::size_t i = 0; i < partitions.size(); ++i) {
-            ranges.of[name][static_cast<std::int32_t>(i)] =
+            ranges.of[topic.definition.name][static_cast<std::int32_t>(i)] =
                 range_at(ranges.snapshot_time, partitions[i]);
         }
     }
@@ -124,21 +126,22 @@ Task<Result<IndexPage>> read_index_page(client::Cluster& cluster,
                                         std::int32_t partition, Offset from) {
     const Instant deadline = failover_deadline(cluster);
     for (client::Backoff backoff(cluster.config(), cluster.random());;) {
-        DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster.shape_of(topic->name, deadline));
+        DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster.shape_of(topic->address(), deadline));
         if (shape->id != topic->id) co_return failed("topic " + topic->name + " was deleted");
         auto page = co_await request_index_page(cluster, shape, partition, from);
         if (page) co_return *std::move(page);
-        cluster.forget_topic(topic->name);
+        cluster.forget_topic(topic->address());
         if (!page.error().is_retriable() || !co_await cluster.wait(backoff.next(), deadline)) {
             co_return unexpected(page.error());
         }
     }
 }
 
-client::FetcherConfig fetcher_config(std::int32_t bytes_max) {
+client::FetcherConfig fetcher_config(std::int32_t bytes_max, std::string_view topic) {
     return {.wait_max = milliseconds(100),
             .partition_bytes_max = bytes_max,
-            .isolation = client::Isolation::kReadUncommitted,
+            .isolation = transfer::is_address(topic) ? client::Isolation::kReadCut
+                                                     : client::Isolation::kReadUncommitted,
             .keeps_all_batches = true};
 }
 
@@ -161,7 +164,7 @@ Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster, client::Fetch
         const auto shape = co_await cluster.shape_of(topic, deadline);
         const bool is_deleted = shape ? id != TopicId() && (*shape)->id != id
                                       : shape.error().code == ErrorCode::kUnknownTopicOrPartition;
-        if (is_deleted) co_return failed("topic " + topic + " was deleted");
+        if (is_deleted) co_return failed("the topic was deleted");
     }
 }
 
@@ -179,7 +182,7 @@ bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found, boo
 Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic, std::int32_t partition,
                              BatchMark saved, bool is_compacted, TopicId id) {
     // A broker returns the first batch regardless of the size limit (KIP-74).
-    client::Fetcher fetcher(cluster, fetcher_config(1));
+    client::Fetcher fetcher(cluster, fetcher_config(1, topic));
     fetcher.assign(topic, partition, saved.end - 1);
     const auto fetched = co_await fetch_next(cluster, fetcher, topic, id);
     co_await fetcher.close();

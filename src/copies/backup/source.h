@@ -40,6 +40,8 @@ struct IndexPage {
     storage::CommitPage page;
     Offset high_watermark;
     Offset compacted_end;
+    /// The first record that the log still stores, even if TRUNCATE has removed it.
+    Offset stored_start;
 };
 
 /// Reads a page of the partition's commit index. It starts after `from` if entries are lost.
@@ -47,8 +49,10 @@ struct IndexPage {
                                                             const transfer::TopicDefinition* topic,
                                                             std::int32_t partition, Offset from);
 
-/// Configures a fetcher to read every batch as stored, up to the high watermark.
-[[nodiscard]] client::FetcherConfig fetcher_config(std::int32_t bytes_max);
+/// Configures a fetcher to read every batch as stored, up to the high watermark. If `topic` is an
+/// address (transfer/catalog.h), that includes the records that TRUNCATE has removed.
+[[nodiscard]] client::FetcherConfig fetcher_config(std::int32_t bytes_max,
+                                                   std::string_view topic = {});
 
 /// Returns a deadline that survives a leader failure: a request to a node that lost power uses up
 /// one whole timeout, so it allows a second one for the next leader.

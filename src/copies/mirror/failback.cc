@@ -251,7 +251,7 @@ port::Task<Result<std::string>> Rejoin::save(const TopicPair* pair,
 }
 
 port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves) {
-    DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, *selection));
+    DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, *selection, /*follows_ddl=*/false));
     source_cluster_ = found.clusters.source;
     // This first pass is read-only, so running the command with the clusters swapped fences no
     // producer.

@@ -70,6 +70,23 @@ port::Task<Result<void>> check_right_to_view(client::Cluster* target, std::strin
         "--to unix:DATA_DIR/dlog.sock on a target node; --exclude skips it");
 }
 
+/// Returns the definitions in the order of promotion, if the caller may promote all of them.
+port::Task<Result<std::vector<transfer::TopicDefinition>>> read_promoted_topics(
+    client::Cluster* target, std::vector<std::string> topics) {
+    DLOG_CO_TRY_ASSIGN(auto definitions, at_target(co_await transfer::read_definitions(
+                                             *target, topics, target->default_deadline())));
+    if (definitions.size() != topics.size()) {
+        co_return refused(
+            "a mirror topic was deleted or renamed during the failover; run this again");
+    }
+    transfer::sort_by_dependence(definitions);
+    for (const transfer::TopicDefinition& definition : definitions) {
+        if (definition.is_live())
+            DLOG_CO_TRY(co_await check_right_to_view(target, definition.name));
+    }
+    co_return definitions;
+}
+
 std::vector<std::string> names_of(const std::vector<TopicPair>& pairs) {
     std::vector<std::string> names;
     for (const TopicPair& pair : pairs) names.push_back(pair.name);
@@ -155,7 +172,8 @@ port::Task<Result<bool>> Failover::has_all_records(const TopicPair* pair) {
 
 /// Fills `pairs_`. Fails if a topic cannot fail over without data loss.
 port::Task<Result<void>> Failover::choose_topics() {
-    DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, config_.topics));
+    DLOG_CO_TRY_ASSIGN(Survey found,
+                       co_await survey(sites_, config_.topics, config_.uses_snapshots));
     clusters_ = found.clusters;
     pairs_.clear();
     std::vector<std::string> problems = std::move(found.problems);
@@ -322,7 +340,7 @@ port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
 
 /// Adds the committed round, which the failover will complete.
 void add_snapshot(CopyAtRisk& copy, const Side& side, const RoundCommit& cuts) {
-    const TopicCut* const topic = find_cut(cuts, copy.topic);
+    const TopicCut* const topic = find_cut(cuts, side.info->id);
     if (topic == nullptr || topic->partitions.size() > copy.ends.size()) return;
     bool is_beyond = false;
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
@@ -387,24 +405,23 @@ port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& targ
     co_return copies;
 }
 
-port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics,
-                                     bool rolls_forward) {
+port::Task<Result<std::vector<std::string>>> promote_all(Sites& sites,
+                                                         std::vector<std::string> topics,
+                                                         bool rolls_forward) {
     client::Cluster& target = sites.target;
-    DLOG_CO_TRY_ASSIGN(auto definitions, at_target(co_await transfer::read_definitions(
-                                             target, topics, target.default_deadline())));
-    if (definitions.size() != topics.size())
-        co_return refused("a mirror topic was deleted during the failover");
-    transfer::sort_by_dependence(definitions);
-    for (const transfer::TopicDefinition& definition : definitions) {
-        if (definition.is_live())
-            DLOG_CO_TRY(co_await check_right_to_view(&target, definition.name));
+    std::vector<transfer::TopicDefinition> definitions;
+    for (;;) {
+        DLOG_CO_TRY_ASSIGN(definitions, co_await read_promoted_topics(&target, topics));
+        if (!rolls_forward) break;
+        DLOG_CO_TRY_ASSIGN(auto new_names, co_await roll_forward(sites, definitions));
+        if (!new_names) break;
+        topics = *std::move(new_names);
     }
     DLOG_CO_TRY_ASSIGN(SiteTopics site, at_target(co_await list_site(target, Selection())));
     std::set<std::string> sources;
     for (const std::string& name : topics) {
         if (const auto origin = site.topics[name].origin()) sources.insert(origin->cluster);
     }
-    if (rolls_forward) DLOG_CO_TRY(co_await roll_forward(sites, definitions));
     std::vector<port::Task<Result<void>>> tasks;
     for (const transfer::TopicDefinition& definition : definitions) {
         if (!definition.is_live()) tasks.push_back(promote(&sites, definition.name));
@@ -417,7 +434,7 @@ port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topi
         const auto deleted = co_await delete_unused_journals(target, source);
         if (!deleted) sites.say("an unused journal was not deleted: " + deleted.error().text());
     }
-    co_return Result<void>();
+    co_return topics;
 }
 
 }  // namespace dlog::mirror

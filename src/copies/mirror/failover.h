@@ -48,7 +48,8 @@ struct CopyAtRisk {
 
 /// Promotes the mirror topics, with the inputs of live views first. If it `rolls_forward`, it first
 /// brings the tables to a snapshot (roll_forward.h). Safe to retry.
-[[nodiscard]] port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics,
-                                                   bool rolls_forward);
+/// Returns the promoted topics, which differ from `topics` if the last round has DDL.
+[[nodiscard]] port::Task<Result<std::vector<std::string>>> promote_all(
+    Sites& sites, std::vector<std::string> topics, bool rolls_forward);
 
 }  // namespace dlog::mirror

@@ -1,5 +1,6 @@
 #include "mirror/journal.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "record/builder.h"
+#include "transfer/catalog.h"
 #include "transfer/results.h"
 #include "transfer/topics.h"
 
@@ -152,22 +154,31 @@ port::Task<Result<bool>> Journal::load_round_at(Offset offset) {
 /// A topic that is being promoted stays, because it needs the committed round most of all.
 port::Task<Result<void>> Journal::drop_former_mirror_topics() {
     sources_.clear();
-    if (last_round_.topics.empty()) co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(reader_.cluster(), Selection()));
-    for (const TopicCut& topic : last_round_.topics) {
-        if (const auto found = site.refused.find(topic.name); found != site.refused.end()) {
-            found->second.detail = "the settings of " + topic.name;
-            co_return unexpected(found->second);
-        }
-        const Side& side = site.topics[topic.name];
-        std::optional<Origin> origin = side.origin();
-        if (!origin || side.info->id != topic.target_id) continue;
-        origin->is_being_promoted = false;
-        if (*origin != Origin::of(source_cluster_, topic.source_id)) continue;
-        sources_[topic.name] = side.mirror_source;
+    if (last_round_.topics.empty() && last_round_.changes.empty()) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const SiteTopics site, co_await list_target(reader_.cluster(), Selection()));
+    std::map<TopicId, TopicId> source_ids;
+    for (const TopicCut& one : last_round_.topics) source_ids[one.target_id] = one.source_id;
+    for (const DefinitionChange& one : last_round_.changes)
+        source_ids[one.target_id] = one.source_id;
+    for (const auto& [id, name] : site.refused_names) {
+        if (!source_ids.contains(id)) continue;
+        Error error = site.refused.at(name);
+        error.detail = "the settings of " + name;
+        co_return unexpected(std::move(error));
     }
-    std::erase_if(last_round_.topics,
-                  [this](const TopicCut& topic) { return !sources_.contains(topic.name); });
+    for (const auto* const sides : {&site.hidden, &site.topics}) {
+        for (const auto& [name, side] : *sides) {
+            const auto source_id = source_ids.find(side.info->id);
+            std::optional<Origin> origin = side.origin();
+            if (!origin || source_id == source_ids.end()) continue;
+            origin->is_being_promoted = false;
+            if (*origin != Origin::of(source_cluster_, source_id->second)) continue;
+            sources_[side.info->id] = side.mirror_source;
+        }
+    }
+    const auto is_former = [this](const auto& one) { return !sources_.contains(one.target_id); };
+    std::erase_if(last_round_.topics, is_former);
+    std::erase_if(last_round_.changes, is_former);
     co_return Result<void>();
 }
 
@@ -230,12 +241,15 @@ port::Task<void> Journal::flush() {
 
 port::Task<Result<void>> Journal::commit(RoundCommit round) {
     DLOG_ASSERT(is_open_ && queue_.empty() && !is_flushing_);
+    const auto note_source = [this](const auto& one) {
+        sources_[one.target_id] = Origin::of(source_cluster_, one.source_id).text();
+    };
+    std::ranges::for_each(round.topics, note_source);
+    std::ranges::for_each(round.changes, note_source);
+    DLOG_CO_TRY(co_await apply_changes(&round, /*validate_only=*/true));
     is_open_ = false;
     DLOG_CO_TRY(co_await write(std::vector(1, encode_entry(round))));
     last_round_ = std::move(round);
-    for (const TopicCut& topic : last_round_.topics) {
-        sources_[topic.name] = Origin::of(source_cluster_, topic.source_id).text();
-    }
     DLOG_CO_TRY(co_await apply_round());
     co_return co_await trim();
 }
@@ -286,11 +300,23 @@ port::Task<Result<void>> Journal::apply_round() {
         DLOG_CO_TRY(co_await apply_page(&*page));
         next = page->next;
     }
-    co_return Result<void>();
+    co_return co_await apply_changes(&last_round_, /*validate_only=*/false);
+}
+
+port::Task<Result<void>> Journal::apply_changes(const RoundCommit* round, bool validate_only) {
+    std::vector<transfer::CopyChange> changes;
+    for (const DefinitionChange& one : round->changes) {
+        changes.push_back({.id = one.target_id, .source = sources_.at(one.target_id)});
+        if (one.definition.empty()) continue;
+        DLOG_CO_TRY_ASSIGN(changes.back().definition, transfer::parse_definition(one.definition));
+    }
+    client::Cluster& target = reader_.cluster();
+    co_return co_await transfer::alter_copies(target, std::move(changes), validate_only,
+                                              target.default_deadline());
 }
 
 port::Task<Result<void>> Journal::apply_page(const Page* page) {
-    std::map<std::pair<std::string, std::int32_t>, std::vector<StagedAppend>> by_partition;
+    std::map<std::pair<TopicId, std::int32_t>, std::vector<StagedAppend>> by_partition;
     for (const auto& batch : page->batches) {
         auto entries = decode_entries(batch.bytes);
         if (!entries) co_return unexpected(error_of(entries.error()));
@@ -298,13 +324,13 @@ port::Task<Result<void>> Journal::apply_page(const Page* page) {
             const auto* const staged = std::get_if<StagedAppend>(&entry);
             if (staged == nullptr || batch.header.base_offset >= range_.end) continue;
             // A topic may have left the round after some of its appends were staged.
-            const TopicCut* const topic = find_cut(last_round_, staged->topic);
+            const TopicCut* const topic = find_cut(last_round_, staged->target_id);
             const auto index = static_cast<std::size_t>(staged->partition);
-            if (topic == nullptr || topic->target_id != staged->target_id) continue;
+            if (topic == nullptr) continue;
             if (index >= topic->partitions.size() || staged->to > topic->partitions[index].end) {
                 continue;
             }
-            by_partition[{staged->topic, staged->partition}].push_back(*staged);
+            by_partition[{staged->target_id, staged->partition}].push_back(*staged);
         }
     }
     Result<void> outcome;
@@ -320,12 +346,12 @@ port::Task<Result<void>> Journal::apply_page(const Page* page) {
 /// The appends are consecutive ones of one partition, and views into `frame`.
 port::Task<void> Journal::apply_appends(std::vector<StagedAppend> appends, const Buffer* frame,
                                         Result<void>* outcome) {
-    const TopicCut& topic = *find_cut(last_round_, appends.front().topic);
+    const TopicCut& topic = *find_cut(last_round_, appends.front().target_id);
     const Place place{topic.name, topic.target_id, appends.front().partition};
     for (const StagedAppend& whole : appends) {
         // An interrupted or concurrent process may have applied any prefix.
         for (std::optional<StagedAppend> rest = whole; rest;) {
-            client::CopyAppend wanted{.source = sources_.at(topic.name),
+            client::CopyAppend wanted{.source = sources_.at(topic.target_id),
                                       .from = Offset(rest->from),
                                       .to = Offset(rest->to),
                                       .start = Offset(rest->start),
@@ -334,7 +360,7 @@ port::Task<void> Journal::apply_appends(std::vector<StagedAppend> appends, const
             auto range = co_await writer_.append(place, std::move(wanted));
             if (!range) {
                 // An append of which only a part is done fails too, however often it is repeated.
-                client::CopyAppend query{.source = sources_.at(topic.name)};
+                client::CopyAppend query{.source = sources_.at(topic.target_id)};
                 auto found = co_await writer_.append(place, std::move(query));
                 if (found && found->end.value != rest->from) range = std::move(found);
             }

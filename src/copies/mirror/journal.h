@@ -6,7 +6,8 @@
 /// 1. `stage` appends a `StagedAppend` to the journal instead of its batches to the mirror topic.
 /// 2. `commit` appends the `RoundCommit`. From then on, the round can be completed without the
 ///    source.
-/// 3. It reads the staged appends back, and applies them to the mirror topics. That is idempotent.
+/// 3. It reads the staged appends back, and applies them to the mirror topics. Then it applies the
+///    round's DDL in one catalog change. Both are idempotent.
 /// 4. It deletes the records before the `RoundCommit`.
 ///
 /// `open` recovers from an interruption at any point. If the last record is a `RoundCommit`, it
@@ -67,6 +68,7 @@ class Journal {
     /// Returns once the append is durable. Concurrent calls share a request.
     [[nodiscard]] port::Task<Result<void>> stage(Place place, client::CopyAppend append);
     /// Returns once the staged appends up to the cuts of `round` are in the mirror topics.
+    /// Fails without committing if the target would reject its DDL.
     [[nodiscard]] port::Task<Result<void>> commit(RoundCommit round);
 
     [[nodiscard]] bool is_open() const { return is_open_; }
@@ -85,6 +87,7 @@ class Journal {
     port::Task<Result<void>> write(std::vector<Buffer> entries);
     port::Task<void> flush();
     port::Task<Result<void>> apply_round();
+    port::Task<Result<void>> apply_changes(const RoundCommit* round, bool validate_only);
     port::Task<Result<void>> apply_page(const Page* page);
     port::Task<void> apply_appends(std::vector<StagedAppend> appends, const Buffer* frame,
                                    Result<void>* outcome);
@@ -99,8 +102,8 @@ class Journal {
     RoundCommit last_round_;
     /// True if the journal ended with `last_round_` when it was loaded.
     bool ends_with_round_ = false;
-    /// The `mirror.source` of each topic of `last_round_`.
-    std::map<std::string, std::string> sources_;
+    /// The `mirror.source` of each topic of `last_round_`, by target id.
+    std::map<TopicId, std::string> sources_;
     std::uint64_t generation_ = 0;
     bool is_open_ = false;
     bool is_contended_ = false;

@@ -24,8 +24,7 @@ bool is_valid(const RoundCommit& round) {
         const auto has_end = [](const PartitionCut& cut) { return cut.end >= 0; };
         return is_hybrid_time(topic.time) && std::ranges::all_of(topic.partitions, has_end);
     };
-    return std::ranges::is_sorted(round.topics, {}, &TopicCut::name) &&
-           std::ranges::all_of(round.topics, is_valid_topic);
+    return std::ranges::all_of(round.topics, is_valid_topic);
 }
 
 }  // namespace
@@ -56,6 +55,9 @@ client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
         if (!entry || !std::visit([](const auto& one) { return is_valid(one); }, *entry)) {
             return invalid();
         }
+        if (auto* const round = std::get_if<RoundCommit>(&*entry)) {
+            std::ranges::sort(round->topics, {}, &TopicCut::target_id);
+        }
         entries.push_back(*std::move(entry));
     }
 }
@@ -71,19 +73,20 @@ std::optional<StagedAppend> remainder_of(StagedAppend staged, Offset end) {
     }
 }
 
-const TopicCut* find_cut(const RoundCommit& round, std::string_view topic) {
-    const auto found = std::ranges::lower_bound(round.topics, topic, {}, &TopicCut::name);
-    return found != round.topics.end() && found->name == topic ? &*found : nullptr;
+const TopicCut* find_cut(const RoundCommit& round, TopicId target_id) {
+    const auto found = std::ranges::lower_bound(round.topics, target_id, {}, &TopicCut::target_id);
+    return found != round.topics.end() && found->target_id == target_id ? &*found : nullptr;
 }
 
 bool merge_cuts(RoundCommit& round, std::vector<TopicCut> more) {
     bool has_changed = false;
     for (TopicCut& topic : more) {
-        const auto at = std::ranges::lower_bound(round.topics, topic.name, {}, &TopicCut::name);
-        if (at == round.topics.end() || at->name != topic.name) {
+        const auto at =
+            std::ranges::lower_bound(round.topics, topic.target_id, {}, &TopicCut::target_id);
+        if (at == round.topics.end() || at->target_id != topic.target_id) {
             round.topics.insert(at, std::move(topic));
             has_changed = true;
-        } else if (topic.time >= at->time || topic.target_id != at->target_id) {
+        } else if (topic.time >= at->time) {
             at->time = topic.time;
             has_changed = has_changed || *at != topic;
             *at = std::move(topic);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -16,6 +15,7 @@
 namespace dlog::mirror {
 
 using TopicCut = RoundCommit::TopicCut;
+using DefinitionChange = RoundCommit::DefinitionChange;
 using PartitionCut = RoundCommit::PartitionCut;
 /// A `StagedAppend` is a view into the bytes from which it was decoded.
 using JournalEntry = std::variant<StagedAppend, RoundCommit>;
@@ -29,8 +29,8 @@ using JournalEntry = std::variant<StagedAppend, RoundCommit>;
 [[nodiscard]] std::optional<StagedAppend> remainder_of(StagedAppend staged, Offset end);
 
 /// Returns null if the round does not have the topic.
-[[nodiscard]] const TopicCut* find_cut(const RoundCommit& round, std::string_view topic);
-/// Adds the topics of `more` to `round`, and sorts them by name. Of two cuts of one topic, the
+[[nodiscard]] const TopicCut* find_cut(const RoundCommit& round, TopicId target_id);
+/// Adds the topics of `more` to `round`, and sorts them by target id. Of two cuts of one topic, the
 /// later one stays. Returns true if anything but a time has changed.
 bool merge_cuts(RoundCommit& round, std::vector<TopicCut> more);
 

@@ -10,7 +10,7 @@ namespace dlog::mirror {
 using protocol::ErrorCode;
 
 std::string Place::text() const {
-    return client::partition_text(topic, partition);
+    return client::partition_text(label.empty() ? topic : label, partition);
 }
 
 port::Task<Result<client::TopicInfoPtr>> Leaders::look_up(std::string topic) {

@@ -25,6 +25,8 @@ struct Place {
     std::string topic;
     TopicId id;  ///< Zero if the broker predates topic ids.
     std::int32_t partition = 0;
+    /// The name for messages, if `topic` is an address (transfer/catalog.h).
+    std::string label = {};
 
     /// Returns a description such as "orders partition 3".
     [[nodiscard]] std::string text() const;

@@ -12,6 +12,7 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/sequence.h"
+#include "transfer/catalog.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
 
@@ -25,6 +26,8 @@ constexpr Duration kUsersInterval = seconds(60);
 /// Rounds wait this many attempts for a new table. Some errors only look transient, such as that of
 /// a target that has no space for more topics.
 constexpr std::int64_t kSetupAttemptsMax = 3;
+/// With `is_once`, the topics are listed again this often if tables are created meanwhile.
+constexpr int kOnceSurveysMax = 20;
 /// Indexed by `Duty`.
 constexpr std::string_view kDutyFailures[] = {
     "cannot list topics: ", "cannot copy group offsets: ", "cannot copy users: "};
@@ -61,8 +64,11 @@ void Mirror::Topic::forget_copy() {
 port::Task<void> Mirror::run() {
     const auto list_work = [this] { return list_round_work(); };
     if (config_.is_once) {
-        co_await attend({}, Duty::kTopics);
-        co_await rounds_.run({}, list_work, config_.interval);
+        int surveys = 0;
+        do {
+            co_await attend({}, Duty::kTopics);
+            co_await rounds_.run({}, list_work, config_.interval);
+        } while (rounds_.take_survey_request() && ++surveys < kOnceSurveysMax);
         while (copies_.held() > 0) co_await copies_.left().wait();
         co_await attend({}, Duty::kGroups);
         co_await attend({}, Duty::kUsers);
@@ -95,8 +101,12 @@ port::Task<void> Mirror::attend([[maybe_unused]] port::Gate::Hold hold, Duty dut
         errors_.erase(duty);
         if (!done) errors_[duty] = done.error();
         if (config_.is_once && (!is_worth_retrying(duty) || clock.now() > deadline)) break;
-        static_cast<void>(
-            co_await stopping_.pause_for(clock, config_.is_once ? kRetryPause : config_.interval));
+        const Instant next = clock.now() + (config_.is_once ? kRetryPause : config_.interval);
+        const bool is_on_request = duty == Duty::kTopics && is_by_id_;
+        while (co_await stopping_.pause_until(
+            clock, is_on_request ? std::min(next, clock.now() + kRetryPause) : next)) {
+            if (clock.now() >= next || (is_on_request && rounds_.take_survey_request())) break;
+        }
     }
 }
 
@@ -113,14 +123,23 @@ void Mirror::take_survey(Survey found) {
     std::map<std::string, Topic> earlier = std::exchange(topics_, {});
     const bool are_all_reversed = std::ranges::all_of(
         found.topics, [](const TopicPair& pair) { return pair.relation == Relation::kReversed; });
+    std::map<TopicId, std::string> earlier_names;
+    for (const auto& [name, topic] : earlier) {
+        if (topic.pair.source.info != nullptr) earlier_names[topic.pair.source.info->id] = name;
+    }
     for (TopicPair& pair : found.topics) {
         Topic& topic = topics_[pair.name];
-        if (auto known = earlier.extract(pair.name)) topic = std::move(known.mapped());
+        const std::string earlier_name = !found.is_by_id ? pair.name
+                                         : pair.source.info != nullptr
+                                             ? earlier_names[pair.source.info->id]
+                                             : "";
+        if (auto known = earlier.extract(earlier_name)) topic = std::move(known.mapped());
+        topic.is_hidden = pair.target.is_hidden;
         topic.is_initial = topic.is_initial || source_cluster_.empty();
         const bool is_same_copy =
             pair.relation == Relation::kCopied && pair.target.info->id == topic.copy_id &&
             topic.pair.source.info != nullptr && pair.source.info->id == topic.pair.source.info->id;
-        if (!is_same_copy) topic.forget_copy();
+        if (!is_same_copy || found.is_by_id != is_by_id_) topic.forget_copy();
         if (are_all_reversed) {
             say_once(
                 "nothing is copied: the target is primary for these topics, and the source mirrors "
@@ -133,11 +152,41 @@ void Mirror::take_survey(Survey found) {
     for (auto& [name, topic] : earlier) topic.forget_copy();
     source_cluster_ = std::move(found.clusters.source);
     survey_problems_ = std::move(found.problems);
+    is_by_id_ = found.is_by_id;
+    source_ids_ = std::move(found.source_ids);
+    orphans_ = std::move(found.orphans);
+}
+
+port::Task<Result<std::vector<transfer::TopicDefinition>>> Mirror::read_definitions(
+    std::vector<std::string> names) {
+    client::Cluster& source = sites_.source;
+    if (!is_by_id_)
+        co_return co_await transfer::read_definitions(source, std::move(names),
+                                                      source.default_deadline());
+    DLOG_CO_TRY_ASSIGN(const transfer::Catalog catalog,
+                       co_await transfer::read_catalog(source, {}, source.default_deadline()));
+    std::vector<transfer::TopicDefinition> definitions;
+    for (const std::string& name : names) {
+        const transfer::TopicHistory* const topic =
+            catalog.find(topics_.at(name).pair.source.info->id);
+        if (topic == nullptr) continue;
+        // It may have been renamed since the survey.
+        definitions.emplace_back(topic->versions.back()).name = name;
+    }
+    co_return definitions;
 }
 
 port::Task<Result<void>> Mirror::update_topics() {
-    DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, config_.topics));
+    DLOG_CO_TRY_ASSIGN(Survey found,
+                       co_await survey(sites_, config_.topics, config_.uses_snapshots));
     take_survey(std::move(found));
+    // Until the definitions are read, a round cannot tell which of the new topics are tables.
+    const auto is_new = [](const auto& named) {
+        const Topic& topic = named.second;
+        return is_to_copy(topic.pair.relation) && topic.partitions.empty() &&
+               topic.failure_count == 0;
+    };
+    if (is_by_id_ && std::ranges::any_of(topics_, is_new)) has_set_up_topics_ = false;
     if (topics_.empty()) {
         say_once(
             "the source has no topic to copy; --from is the cluster with the records, and --topics "
@@ -148,9 +197,9 @@ port::Task<Result<void>> Mirror::update_topics() {
         if (is_to_copy(topic.pair.relation)) names.push_back(name);
     }
     // If this bulk read fails, each topic's definition is read separately.
-    const auto read =
-        co_await transfer::read_definitions(sites_.source, names, sites_.source.default_deadline());
-    if (!read && read.error().is_retriable()) co_return at_source<void>(unexpected(read.error()));
+    const auto read = co_await read_definitions(names);
+    if (!read && (is_by_id_ || read.error().is_retriable()))
+        co_return at_source<void>(unexpected(read.error()));
     std::map<std::string, std::optional<transfer::TopicDefinition>> definitions;
     if (read) {
         tables_ = tables_among(*read);
@@ -170,7 +219,7 @@ port::Task<void> Mirror::update_topic(Topic* topic,
                                       std::optional<transfer::TopicDefinition> known) {
     Result<void> done = unexpected(client::broker_error(protocol::ErrorCode::kUnknownTopicId,
                                                         topic->pair.name + " at the source"));
-    if (!known) {
+    if (!known && !is_by_id_) {
         auto read = at_source(co_await transfer::read_definitions(
             sites_.source, std::vector(1, topic->pair.name), sites_.source.default_deadline()));
         if (!read) done = unexpected(read.error());
@@ -184,43 +233,68 @@ port::Task<void> Mirror::update_topic(Topic* topic,
     if (!done && !stopping_.is_raised()) topic->error = std::move(done).error();
 }
 
-port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefinition definition) {
+std::string Mirror::address_of(const Topic& topic, TopicId id) const {
+    return is_by_id_ ? transfer::address_of(id) : topic.pair.name;
+}
+
+/// Creates the mirror topic or updates its settings. Rounds apply the DDL of their topics.
+port::Task<Result<void>> Mirror::set_up_copy(Topic* topic, transfer::TopicDefinition definition,
+                                             std::string mirror_source) {
     client::Cluster& target = sites_.target;
+    const TopicPair& pair = topic->pair;
+    const bool follows_ddl = is_by_id_ && (topic->is_in_rounds || needs_rounds(*topic));
+    const bool exists = pair.target.info != nullptr;
+    if (exists) topic->copy_id = pair.target.info->id;
+    if (topic->is_hidden) co_return Result<void>();
+    if (exists) definition.name = pair.target.info->name;
+    const transfer::CopyOptions options{
+        .trusts_view_owners = config_.trusts_view_owners || config_.copies_users,
+        .creates_hidden = follows_ddl && !exists && (pair.needs_ddl || !topic->is_initial),
+        .keeps_definition = follows_ddl && exists};
+    DLOG_CO_TRY_ASSIGN(const transfer::CreatedCopy created,
+                       at_target(co_await transfer::create_copy(
+                           target, definition, mirror_source, target.default_deadline(), options)));
+    if (created.is_being_promoted) topic->pair.relation = Relation::kTakingOver;
+    if (created.is_being_promoted) co_return Result<void>();
+    if (created.is_new) sites_.say("created the mirror topic " + pair.name);
+    for (const std::string& note : created.notes) say_once(note);
+    for (const std::string& needed : transfer::needed_topics(definition)) {
+        if (config_.topics.has_topic(needed)) continue;
+        say_once(pair.name + " needs the topic " + needed + ", which is not selected");
+    }
+    if (options.creates_hidden) {
+        topic->is_hidden = true;
+        topic->copy_id = created.hidden_id;
+    } else if (topic->partitions.empty() && !options.keeps_definition) {
+        target.forget_topic(definition.name);
+        DLOG_CO_TRY_ASSIGN(
+            const client::TopicInfoPtr info,
+            at_target(co_await target.shape_of(definition.name, target.default_deadline())));
+        topic->copy_id = info->id;
+    }
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefinition definition) {
     const std::string& name = topic->pair.name;
     const std::string mirror_source = Origin::of(source_cluster_, definition.id).text();
-    if (topic->applied != definition) {
-        const transfer::CopyOptions options{.trusts_view_owners =
-                                                config_.trusts_view_owners || config_.copies_users};
-        DLOG_CO_TRY_ASSIGN(
-            const transfer::CreatedCopy created,
-            at_target(co_await transfer::create_copy(target, definition, mirror_source,
-                                                     target.default_deadline(), options)));
-        if (created.is_being_promoted) topic->pair.relation = Relation::kTakingOver;
-        if (created.is_being_promoted) co_return Result<void>();
-        if (created.is_new) sites_.say("created the mirror topic " + name);
-        for (const std::string& note : created.notes) say_once(note);
-        for (const std::string& needed : transfer::needed_topics(definition)) {
-            if (config_.topics.has_topic(needed)) continue;
-            say_once(name + " needs the topic " + needed + ", which is not selected");
-        }
-        if (topic->partitions.empty()) {
-            target.forget_topic(name);
-            DLOG_CO_TRY_ASSIGN(
-                const client::TopicInfoPtr info,
-                at_target(co_await target.shape_of(name, target.default_deadline())));
-            topic->copy_id = info->id;
-        }
+    if (topic->applied != definition || topic->was_hidden) {
+        DLOG_CO_TRY(co_await set_up_copy(topic, definition, mirror_source));
+        if (topic->pair.relation == Relation::kTakingOver) co_return Result<void>();
         topic->applied = definition;
+        topic->was_hidden = topic->is_hidden;
         topic->pair.relation = Relation::kCopied;
     }
     if (definition.is_encrypted()) DLOG_CO_TRY(co_await update_keyring(topic, mirror_source));
     while (std::ssize(topic->partitions) < definition.partition_count && !stopping_.is_raised()) {
         const auto partition = static_cast<std::int32_t>(topic->partitions.size());
         topic->partitions.push_back(std::make_shared<PartitionCopy>(
-            link_, PartitionCopy::Config{.source = {name, definition.id, partition},
-                                         .target = {name, topic->copy_id, partition},
-                                         .mirror_source = mirror_source,
-                                         .is_verified = definition.is_verified()}));
+            link_,
+            PartitionCopy::Config{
+                .source = {address_of(*topic, definition.id), definition.id, partition, name},
+                .target = {address_of(*topic, topic->copy_id), topic->copy_id, partition, name},
+                .mirror_source = mirror_source,
+                .is_verified = definition.is_verified()}));
     }
     // If the source does not report its tombstone retention, check every offset gap for missed
     // tombstones.
@@ -242,7 +316,7 @@ bool Mirror::needs_rounds(const Topic& topic) const {
         return false;
     }
     const std::string& name = topic.pair.name;
-    return tables_.contains(name) ||
+    return topic.pair.needs_ddl || tables_.contains(name) ||
            (topic.applied && tables_among({*topic.applied}).contains(name)) ||
            (config_.snapshot_topics && config_.snapshot_topics->has(name));
 }
@@ -250,6 +324,11 @@ bool Mirror::needs_rounds(const Topic& topic) const {
 Rounds::Work Mirror::list_round_work() const {
     Rounds::Work work{source_cluster_, journal_name(source_cluster_, config_.topics.patterns())};
     work.is_complete = has_set_up_topics_;
+    if (is_by_id_) {
+        work.selection = &config_.topics;
+        work.source_ids = source_ids_;
+        work.orphans = orphans_;
+    }
     for (const auto& [name, topic] : topics_) {
         const bool is_coming = topic.partitions.empty() && is_to_copy(topic.pair.relation) &&
                                topic.failure_count < kSetupAttemptsMax &&
@@ -258,24 +337,28 @@ Rounds::Work Mirror::list_round_work() const {
         if (!topic.is_in_rounds || topic.partitions.empty()) continue;
         work.tables.push_back(
             {.name = name,
+             .source_address = address_of(topic, topic.applied->id),
+             .target_address = address_of(topic, topic.copy_id),
              .source_id = topic.applied->id,
              .target_id = topic.copy_id,
+             .is_table = topic.applied->is_table(),
              .is_sequence = topic.applied->settings.contains(schema::kSequenceSetting),
-             .is_initial = topic.is_initial,
+             .is_initial = topic.is_initial && !topic.is_hidden && !topic.pair.needs_ddl,
              .partitions = topic.partitions});
     }
     return work;
 }
 
 port::Task<Result<void>> Mirror::update_keyring(Topic* topic, std::string mirror_source) {
-    const std::string& name = topic->pair.name;
+    const std::string name = address_of(*topic, topic->applied->id);
     DLOG_CO_TRY_ASSIGN(
         transfer::ExportedKeyring keyring,
         at_source(co_await transfer::export_keyring(sites_.source, name, topic->keyring_version,
                                                     sites_.source.default_deadline())));
     if (keyring.bytes.empty()) co_return Result<void>();
     DLOG_CO_TRY(at_target(co_await transfer::import_keyring(
-        sites_.target, name, mirror_source, keyring.bytes, sites_.target.default_deadline())));
+        sites_.target, address_of(*topic, topic->copy_id), mirror_source, keyring.bytes,
+        sites_.target.default_deadline())));
     topic->keyring_version = std::move(keyring.version);
     co_return Result<void>();
 }
@@ -301,6 +384,8 @@ port::Task<void> Mirror::update_source_ends() {
 port::Task<Result<void>> Mirror::update_groups() {
     std::map<client::PartitionName, Offset> ends;
     for (const auto& [name, topic] : topics_) {
+        // Offsets are committed by name, which may still belong to another topic at the target.
+        if (topic.is_hidden || topic.pair.needs_ddl) continue;
         std::int32_t partition = 0;
         for (const auto& copy : topic.partitions) {
             if (const auto end = copy->checked_end()) ends[{name, partition}] = *end;
@@ -358,6 +443,8 @@ Status Mirror::status() const {
     }
     for (const auto& [name, topic] : topics_) {
         const Relation relation = topic.pair.relation;
+        if (relation == Relation::kDeleted && rounds_.has_dropped(topic.pair.target.info->id))
+            continue;
         TopicStatus& shown = status.topics.emplace_back();
         shown = {name, relation,
                  topic.error ? topic.error->text() : std::string(problem_of(relation))};

@@ -72,6 +72,10 @@ class Mirror {
         std::int64_t failure_count = 0;  ///< Of consecutive updates.
         bool is_initial = false;         ///< The first survey found it.
         bool is_in_rounds = false;
+        /// The mirror topic was hidden at the last survey, or has been created hidden since.
+        bool is_hidden = false;
+        /// It was hidden at the last update, and so lacks some settings of `applied`.
+        bool was_hidden = false;
 
         void forget_copy();
     };
@@ -83,8 +87,13 @@ class Mirror {
     port::Task<Result<void>> update_topics();
     void take_survey(Survey found);
     port::Task<void> update_topic(Topic* topic, std::optional<transfer::TopicDefinition> known);
+    port::Task<Result<std::vector<transfer::TopicDefinition>>> read_definitions(
+        std::vector<std::string> names);
+    port::Task<Result<void>> set_up_copy(Topic* topic, transfer::TopicDefinition definition,
+                                         std::string mirror_source);
     port::Task<Result<void>> update_copy(Topic* topic, transfer::TopicDefinition definition);
     port::Task<Result<void>> update_keyring(Topic* topic, std::string mirror_source);
+    [[nodiscard]] std::string address_of(const Topic& topic, TopicId id) const;
     [[nodiscard]] bool needs_rounds(const Topic& topic) const;
     [[nodiscard]] Rounds::Work list_round_work() const;
     port::Task<void> update_source_ends();
@@ -102,6 +111,10 @@ class Mirror {
     Rounds rounds_;
     std::string source_cluster_;
     std::set<std::string> tables_;  ///< See `tables_among`.
+    /// These three are those of the last `Survey`.
+    bool is_by_id_ = false;
+    std::set<TopicId> source_ids_;
+    std::vector<Orphan> orphans_;
     bool has_set_up_topics_ = false;
     std::map<std::string, Topic> topics_;
     std::vector<std::string> survey_problems_;

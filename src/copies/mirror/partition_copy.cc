@@ -168,7 +168,7 @@ port::Task<Result<void>> PartitionCopy::follow() {
     co_return Result<void>();
 }
 
-port::Task<Result<bool>> PartitionCopy::stage(Offset end, Journal* journal) {
+port::Task<Result<bool>> PartitionCopy::stage(Range cut, Journal* journal) {
     DLOG_ASSERT(!is_running_, config_.source.text());
     Result<bool> is_complete = true;
     if (!staged_ || staged_->generation != journal->generation()) {
@@ -180,7 +180,7 @@ port::Task<Result<bool>> PartitionCopy::stage(Offset end, Journal* journal) {
             is_complete = unexpected(located.error());
         }
     }
-    if (is_complete) is_complete = co_await stage_pages(end);
+    if (is_complete) is_complete = co_await stage_pages(cut);
     if (is_complete) co_return is_complete;
     witness_.reset();
     if (journal->is_open() && !is_transient_copy_error(is_complete.error())) {
@@ -191,9 +191,9 @@ port::Task<Result<bool>> PartitionCopy::stage(Offset end, Journal* journal) {
 }
 
 /// Fetches at least once, so that an idle partition is compared with the source too.
-port::Task<Result<bool>> PartitionCopy::stage_pages(Offset end) {
+port::Task<Result<bool>> PartitionCopy::stage_pages(Range cut) {
     // A mirror with another journal may have copied a later snapshot.
-    end = std::max(end, copy_.end);
+    const Offset end = std::max(cut.end, copy_.end);
     bool is_complete = true;
     for (Offset from = copy_.end; !stopping_.is_raised();) {
         const Instant requested_at = now();
@@ -207,6 +207,8 @@ port::Task<Result<bool>> PartitionCopy::stage_pages(Offset end) {
         if (page->log.end < std::max(end, page->next) || (page->next == from && from < end)) break;
         source_end_ = page->log.end;
         clip(*page, end);
+        // The log still stores the records that a TRUNCATE before the snapshot has removed.
+        page->log.start = std::max(page->log.start, cut.start);
         DLOG_CO_TRY(co_await check_continuity(&*page));
         DLOG_CO_TRY(co_await check_tombstones(&*page, requested_at, page->next == end));
         DLOG_CO_TRY(co_await append(&*page));
@@ -373,9 +375,9 @@ port::Task<Result<client::CopyRange>> PartitionCopy::write(client::CopyAppend ap
 
 port::Task<Result<void>> PartitionCopy::complete_tree() {
     if (!config_.is_verified || !may_lack_leaves_) co_return Result<void>();
-    DLOG_CO_TRY(co_await transfer::copy_leaves(link_.sites.source, link_.sites.target,
-                                               {config_.source.topic, config_.source.partition},
-                                               config_.mirror_source));
+    DLOG_CO_TRY(co_await transfer::copy_leaves(
+        link_.sites.source, {config_.source.topic, config_.source.partition}, link_.sites.target,
+        {config_.target.topic, config_.target.partition}, config_.mirror_source));
     may_lack_leaves_ = false;
     co_return Result<void>();
 }

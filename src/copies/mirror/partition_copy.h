@@ -81,9 +81,9 @@ class PartitionCopy {
     [[nodiscard]] bool is_running() const { return is_running_; }
     [[nodiscard]] bool has_caught_up() const { return is_done_; }
 
-    /// Stages the source's batches before `end` that neither the mirror nor the journal has.
+    /// Stages the source's batches before `cut.end` that neither the mirror nor the journal has.
     /// Returns false if the source had already removed some of their records.
-    [[nodiscard]] port::Task<Result<bool>> stage(Offset end, Journal* journal);
+    [[nodiscard]] port::Task<Result<bool>> stage(Range cut, Journal* journal);
     /// Call it once the staged batches are in the mirror topic.
     [[nodiscard]] port::Task<Result<void>> finish_round(Instant snapshot_at);
     /// True for a while after an error that is not transient.
@@ -125,7 +125,7 @@ class PartitionCopy {
     static port::Task<void> run(port::Gate::Hold hold, std::shared_ptr<PartitionCopy> self);
     /// Returns early, without an error, if another mirror has appended.
     port::Task<Result<void>> follow();
-    port::Task<Result<bool>> stage_pages(Offset end);
+    port::Task<Result<bool>> stage_pages(Range cut);
     port::Task<Result<Offset>> offset_after_rejection(Offset asked, Error rejection);
     port::Task<Result<void>> check_continuity(const Page* page);
     port::Task<Result<void>> check(Range source);

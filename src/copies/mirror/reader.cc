@@ -57,9 +57,10 @@ FetchRequest request_for(const std::vector<Reader::ReadPtr>& reads, ReadKind kin
     request.max_wait_ms = client::wire_ms(wait, 0);
     request.min_bytes = kind == ReadKind::kWait ? 1 : 0;
     request.max_bytes = kFetchRequestBytes;
-    const bool is_uncommitted = kind == ReadKind::kProbe || kind == ReadKind::kDirty;
-    request.isolation_level = std::to_underlying(
-        is_uncommitted ? client::Isolation::kReadUncommitted : client::Isolation::kReadCommitted);
+    request.isolation_level =
+        std::to_underlying(kind == ReadKind::kDirty   ? client::Isolation::kReadCut
+                           : kind == ReadKind::kProbe ? client::Isolation::kReadUncommitted
+                                                      : client::Isolation::kReadCommitted);
     for (const Reader::ReadPtr& read : reads) {
         const Place& place = read->place;
         if (request.topics.empty() || request.topics.back().topic != place.topic ||

@@ -45,7 +45,7 @@ struct Page {
 enum class ReadKind : std::uint8_t {
     kProbe,  ///< Reads a few batches up to the high watermark, without waiting.
     kBulk,   ///< Reads many batches up to the last stable offset, without waiting.
-    kDirty,  ///< Like kBulk, but up to the high watermark.
+    kDirty,  ///< Like kBulk, but up to the high watermark, and also before a TRUNCATE.
     kWait,   ///< Like kBulk, but the broker waits briefly for new records.
 };
 

@@ -22,6 +22,7 @@
 #include "port/spawn.h"
 #include "record/batch.h"
 #include "record/end_marker.h"
+#include "transfer/catalog.h"
 #include "transfer/requests.h"
 
 namespace dlog::mirror {
@@ -53,12 +54,31 @@ port::Task<Result<void>> append_commit_marker(client::Cluster* target, client::O
         client::broker_error(protocol::ErrorCode::kOffsetNotAvailable, open.topic));
 }
 
+/// Returns nothing if the completed rounds have left the set of `topics` and their names unchanged.
+NewNames names_after_ddl(const std::vector<transfer::TopicDefinition>& topics,
+                         const SiteTopics& earlier, const SiteTopics& later,
+                         const std::set<std::string>& source_clusters) {
+    std::map<TopicId, std::string> before;
+    for (const transfer::TopicDefinition& topic : topics) before[topic.id] = topic.name;
+    std::map<TopicId, std::string> after;
+    std::vector<std::string> names;
+    for (const auto& [name, side] : later.topics) {
+        const std::optional<Origin> origin = side.origin();
+        const bool is_created = origin && source_clusters.contains(origin->cluster) &&
+                                earlier.hidden.contains(transfer::address_of(side.info->id));
+        if (!is_created && !before.contains(side.info->id)) continue;
+        after[side.info->id] = name;
+        names.push_back(name);
+    }
+    return after == before ? NewNames() : NewNames(std::move(names));
+}
+
 class RollForward {
   public:
     explicit RollForward(Sites& sites)
         : sites_(sites), target_(sites.target), reader_(sites.target), writer_(sites.target) {}
 
-    port::Task<Result<void>> run(const std::vector<transfer::TopicDefinition>* topics);
+    port::Task<Result<NewNames>> run(const std::vector<transfer::TopicDefinition>* topics);
     port::Task<void> close() {
         co_await reader_.close();
         co_await writer_.close();
@@ -66,7 +86,7 @@ class RollForward {
 
   private:
     port::Task<Result<void>> complete_rounds(std::string source_cluster);
-    port::Task<Result<void>> resolve(const Fence* fence, std::size_t partition_count);
+    port::Task<Result<void>> resolve(const Fence* fence, const Side* side);
     port::Task<Result<bool>> try_resolve(const Fence* fence, const TopicCut* topic);
     port::Task<Result<bool>> is_at_cut(Place place, const PartitionCut* cut, Offset end);
     void report(const std::vector<std::string>& tables) const;
@@ -147,13 +167,16 @@ port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence, const Topi
     co_return true;
 }
 
-port::Task<Result<void>> RollForward::resolve(const Fence* fence, std::size_t partition_count) {
-    const TopicCut* const topic = find_cut(cuts_, fence->topic);
-    if (topic == nullptr || topic->partitions.size() > partition_count) co_return Result<void>();
-    const auto attempt = [&] { return try_resolve(fence, topic); };
+port::Task<Result<void>> RollForward::resolve(const Fence* fence, const Side* side) {
+    const TopicCut* const found = find_cut(cuts_, side->info->id);
+    if (found == nullptr || found->partitions.size() > side->info->partitions.size())
+        co_return Result<void>();
+    TopicCut topic = *found;
+    topic.name = fence->topic;
+    const auto attempt = [&] { return try_resolve(fence, &topic); };
     DLOG_CO_TRY_ASSIGN(const bool is_at_cuts,
                        co_await transfer::retry(target_, target_.default_deadline(), attempt));
-    if (is_at_cuts) times_[topic->name] = topic->time;
+    if (is_at_cuts) times_[topic.name] = topic.time;
     co_return Result<void>();
 }
 
@@ -175,8 +198,9 @@ void RollForward::report(const std::vector<std::string>& tables) const {
         "\n  they may hold part of a transaction; advance their sequences with setval");
 }
 
-port::Task<Result<void>> RollForward::run(const std::vector<transfer::TopicDefinition>* topics) {
-    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(target_, Selection()));
+port::Task<Result<NewNames>> RollForward::run(
+    const std::vector<transfer::TopicDefinition>* topics) {
+    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_target(target_, Selection()));
     const std::set<std::string> all_tables = tables_among(*topics);
     std::vector<std::string> tables;
     std::vector<Fence> fences;
@@ -194,13 +218,18 @@ port::Task<Result<void>> RollForward::run(const std::vector<transfer::TopicDefin
     for (const std::string& cluster : source_clusters) {
         DLOG_CO_TRY(co_await complete_rounds(cluster));
     }
+    if (site.has_catalog) {
+        DLOG_CO_TRY_ASSIGN(const SiteTopics later, co_await list_site(target_, Selection()));
+        if (NewNames names = names_after_ddl(*topics, site, later, source_clusters))
+            co_return names;
+    }
     std::vector<port::Task<Result<void>>> tasks;
     for (const Fence& fence : fences) {
-        tasks.push_back(resolve(&fence, site.topics[fence.topic].info->partitions.size()));
+        tasks.push_back(resolve(&fence, &site.topics[fence.topic]));
     }
     DLOG_CO_TRY(co_await try_together(target_.ports().spawn, std::move(tasks)));
     report(tables);
-    co_return Result<void>();
+    co_return NewNames();
 }
 
 port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
@@ -221,7 +250,8 @@ port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
 
 }  // namespace
 
-port::Task<Result<void>> roll_forward(Sites& sites, std::vector<transfer::TopicDefinition> topics) {
+port::Task<Result<NewNames>> roll_forward(Sites& sites,
+                                          std::vector<transfer::TopicDefinition> topics) {
     RollForward work(sites);
     auto outcome = at_target(co_await work.run(&topics));
     co_await work.close();

@@ -10,9 +10,6 @@
 #include "client/snapshot.h"
 #include "mirror/topic_pairs.h"
 #include "port/clock.h"
-#include "schema/columns.h"
-#include "schema/constraints.h"
-#include "schema/sequence.h"
 #include "transfer/results.h"
 
 namespace dlog::mirror {
@@ -30,9 +27,15 @@ constexpr Duration kSnapshotTimeout = seconds(5);
 
 using Tables = std::vector<Rounds::Table>;
 
-TopicCut cut_of(const Rounds::Table& table, const client::Cuts& cuts, HybridTime time) {
-    TopicCut topic{table.name, table.source_id, table.target_id, time.value, {}};
-    for (const client::RangeResponse& range : cuts.ranges.at(table.name)) {
+/// The error is retriable.
+std::unexpected<Error> changed_at_source(std::string what) {
+    return unexpected(client::broker_error(ErrorCode::kOffsetNotAvailable, std::move(what)));
+}
+
+TopicCut cut_of(const Rounds::Table& table, const std::vector<client::RangeResponse>& ranges,
+                HybridTime time) {
+    TopicCut topic{table.target_address, table.source_id, table.target_id, time.value, {}};
+    for (const client::RangeResponse& range : ranges) {
         PartitionCut& cut = topic.partitions.emplace_back();
         cut.end = range.end;
         for (const auto& one : range.excluded) cut.excluded_producers.push_back(one.producer_id);
@@ -45,7 +48,7 @@ port::Task<Result<client::Cuts>> list_cuts_of(client::Cluster* source, const Tab
     client::TopicSizes sizes;
     for (const Rounds::Table& table : *tables) {
         if (table.is_sequence != are_sequences) continue;
-        sizes[table.name] = static_cast<std::int32_t>(table.partitions.size());
+        sizes[table.source_address] = static_cast<std::int32_t>(table.partitions.size());
     }
     const Instant deadline = source->ports().clock.now() + kSnapshotTimeout;
     auto cuts = co_await client::list_cuts(*source, std::move(sizes), std::nullopt, deadline);
@@ -68,9 +71,9 @@ port::Task<Result<void>> check_partition_counts(client::Cluster* source, const T
     co_return Result<void>();
 }
 
-port::Task<Result<void>> stage_partition(PartitionCopy* copy, Offset end, Journal* journal,
+port::Task<Result<void>> stage_partition(PartitionCopy* copy, Range cut, Journal* journal,
                                          bool* is_exact) {
-    DLOG_CO_TRY_ASSIGN(const bool is_complete, co_await copy->stage(end, journal));
+    DLOG_CO_TRY_ASSIGN(const bool is_complete, co_await copy->stage(cut, journal));
     *is_exact = *is_exact && is_complete;
     co_return Result<void>();
 }
@@ -99,12 +102,7 @@ bool is_suspended(const Rounds::Table& table) {
 std::set<std::string> tables_among(const std::vector<transfer::TopicDefinition>& definitions) {
     std::set<std::string> names;
     for (const transfer::TopicDefinition& topic : definitions) {
-        const auto has = [&](std::string_view name) { return !setting_of(topic, name).empty(); };
-        const bool has_model = has("model") && setting_of(topic, "model") != "log";
-        if (has(schema::kSetting) || has(schema::kSequenceSetting) || has_model ||
-            topic.is_live() || topic.name.ends_with(schema::kConflictTableEnding)) {
-            names.insert(topic.name);
-        }
+        if (topic.is_table()) names.insert(topic.name);
         if (!topic.is_live()) continue;
         for (std::string& name : transfer::needed_topics(topic)) names.insert(std::move(name));
     }
@@ -129,7 +127,8 @@ port::Task<void> Rounds::run([[maybe_unused]] port::Gate::Hold hold,
             if (!error_) failing_since_ = clock.now();
             error_ = has_run.error();
             const bool is_late = clock.now() - failing_since_ > target.config().request_timeout;
-            if (link_.is_once && (is_late || !is_transient_copy_error(*error_))) break;
+            if (link_.is_once && (is_late || needs_survey_ || !is_transient_copy_error(*error_)))
+                break;
             next = clock.now() + backoff.next();
         }
         static_cast<void>(co_await stopping_.pause_until(clock, next));
@@ -144,15 +143,18 @@ std::optional<Error> Rounds::error() const {
 }
 
 port::Task<Result<bool>> Rounds::attempt(Work work) {
-    if (work.tables.empty()) co_return false;
+    const auto has_work = [&] {
+        return !work.tables.empty() || (journal_ && !work.orphans.empty());
+    };
+    if (work.tables.empty() && work.orphans.empty()) co_return false;
     DLOG_CO_TRY(co_await prepare(&work));
     if (link_.is_once) {
         for (const Table& table : work.tables) static_cast<void>(make_ready(table));
         while (copies_.held() > 0) co_await copies_.left().wait();
     }
     std::erase_if(work.tables, [this](const Table& table) { return !make_ready(table); });
-    while (work.is_complete && !work.tables.empty() && !stopping_.is_raised()) {
-        const Result<void> copied = co_await copy_round(&work.tables);
+    while (work.is_complete && has_work() && !stopping_.is_raised()) {
+        const Result<void> copied = co_await copy_round(&work);
         if (copied) co_return true;
         // A table with a permanent error reports it itself, and must not stop the others.
         if (std::erase_if(work.tables, is_suspended) > 0) continue;
@@ -215,14 +217,15 @@ port::Task<Result<void>> Rounds::open_journal(const Tables* tables) {
     std::size_t replicas = 1;
     for (const Table& table : *tables) {
         DLOG_CO_TRY(co_await table.partitions.front()->locate());
-        DLOG_CO_TRY_ASSIGN(const auto info,
-                           co_await target.shape_of(table.name, target.default_deadline()));
+        DLOG_CO_TRY_ASSIGN(const auto info, co_await target.shape_of(table.target_address,
+                                                                     target.default_deadline()));
         std::size_t least = SIZE_MAX;
         // A partition under reassignment lists both its old and its new replicas.
         for (const auto& one : info->partitions) least = std::min(least, one.replicas.size());
         if (!info->partitions.empty()) replicas = std::max(replicas, least);
     }
-    DLOG_CO_TRY(co_await journal_->create(static_cast<std::int16_t>(replicas)));
+    const auto factor = static_cast<std::int16_t>(replicas);
+    DLOG_CO_TRY(co_await journal_->create(tables->empty() ? std::int16_t{-1} : factor));
     co_return co_await journal_->open(false);
 }
 
@@ -241,47 +244,146 @@ port::Task<Result<void>> Rounds::yield_to_other_mirror() {
     co_return Result<void>();
 }
 
-/// Returns the cuts in the order of `tables`.
-port::Task<Result<std::vector<TopicCut>>> Rounds::take_snapshot(const Tables* tables) {
-    client::Cluster* const source = &link_.sites.source;
-    DLOG_CO_TRY_ASSIGN(const client::Cuts rows, co_await list_cuts_of(source, tables, false));
-    client::Cuts sequences;
-    if (std::ranges::any_of(*tables, &Table::is_sequence)) {
-        DLOG_CO_TRY_ASSIGN(sequences, co_await list_cuts_of(source, tables, true));
-    }
-    DLOG_CO_TRY(co_await check_partition_counts(source, tables));
-    std::vector<TopicCut> cuts;
-    for (const Table& table : *tables) {
-        cuts.push_back(cut_of(table, table.is_sequence ? sequences : rows, rows.snapshot.time));
-        DLOG_ASSERT(cuts.back().partitions.size() == table.partitions.size(), table.name);
-    }
-    co_return cuts;
+bool Rounds::has_dropped(TopicId target_id) const {
+    const auto found = applied_.find(target_id);
+    return found != applied_.end() && found->second.empty();
 }
 
-port::Task<Result<void>> Rounds::copy_round(const Tables* tables) {
+/// Also updates `dropped_`.
+port::Task<Result<transfer::Catalog>> Rounds::read_catalog(const Work* work,
+                                                           std::optional<HybridTime> time) {
+    client::Cluster& source = link_.sites.source;
+    transfer::CatalogQuery query{.time = time};
+    for (const Table& table : work->tables) query.probed_ids.push_back(table.source_id);
+    for (const Orphan& orphan : work->orphans) query.probed_ids.push_back(orphan.source_id);
+    DLOG_CO_TRY_ASSIGN(transfer::Catalog catalog,
+                       co_await transfer::read_catalog(
+                           source, query, source.ports().clock.now() + kSnapshotTimeout));
+    dropped_ = catalog.dropped_ids;
+    for (const TopicId id : query.probed_ids) {
+        const transfer::TopicHistory* const topic = catalog.find(id);
+        if (topic != nullptr && !work->selection->has_topic(topic->versions.back().name))
+            dropped_.insert(id);
+    }
+    co_return catalog;
+}
+
+/// Fails with a retriable error unless the cuts cover all tables of the catalog.
+Result<void> Rounds::add_changes(const Work& work, const transfer::Catalog& catalog,
+                                 Snapshot& snapshot) {
+    for (const transfer::TopicHistory& topic : catalog.topics) {
+        const transfer::TopicDefinition& last = topic.versions.back();
+        if (work.source_ids.contains(last.id) || !last.is_table() ||
+            !work.selection->has_topic(last.name))
+            continue;
+        needs_survey_ = true;
+        return changed_at_source(last.name + " is new");
+    }
+    const auto add = [&](TopicId source_id, TopicId target_id, std::string definition) {
+        const auto known = applied_.find(target_id);
+        if (known != applied_.end() && known->second == definition) return;
+        snapshot.changes.push_back({source_id, target_id, std::move(definition)});
+    };
+    for (const Orphan& orphan : work.orphans) {
+        if (dropped_.contains(orphan.source_id)) add(orphan.source_id, orphan.target_id, {});
+    }
+    for (const Table& table : work.tables) {
+        if (dropped_.contains(table.source_id)) {
+            snapshot.starts.erase(table.target_id);
+            if (table.is_table) add(table.source_id, table.target_id, {});
+            continue;
+        }
+        const transfer::TopicHistory* const topic = catalog.find(table.source_id);
+        if (topic == nullptr || !snapshot.starts.contains(table.target_id) ||
+            topic->versions.back().partition_count > std::ssize(table.partitions)) {
+            needs_survey_ = true;
+            return changed_at_source(table.name + " has changed");
+        }
+        add(table.source_id, table.target_id, transfer::definition_json(topic->versions.back()));
+    }
+    std::erase_if(snapshot.cuts,
+                  [&](const TopicCut& cut) { return dropped_.contains(cut.source_id); });
+    return {};
+}
+
+port::Task<Result<Rounds::Snapshot>> Rounds::take_snapshot(const Work* work) {
+    client::Cluster* const source = &link_.sites.source;
+    Tables tables = work->tables;
+    const auto is_dropped = [this](const Table& table) {
+        return dropped_.contains(table.source_id);
+    };
+    std::erase_if(tables, is_dropped);
+    const auto rows = co_await list_cuts_of(source, &tables, false);
+    Result<client::Cuts> sequences;
+    if (rows && std::ranges::any_of(tables, &Table::is_sequence)) {
+        sequences = co_await list_cuts_of(source, &tables, true);
+    }
+    if (!rows || !sequences) {
+        // A dropped table may be deleted, or hidden from this user.
+        if (work->selection != nullptr) DLOG_CO_TRY(co_await read_catalog(work, std::nullopt));
+        if (std::ranges::any_of(tables, is_dropped))
+            co_return changed_at_source("a table was dropped");
+        co_return unexpected(rows ? sequences.error() : rows.error());
+    }
+    Snapshot snapshot;
+    for (const Table& table : tables) {
+        const auto& ranges =
+            (table.is_sequence ? sequences : rows)->ranges.at(table.source_address);
+        DLOG_ASSERT(ranges.size() == table.partitions.size(), table.name);
+        snapshot.cuts.push_back(cut_of(table, ranges, rows->snapshot.time));
+        for (const auto& range : ranges) snapshot.starts[table.target_id].emplace_back(range.first);
+    }
+    if (work->selection == nullptr) {
+        DLOG_CO_TRY(co_await check_partition_counts(source, &tables));
+        co_return snapshot;
+    }
+    DLOG_CO_TRY_ASSIGN(const transfer::Catalog catalog,
+                       co_await read_catalog(work, rows->snapshot.time));
+    DLOG_CO_TRY(add_changes(*work, catalog, snapshot));
+    co_return snapshot;
+}
+
+port::Task<Result<void>> Rounds::copy_round(const Work* work) {
     const port::Ports& ports = link_.sites.ports();
-    if (!journal_->is_open()) DLOG_CO_TRY(at_target(co_await open_journal(tables)));
+    if (!journal_->is_open()) {
+        // Another process may have applied other definitions.
+        applied_.clear();
+        DLOG_CO_TRY(at_target(co_await open_journal(&work->tables)));
+    }
+    std::map<TopicId, const Table*> tables;
+    for (const Table& table : work->tables) tables[table.target_id] = &table;
     Instant snapshot_at;
-    std::vector<TopicCut> cuts;
+    Snapshot snapshot;
     std::vector<port::Task<Result<void>>> tasks;
     for (bool is_exact = false; !std::exchange(is_exact, true);) {
         snapshot_at = ports.clock.now();
-        DLOG_CO_TRY_ASSIGN(cuts, at_source(co_await take_snapshot(tables)));
-        for (std::size_t i = 0; i < tables->size(); ++i) {
-            auto cut = cuts[i].partitions.begin();
-            for (const auto& copy : (*tables)[i].partitions) {
-                const Offset end((cut++)->end);
-                tasks.push_back(stage_partition(copy.get(), end, &*journal_, &is_exact));
+        DLOG_CO_TRY_ASSIGN(snapshot, at_source(co_await take_snapshot(work)));
+        for (const TopicCut& topic : snapshot.cuts) {
+            const auto& copies = tables.at(topic.target_id)->partitions;
+            for (std::size_t i = 0; i < copies.size(); ++i) {
+                const Range cut{snapshot.starts.at(topic.target_id)[i],
+                                Offset(topic.partitions[i].end)};
+                tasks.push_back(stage_partition(copies[i].get(), cut, &*journal_, &is_exact));
             }
         }
         DLOG_CO_TRY(co_await run_at_once(&ports.spawn, std::exchange(tasks, {})));
     }
     RoundCommit round = journal_->last_round();
-    if (merge_cuts(round, std::move(cuts)) || journal_->has_staged()) {
+    round.changes = snapshot.changes;
+    std::erase_if(round.topics,
+                  [this](const TopicCut& cut) { return dropped_.contains(cut.source_id); });
+    if (merge_cuts(round, snapshot.cuts) || !round.changes.empty() || journal_->has_staged()) {
         DLOG_CO_TRY(at_target(co_await journal_->commit(std::move(round))));
     }
-    for (const Table& table : *tables) {
-        for (const auto& copy : table.partitions) tasks.push_back(copy->finish_round(snapshot_at));
+    for (DefinitionChange& change : snapshot.changes)
+        applied_[change.target_id] = std::move(change.definition);
+    std::erase_if(applied_, [&](const auto& one) {
+        return !tables.contains(one.first) &&
+               std::ranges::count(work->orphans, one.first, &Orphan::target_id) == 0;
+    });
+    for (const TopicCut& topic : snapshot.cuts) {
+        for (const auto& copy : tables.at(topic.target_id)->partitions)
+            tasks.push_back(copy->finish_round(snapshot_at));
     }
     co_return co_await run_at_once(&ports.spawn, std::move(tasks));
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -12,7 +13,11 @@
 #include "client/copies.h"
 #include "protocol/messages/append_copy.h"
 #include "protocol/messages/describe_configs.h"
+#include "schema/columns.h"
 #include "schema/constraints.h"
+#include "schema/live.h"
+#include "schema/sequence.h"
+#include "transfer/catalog.h"
 #include "transfer/requests.h"
 #include "transfer/topics.h"
 
@@ -76,14 +81,21 @@ port::Task<Result<std::string>> cluster_id_of(client::Cluster* cluster) {
     co_return id;
 }
 
-/// Fills in `mirror_source`, and removes the topics whose settings cannot be described.
+/// Fills in `mirror_source` and `is_table`, and removes the topics whose settings cannot be
+/// described.
 port::Task<Result<void>> read_mirror_sources(client::Cluster* cluster, SiteTopics* site) {
+    const std::vector<std::string> keys = {std::string(client::kMirrorSourceSetting),
+                                           std::string(schema::kSetting),
+                                           std::string(schema::kSequenceSetting),
+                                           std::string(schema::kLiveQuerySetting),
+                                           "model",
+                                           "view"};
     protocol::DescribeConfigsRequest request;
     for (const auto& [name, side] : site->topics) {
         auto& resource = request.resources.emplace_back();
         resource.resource_type = std::to_underlying(client::ConfigTarget::Kind::kTopic);
         resource.resource_name = name;
-        resource.configuration_keys = {{std::string(client::kMirrorSourceSetting)}};
+        resource.configuration_keys = keys;
     }
     if (request.resources.empty()) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(const auto answer,
@@ -95,17 +107,72 @@ port::Task<Result<void>> read_mirror_sources(client::Cluster* cluster, SiteTopic
     for (const auto& result : answer->results) {
         const auto found = site->topics.find(result.resource_name);
         if (found == site->topics.end()) continue;
-        for (const auto& config : result.configs) {
-            if (config.name != client::kMirrorSourceSetting) continue;
-            found->second.mirror_source = config.value.value_or("");
-        }
+        transfer::TopicDefinition topic{.name = result.resource_name, .id = found->second.info->id};
+        for (const auto& config : result.configs)
+            topic.settings[config.name] = config.value.value_or("");
+        found->second.mirror_source = transfer::setting_of(topic, client::kMirrorSourceSetting);
+        found->second.is_table = topic.is_table();
         if (result.error_code == ErrorCode::kNone) continue;
         site->topics.erase(found);
         if (result.error_code == ErrorCode::kUnknownTopicOrPartition) continue;
+        site->refused_names[topic.id] = topic.name;
         site->refused[result.resource_name] =
             client::broker_error(result.error_code, "its settings");
     }
     co_return Result<void>();
+}
+
+/// Returns the id of the topic of `cluster` that `side` mirrors, unless a failover has begun.
+std::optional<TopicId> followed_id(const Side& side, const std::string& cluster) {
+    const std::optional<Origin> origin = side.origin();
+    if (!origin || origin->cluster != cluster || origin->stage != Origin::Stage::kFollows ||
+        origin->is_being_promoted) {
+        return std::nullopt;
+    }
+    return transfer::parse_topic_id_text(origin->topic);
+}
+
+/// Gives each source topic its own mirror topic, whatever that is called, and finds the orphans. A
+/// name stays taken unless a round is going to free it.
+void pair_by_id(const SiteTopics& source, const SiteTopics& target, std::vector<TopicPair>& pairs,
+                Survey& found) {
+    for (const auto& [id, name] : source.refused_names) found.source_ids.insert(id);
+    for (const auto& [name, side] : source.topics) {
+        if (side.info != nullptr) found.source_ids.insert(side.info->id);
+    }
+    std::map<TopicId, Side> copies;
+    for (const auto* const sides : {&target.topics, &target.hidden}) {
+        for (const auto& [name, side] : *sides) {
+            const std::optional<TopicId> id = followed_id(side, source.cluster);
+            if (!id) continue;
+            copies.try_emplace(*id, side);
+            if (side.is_table && !side.is_hidden && !found.source_ids.contains(*id)) {
+                found.orphans.push_back({*id, side.info->id});
+            }
+        }
+    }
+    std::set<TopicId> moved;
+    for (TopicPair& pair : pairs) {
+        const std::optional<Origin> origin = pair.source.origin();
+        // The topics of another mirror's target take part in no round.
+        if (pair.source.info == nullptr || (origin && origin->stage == Origin::Stage::kFollows))
+            continue;
+        const std::optional<TopicId> occupant = followed_id(pair.target, source.cluster);
+        if (occupant == pair.source.info->id) continue;
+        const bool is_leaving =
+            occupant && (pair.target.is_table || found.source_ids.contains(*occupant));
+        if (pair.target.info != nullptr && !is_leaving) continue;
+        Side own = copies[pair.source.info->id];
+        // A hidden topic cannot get more partitions, so it is copied again.
+        if (own.is_hidden && own.partition_count() != pair.source.partition_count()) own = {};
+        if (own.info != nullptr) moved.insert(own.info->id);
+        pair.needs_ddl = is_leaving || own.info != nullptr;
+        pair.target = std::move(own);
+    }
+    std::erase_if(pairs, [&](const TopicPair& pair) {
+        return pair.source.info == nullptr && pair.target.info != nullptr &&
+               moved.contains(pair.target.info->id);
+    });
 }
 
 }  // namespace
@@ -186,14 +253,35 @@ port::Task<Result<SiteTopics>> list_site(client::Cluster& cluster, Selection sel
     co_return site;
 }
 
-port::Task<Result<Survey>> survey(Sites& sites, Selection selection) {
+port::Task<Result<SiteTopics>> list_target(client::Cluster& cluster, Selection selection) {
+    const Instant deadline = cluster.default_deadline();
+    DLOG_CO_TRY_ASSIGN(const bool has_catalog, co_await transfer::has_catalog(cluster, deadline));
+    // In this order, a topic that becomes visible meanwhile is listed twice, and not never.
+    std::vector<transfer::HiddenCopy> hidden;
+    if (has_catalog) {
+        DLOG_CO_TRY_ASSIGN(hidden, co_await transfer::list_hidden_copies(cluster, deadline));
+    }
+    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(cluster, std::move(selection)));
+    site.has_catalog = has_catalog;
+    for (transfer::HiddenCopy& copy : hidden) {
+        auto info = std::make_shared<client::TopicInfo>();
+        info->name = transfer::address_of(copy.id);
+        info->id = copy.id;
+        info->partitions.resize(static_cast<std::size_t>(copy.partition_count));
+        site.hidden[info->name] = {
+            .info = info, .mirror_source = std::move(copy.source), .is_hidden = true};
+    }
+    co_return site;
+}
+
+port::Task<Result<Survey>> survey(Sites& sites, Selection selection, bool follows_ddl) {
     DLOG_CO_TRY_ASSIGN(const bool is_fit, at_target(co_await takes_copies(sites.target)));
     if (!is_fit) {
         co_return transfer::refused(
             "the target does not support mirror topics: it is not DLog, or is too old");
     }
     DLOG_CO_TRY_ASSIGN(SiteTopics source, at_source(co_await list_site(sites.source, selection)));
-    DLOG_CO_TRY_ASSIGN(SiteTopics target, at_target(co_await list_site(sites.target, selection)));
+    DLOG_CO_TRY_ASSIGN(SiteTopics target, at_target(co_await list_target(sites.target, selection)));
     if (source.cluster == target.cluster) {
         co_return transfer::refused("source and target are the same cluster, " + source.cluster);
     }
@@ -210,8 +298,17 @@ port::Task<Result<Survey>> survey(Sites& sites, Selection selection) {
         if (names.erase(name) > 0)
             found.problems.push_back(name + ": at the target, " + error.text());
     }
+    std::vector<TopicPair> pairs;
     for (const std::string& name : names) {
-        TopicPair pair{.name = name, .source = source.topics[name], .target = target.topics[name]};
+        pairs.push_back(
+            {.name = name, .source = source.topics[name], .target = target.topics[name]});
+    }
+    if (follows_ddl && target.has_catalog) {
+        DLOG_CO_TRY_ASSIGN(found.is_by_id, at_source(co_await transfer::has_catalog(
+                                               sites.source, sites.source.default_deadline())));
+    }
+    if (found.is_by_id) pair_by_id(source, target, pairs, found);
+    for (TopicPair& pair : pairs) {
         const std::optional<Relation> relation = relate(pair.source, pair.target, found.clusters);
         if (!relation) continue;
         pair.relation = *relation;

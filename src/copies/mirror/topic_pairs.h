@@ -1,10 +1,12 @@
-/// Lists the topics of both clusters, and classifies how each pair of same-named topics relates.
+/// Lists the topics of both clusters, and classifies how each pair of topics relates. Topics are
+/// paired by name or, if both clusters have a catalog, by id.
 #pragma once
 
 #include <cstdint>
 #include <expected>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +43,9 @@ class Selection {
 struct Side {
     client::TopicInfoPtr info = nullptr;  ///< Null if there is no such topic.
     std::string mirror_source = {};       ///< Empty for an ordinary topic.
+    bool is_table = false;
+    /// Dropped, or not yet part of a round. `info` then has its address, and no leaders.
+    bool is_hidden = false;
 
     [[nodiscard]] std::optional<Origin> origin() const { return Origin::parse(mirror_source); }
     [[nodiscard]] std::int32_t partition_count() const;
@@ -81,6 +86,15 @@ struct TopicPair {
     Side source;
     Side target;
     Relation relation = Relation::kNew;
+    /// The target topic has another name or is hidden, or another mirror topic has the name. Only a
+    /// round (rounds.h) can change that.
+    bool needs_ddl = false;
+};
+
+/// A table at the target whose source table is not listed. It may have been dropped.
+struct Orphan {
+    TopicId source_id;
+    TopicId target_id;
 };
 
 struct Survey {
@@ -88,19 +102,31 @@ struct Survey {
     std::vector<TopicPair> topics;  ///< Sorted by name.
     /// Messages about topics whose settings a cluster would not describe.
     std::vector<std::string> problems = {};
+    bool is_by_id = false;
+    /// If `is_by_id`: all selected topics of the source, including those that are not copied.
+    std::set<TopicId> source_ids = {};
+    std::vector<Orphan> orphans = {};
 };
 
 /// Fails if source and target are the same cluster, or if the target is not DLog.
-[[nodiscard]] port::Task<Result<Survey>> survey(Sites& sites, Selection selection);
+[[nodiscard]] port::Task<Result<Survey>> survey(Sites& sites, Selection selection,
+                                                bool follows_ddl = true);
 
 /// The selected topics of one cluster.
 struct SiteTopics {
     std::string cluster;
     std::map<std::string, Side> topics = {};
     std::map<std::string, Error> refused = {};
+    std::map<TopicId, std::string> refused_names = {};
+    /// Only `list_target` sets these two. The keys are addresses.
+    std::map<std::string, Side> hidden = {};
+    bool has_catalog = false;
 };
 [[nodiscard]] port::Task<Result<SiteTopics>> list_site(client::Cluster& cluster,
                                                        Selection selection);
+/// Like `list_site`, but also lists the hidden mirror topics, whatever their names.
+[[nodiscard]] port::Task<Result<SiteTopics>> list_target(client::Cluster& cluster,
+                                                         Selection selection);
 
 /// Returns true if the cluster is a DLog version that supports mirror topics.
 [[nodiscard]] port::Task<Result<bool>> takes_copies(client::Cluster& cluster);

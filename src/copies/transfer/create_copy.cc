@@ -18,6 +18,8 @@
 #include "protocol/messages/create_topics.h"
 #include "schema/live.h"
 #include "transfer/access_plan.h"
+#include "transfer/catalog.h"
+#include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"
 #include "transfer/topics.h"
@@ -55,22 +57,6 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "verification",
                                            "view"};
 
-/// Settings that an update skips, because they are fixed at creation or specific to the target.
-constexpr std::string_view kNotUpdated[] = {"compaction.strategy",
-                                            "compaction.strategy.field",
-                                            "compaction.strategy.header",
-                                            "encryption",
-                                            "follower.replication.throttled.replicas",
-                                            "leader.replication.throttled.replicas",
-                                            "live.error",
-                                            "live.inputs",
-                                            "live.owner",
-                                            "live.query",
-                                            "mirror.origin",
-                                            "mirror.source",
-                                            "replication.mode",
-                                            "verification"};
-
 constexpr std::string_view kMinInsync = "min.insync.replicas";
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
@@ -87,29 +73,37 @@ std::optional<CompactionStrategy> strategy_in(const Settings& settings) {
 class CopyMaker {
   public:
     CopyMaker(client::Cluster& cluster, TopicDefinition definition, std::string source,
-              Instant deadline)
+              Instant deadline, CopyOptions options)
         : cluster_(cluster),
           wanted_(std::move(definition)),
           source_(std::move(source)),
-          deadline_(deadline) {
+          deadline_(deadline),
+          options_(options) {
         complete_authors(wanted_.settings);
     }
 
-    Task<Result<CreatedCopy>> run(CopyOptions options) {
+    Task<Result<CreatedCopy>> run() {
+        if (wanted_.catalog) {
+            DLOG_CO_TRY_ASSIGN(has_catalog_, co_await has_catalog(cluster_, deadline_));
+        }
+        if (options_.creates_hidden) {
+            DLOG_CO_TRY(co_await create());
+            co_return std::move(outcome_);
+        }
         const std::vector<std::string> names(1, wanted_.name);
         DLOG_CO_TRY_ASSIGN(auto found,
                            co_await describe_all(cluster_, target().kind, names, deadline_));
         if (found.empty()) {
-            DLOG_CO_TRY(co_await create(options));
+            if (!options_.keeps_definition) DLOG_CO_TRY(co_await create());
             DLOG_CO_TRY_ASSIGN(found[wanted_.name],
                                co_await describe_topic(cluster_, wanted_.name, deadline_));
         }
         const Described& present = found.begin()->second;
         const std::string_view source = value_in(present.own, client::kMirrorSourceSetting);
-        if (source == source_ + std::string(kPromotingEnding) && !options.converts_existing) {
+        if (source == source_ + std::string(kPromotingEnding) && !options_.converts_existing) {
             co_return CreatedCopy{.is_being_promoted = true};
         }
-        if (source != source_ && !options.converts_existing) co_return exists_already(source);
+        if (source != source_ && !options_.converts_existing) co_return exists_already(source);
         DLOG_CO_TRY(check_kind(present.own));
         DLOG_CO_TRY(co_await update(present));
         co_return std::move(outcome_);
@@ -120,6 +114,13 @@ class CopyMaker {
         return {.kind = client::ConfigTarget::Kind::kTopic, .name = wanted_.name};
     }
     [[nodiscard]] std::string subject() const { return "topic " + printable(wanted_.name); }
+    /// A renamed topic is created hidden under its first name, and so keeps its origin.
+    [[nodiscard]] const std::string& first_name() const {
+        return has_catalog_ ? wanted_.catalog->first_name : wanted_.name;
+    }
+    [[nodiscard]] bool starts_hidden() const {
+        return options_.creates_hidden || first_name() != wanted_.name;
+    }
     void note(const std::string& text) { outcome_.notes.push_back(subject() + ": " + text); }
 
     [[nodiscard]] std::unexpected<client::Error> exists_already(std::string_view source) const {
@@ -144,7 +145,7 @@ class CopyMaker {
     /// Only super users may set the owner of a live view or the origin of a verified topic.
     Task<Result<void>> fit_to_privileges() {
         const std::string origin(metadata::kMirrorOriginSetting);
-        if (!metadata::copy_origin_of(wanted_.name, wanted_.settings))
+        if (!metadata::copy_origin_of(first_name(), wanted_.settings))
             wanted_.settings.erase(origin);
         const bool signs_as_origin = wanted_.is_verified() && wanted_.settings.contains(origin);
         if (!wanted_.is_live() && !signs_as_origin) co_return Result<void>();
@@ -175,7 +176,7 @@ class CopyMaker {
     }
 
     [[nodiscard]] client::NewTopic new_topic(const Changes& settings) const {
-        client::NewTopic topic{.name = wanted_.name,
+        client::NewTopic topic{.name = first_name(),
                                .partition_count = wanted_.partition_count,
                                .replication_factor = wanted_.replication_factor,
                                .configs = {}};
@@ -185,6 +186,10 @@ class CopyMaker {
 
     /// Validates the changes at the target without applying them.
     Task<Result<void>> try_out(Changes changes, bool is_new) {
+        if (is_new && starts_hidden()) {
+            DLOG_CO_TRY(co_await create_hidden_copy(cluster_, new_topic(changes), true, deadline_));
+            co_return Result<void>();
+        }
         const auto ask = [&] {
             if (is_new) return client::check_new_topic(cluster_, new_topic(changes), deadline_);
             return client::alter_settings(cluster_, target(), changes, true, deadline_);
@@ -229,11 +234,11 @@ class CopyMaker {
 
     /// A validate-only CreateTopics reports the default replication factor (KIP-525), and needs no
     /// privilege on the cluster's settings.
-    Task<Result<std::int16_t>> read_default_replicas() {
+    Task<Result<std::int16_t>> read_default_replicas(std::string name) {
         protocol::CreateTopicsRequest request;
         request.validate_only = true;
         request.topics.push_back(
-            {.name = wanted_.name, .num_partitions = 1, .replication_factor = -1});
+            {.name = std::move(name), .num_partitions = 1, .replication_factor = -1});
         DLOG_CO_TRY_ASSIGN(const auto response,
                            co_await cluster_.call_any(std::move(request), deadline_));
         if (response->topics.size() != 1) co_return refused("the CreateTopics response is empty");
@@ -245,8 +250,19 @@ class CopyMaker {
     /// A topic copied from a single-node cluster must be as durable as the target's other topics.
     Task<Result<void>> raise_replicas() {
         std::int16_t& factor = wanted_.replication_factor;
-        const auto least =
-            co_await retry(cluster_, deadline_, [this] { return read_default_replicas(); });
+        std::string name = wanted_.name;
+        const auto read = [&] { return read_default_replicas(name); };
+        auto least = co_await retry(cluster_, deadline_, read);
+        if (!least && least.error().code == ErrorCode::kTopicAlreadyExists &&
+            options_.creates_hidden) {
+            name = name.substr(0, 200) + '.' + metadata::topic_id_hex(wanted_.id);
+            least = co_await retry(cluster_, deadline_, read);
+            // The caller's privileges may cover only the exact name.
+            if (!least && least.error().code == ErrorCode::kTopicAuthorizationFailed) {
+                note("it has its source's number of replicas, even if the default here is higher");
+                co_return Result<void>();
+            }
+        }
         if (least) {
             factor = std::max(factor, *least);
         } else if (least.error().code == ErrorCode::kInvalidReplicationFactor) {
@@ -279,9 +295,9 @@ class CopyMaker {
              std::to_string(asked) + ", because there are no more nodes");
     }
 
-    Task<Result<void>> create(CopyOptions options) {
+    Task<Result<void>> create() {
         DLOG_CO_TRY(co_await fit_to_privileges());
-        if (!options.trusts_view_owners)
+        if (!options_.trusts_view_owners)
             DLOG_CO_TRY(co_await check_view_owner(cluster_, wanted_, deadline_));
         DLOG_CO_TRY(co_await raise_replicas());
         co_await fit_replicas();
@@ -299,6 +315,11 @@ class CopyMaker {
         if (policy.contains("compact") && !wanted_.settings.contains("cleanup.policy")) {
             settings.push_back({"cleanup.policy", std::string(policy)});
         }
+        // A hidden copy cannot be updated, and must not lose records to the target's defaults.
+        for (const auto& [name, value] : wanted_.inherited) {
+            if (options_.creates_hidden && name.starts_with("retention."))
+                settings.push_back({name, value});
+        }
         auto taken = co_await choose(std::move(settings), true);
         Result<void> created = taken ? Result<void>() : unexpected(taken.error());
         if (taken) created = co_await send_creation(new_topic(*taken));
@@ -315,8 +336,21 @@ class CopyMaker {
 
     Task<Result<void>> send_creation(client::NewTopic topic) {
         outcome_.is_new = true;
+        if (starts_hidden()) {
+            DLOG_CO_TRY_ASSIGN(const TopicId id, co_await create_hidden_copy(
+                                                     cluster_, std::move(topic), false, deadline_));
+            if (!options_.creates_hidden) co_return co_await set_name_and_owner(id);
+            outcome_.hidden_id = id;
+            co_return Result<void>();
+        }
         const auto send = [&] { return send_creation_once(topic); };
         co_return co_await retry(cluster_, deadline_, send);
+    }
+
+    Task<Result<void>> set_name_and_owner(TopicId id) {
+        const CopyChange change{
+            .id = id, .source = source_, .definition = wanted_, .keeps_settings = true};
+        return alter_copies(cluster_, std::vector(1, change), false, deadline_);
     }
 
     Task<Result<void>> send_creation_once(client::NewTopic topic) {
@@ -338,12 +372,17 @@ class CopyMaker {
         for (const auto& [name, value] : wanted) {
             const auto found = present.own.find(name);
             const bool is_same = found != present.own.end() && found->second == value;
-            if (!is_same && !is_among(kNotUpdated, name)) changes.push_back({name, value});
+            if (!is_same && !is_among(kNotUpdatedSettings, name)) changes.push_back({name, value});
         }
         for (const auto& [name, value] : present.own) {
-            if (!wanted.contains(name) && !is_among(kNotUpdated, name)) {
+            if (!wanted.contains(name) && !is_among(kNotUpdatedSettings, name)) {
                 changes.push_back({name, std::nullopt});
             }
+        }
+        if (options_.keeps_definition) {
+            std::erase_if(changes,
+                          [](const auto& one) { return changes_with_definition(one.name); });
+            return changes;
         }
         // Set `mirror.source` only when converting an ordinary topic, so that an update cannot undo
         // a concurrent promotion.
@@ -379,6 +418,12 @@ class CopyMaker {
             // The partitions may already exist, if the metadata read above was stale.
             if (!grown && grown.error().code != ErrorCode::kInvalidPartitions) co_return grown;
         }
+        if (options_.keeps_definition || !wanted_.catalog || wanted_.catalog->owner.empty()) {
+            co_return Result<void>();
+        }
+        if (has_catalog_) co_return co_await set_name_and_owner(topic->id);
+        if (outcome_.is_new)
+            note("its owner is not copied, because the cluster is below feature level 15");
         co_return Result<void>();
     }
 
@@ -386,6 +431,8 @@ class CopyMaker {
     TopicDefinition wanted_;
     const std::string source_;
     const Instant deadline_;
+    const CopyOptions options_;
+    bool has_catalog_ = false;  ///< Both the source and the target have one.
     CreatedCopy outcome_;
 };
 
@@ -417,8 +464,8 @@ Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster, TopicDefinition 
         co_return refused("topic " + printable(definition.name) +
                           " is internal, and cannot be copied");
     }
-    CopyMaker maker(cluster, std::move(definition), std::move(source), deadline);
-    co_return co_await maker.run(options);
+    CopyMaker maker(cluster, std::move(definition), std::move(source), deadline, options);
+    co_return co_await maker.run();
 }
 
 }  // namespace dlog::transfer

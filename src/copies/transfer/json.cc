@@ -169,6 +169,21 @@ Settings read_settings(JsonReader& reader, const json& object, std::string_view 
     return {pairs.begin(), pairs.end()};
 }
 
+CatalogFields read_catalog_fields(JsonReader& reader, const json& object) {
+    const auto read_start = [](JsonReader& in, const json& one) {
+        const std::int64_t start = one.is_number_integer() ? one.get<std::int64_t>() : -1;
+        if (start < 0) in.fail("start_offsets");
+        return Offset(start);
+    };
+    const json& is_visible = reader.member(object, "visible");
+    if (!is_visible.is_boolean()) reader.fail("visible");
+    return {.time = HybridTime(reader.integer(object, "time", 0, kHybridTimeMax.value - 1)),
+            .is_visible = is_visible == true,
+            .first_name = reader.text(object, "first_name"),
+            .owner = reader.text(object, "owner"),
+            .start_offsets = reader.list(object, "start_offsets", read_start)};
+}
+
 Credential read_credential(JsonReader& reader, const json& one) {
     return {.user = reader.text(one, "user"),
             .mechanism = reader.parsed(one, "mechanism", sasl::scram_mechanism),
@@ -235,12 +250,21 @@ std::pair<std::string, Settings> read_group(JsonReader& reader, const json& one)
 }  // namespace
 
 std::string definition_json(const TopicDefinition& definition) {
-    const json object = {{"name", text_json(definition.name)},
-                         {"id", metadata::topic_id_hex(definition.id)},
-                         {"partitions", definition.partition_count},
-                         {"replication_factor", definition.replication_factor},
-                         {"settings", settings_json(definition.settings)},
-                         {"inherited", settings_json(definition.inherited)}};
+    json object = {{"name", text_json(definition.name)},
+                   {"id", metadata::topic_id_hex(definition.id)},
+                   {"partitions", definition.partition_count},
+                   {"replication_factor", definition.replication_factor},
+                   {"settings", settings_json(definition.settings)},
+                   {"inherited", settings_json(definition.inherited)}};
+    if (const auto& fields = definition.catalog) {
+        object["catalog"] = {{"time", fields->time.value},
+                             {"visible", fields->is_visible},
+                             {"first_name", text_json(fields->first_name)},
+                             {"owner", text_json(fields->owner)},
+                             {"start_offsets", list_json(fields->start_offsets, [](Offset start) {
+                                  return start.value;
+                              })}};
+    }
     return object.dump();
 }
 
@@ -256,6 +280,7 @@ Result<TopicDefinition> parse_definition(std::string_view text) {
             static_cast<std::int16_t>(reader.integer(root, "replication_factor", -1, INT16_MAX)),
         .settings = read_settings(reader, root, "settings"),
         .inherited = read_settings(reader, root, "inherited")};
+    if (root.contains("catalog")) definition.catalog = read_catalog_fields(reader, root["catalog"]);
     // Validate the topic name, because callers use it in file names.
     if (!metadata::check_topic_name(definition.name)) reader.fail("name");
     if (reader.fault().empty()) return definition;

@@ -296,10 +296,11 @@ Task<Result<proof::TreeHead>> complete_tree(client::Cluster& target, TreePlace p
     }
 }
 
-Task<Result<proof::TreeHead>> copy_leaves(client::Cluster& from, client::Cluster& target,
-                                          TreePlace place, std::string source) {
-    PieceSource pieces = [&from, place](Offset first, Offset end) {
-        return read_piece(&from, place, first, end);
+Task<Result<proof::TreeHead>> copy_leaves(client::Cluster& from, TreePlace original,
+                                          client::Cluster& target, TreePlace place,
+                                          std::string source) {
+    PieceSource pieces = [&from, original](Offset first, Offset end) {
+        return read_piece(&from, original, first, end);
     };
     return complete_tree(target, std::move(place), std::move(source), std::move(pieces));
 }

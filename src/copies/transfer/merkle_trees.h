@@ -112,9 +112,10 @@ using PieceSource = std::function<port::Task<Result<Buffer>>(Offset first, Offse
                                                                 TreePlace place, std::string source,
                                                                 PieceSource pieces);
 
-/// Like `complete_tree`, but reads the leaves from the topic of the same name in `from`. It costs
+/// Like `complete_tree`, but reads the leaves from `original` in `from`. It costs
 /// one request if the tree lacks nothing.
 [[nodiscard]] port::Task<Result<proof::TreeHead>> copy_leaves(client::Cluster& from,
+                                                              TreePlace original,
                                                               client::Cluster& target,
                                                               TreePlace place, std::string source);
 

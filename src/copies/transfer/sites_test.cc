@@ -616,7 +616,7 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
     const Instant briefly = sites.user.ports().clock.now() + seconds(1);
     CHECK_FALSE(sites.outcome(client::prove_record(sites.target, "t", 0, Offset(119), briefly)));
     const proof::TreeHead head =
-        sites.must(copy_leaves(sites.source, sites.target, {"t", 0}, kSource));
+        sites.must(copy_leaves(sites.source, {"t", 0}, sites.target, {"t", 0}, kSource));
     CHECK(head == proof::verify_receipt(receipt, {}).value().log.checkpoint.tree);
     CHECK_FALSE(follow(sites, receipt));
 

@@ -16,6 +16,9 @@
 #include "schema/columns.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
+#include "schema/sequence.h"
+#include "transfer/catalog.h"
+#include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
 #include "transfer/referenced_topics.h"
 #include "transfer/requests.h"
@@ -25,17 +28,6 @@ namespace dlog::transfer {
 using port::Task;
 
 namespace {
-
-/// With the target's defaults for these settings, a copy could delete records early or reject
-/// producers.
-constexpr std::string_view kInherited[] = {
-    "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
-    "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
-
-/// Settings that are specific to one cluster's state or nodes, and are never copied.
-constexpr std::string_view kLocal[] = {client::kMirrorSourceSetting, schema::kLiveErrorSetting,
-                                       "leader.replication.throttled.replicas",
-                                       "follower.replication.throttled.replicas"};
 
 TopicDefinition define(const client::TopicInfo& topic, Described described,
                        const std::string& cluster_id) {
@@ -50,8 +42,8 @@ TopicDefinition define(const client::TopicInfo& topic, Described described,
         std::int16_t& factor = definition.replication_factor;
         if (count > 0 && (factor < 0 || count < factor)) factor = count;
     }
-    for (const std::string_view name : kLocal) definition.settings.erase(std::string(name));
-    for (const std::string_view name : kInherited) {
+    for (const std::string_view name : kLocalSettings) definition.settings.erase(std::string(name));
+    for (const std::string_view name : kInheritedSettings) {
         const auto found = described.all.find(name);
         if (found != described.all.end() && !definition.settings.contains(name)) {
             definition.inherited.insert(*found);
@@ -99,6 +91,25 @@ bool TopicDefinition::is_verified() const {
 
 bool TopicDefinition::is_live() const {
     return !value_in(settings, schema::kLiveQuerySetting).empty();
+}
+
+bool TopicDefinition::is_table() const {
+    const auto has = [this](std::string_view setting) {
+        return !value_in(settings, setting).empty();
+    };
+    const bool has_model = has("model") && value_in(settings, "model") != "log";
+    return has(schema::kSetting) || has(schema::kSequenceSetting) || has("view") || has_model ||
+           is_live() || name.ends_with(schema::kConflictTableEnding);
+}
+
+std::string TopicDefinition::address() const {
+    return catalog ? address_of(id) : name;
+}
+
+Offset TopicDefinition::truncated_end(std::int32_t partition) const {
+    const auto index = static_cast<std::size_t>(partition);
+    return catalog && index < catalog->start_offsets.size() ? catalog->start_offsets[index]
+                                                            : Offset{0};
 }
 
 void complete_authors(Settings& settings) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/admin/admin.h"
@@ -25,6 +26,19 @@ using protocol::kCopyClientId;
 
 using Settings = std::map<std::string, std::string, std::less<>>;
 
+/// The part of a definition that only a cluster with a catalog (catalog.h) has.
+struct CatalogFields {
+    /// The commit timestamp of the definition.
+    HybridTime time = {};
+    bool is_visible = true;
+    /// The name at creation, which `mirror.origin` and signed checkpoints keep.
+    std::string first_name = {};
+    std::string owner = {};
+    /// By partition; see `TopicDefinition::truncated_end`.
+    std::vector<Offset> start_offsets = {};
+    bool operator==(const CatalogFields&) const = default;
+};
+
 /// A topic's name, partitions and settings. It also defines tables, indexes, constraints, sequences
 /// and views, since these are topics with settings.
 struct TopicDefinition {
@@ -40,7 +54,14 @@ struct TopicDefinition {
     /// Broker defaults that determine which records the topic accepts and retains. The copy sets
     /// them explicitly where the target's defaults differ.
     Settings inherited = {};
+    std::optional<CatalogFields> catalog = {};
 
+    /// Returns the name by which the topic's records are read at its source.
+    [[nodiscard]] std::string address() const;
+    /// TRUNCATE has removed the partition's records before this offset.
+    [[nodiscard]] Offset truncated_end(std::int32_t partition) const;
+    /// A table, a sequence or a view of any kind.
+    [[nodiscard]] bool is_table() const;
     /// If true, a copy also needs the keyring (see `keyrings.h`).
     [[nodiscard]] bool is_encrypted() const;
     /// If true, a copy also needs the Merkle leaves of deleted records (see `merkle_trees.h`).
@@ -90,6 +111,10 @@ struct CopyOptions {
     bool converts_existing = false;
     /// Skips `check_view_owner`.
     bool trusts_view_owners = false;
+    /// Creates a hidden copy (`create_hidden_copy`), whether or not a topic has its name.
+    bool creates_hidden = false;
+    /// Never creates the copy, and leaves its definition to `alter_copies`.
+    bool keeps_definition = false;
 };
 
 /// Fails for a materialized view or continuous query, unless its owner is anonymous and the cluster
@@ -104,6 +129,7 @@ struct CreatedCopy {
     /// A `promote` has started but not finished. Nothing was changed, and the copy accepts no
     /// records.
     bool is_being_promoted = false;
+    TopicId hidden_id = {};  ///< Set if the copy was created hidden.
     Notes notes = {};
 };
 

@@ -155,6 +155,7 @@ port::Task<int> force_failover(ClusterPair* both, mirror::Selection selection,
         }
         const auto promoted = co_await mirror::promote_all(both->sites, topics, uses_snapshots);
         if (!promoted) co_return report_mirror_error(promoted.error());
+        topics = *promoted;
     }
     const int exit_code = print_result(taken_text(topics, false, invocation->is_on("json")));
     const std::string to = invocation->option("to");

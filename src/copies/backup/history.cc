@@ -1,0 +1,118 @@
+#include "backup/history.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/hybrid_conversions.h"
+#include "transfer/referenced_topics.h"
+
+namespace dlog::backup {
+
+using transfer::TopicDefinition;
+using transfer::TopicHistory;
+
+namespace {
+
+/// Returns the oldest version if all are later than `time`.
+const TopicDefinition& version_at(const TopicHistory& history, HybridTime time) {
+    DLOG_ASSERT(!history.versions.empty());
+    const auto later = std::ranges::find_if(
+        history.versions, [time](const TopicDefinition& one) { return one.catalog->time > time; });
+    return later == history.versions.begin() ? *later : *std::prev(later);
+}
+
+}  // namespace
+
+SavedTopic saved_topic_of(TopicHistory history) {
+    TopicDefinition definition = history.versions.back();
+    if (!definition.catalog->is_visible) definition.name = definition.address();
+    return {.definition = std::move(definition), .history = std::move(history)};
+}
+
+std::vector<const TopicHistory*> further_topics(const transfer::Catalog& catalog,
+                                                const Selection& selection,
+                                                std::set<TopicId> chosen) {
+    std::set<std::string> names;
+    for (const TopicHistory& topic : catalog.topics) {
+        for (const TopicDefinition& version : topic.versions) names.insert(version.name);
+    }
+    const std::vector<std::string> all(names.begin(), names.end());
+    const auto selected = selection.among(all);
+    const auto allowed = selection.without_excluded(all).value_or(std::vector<std::string>());
+    std::vector<const TopicHistory*> further;
+    const auto add_if = [&](const auto& is_wanted) {
+        for (const TopicHistory& topic : catalog.topics) {
+            const TopicDefinition& last = topic.versions.back();
+            if (!std::ranges::binary_search(allowed, last.name)) continue;
+            if (std::ranges::none_of(topic.versions, is_wanted)) continue;
+            if (chosen.insert(last.id).second) further.push_back(&topic);
+        }
+    };
+    add_if(
+        [&](const TopicDefinition& one) { return std::ranges::binary_search(selected, one.name); });
+    std::map<std::string, std::set<std::string>> referrers;
+    for (const TopicHistory& topic : catalog.topics) {
+        if (!chosen.contains(topic.versions.back().id)) continue;
+        for (const TopicDefinition& version : topic.versions) {
+            for (const std::string& needed : transfer::needed_topics(version)) {
+                referrers[needed].insert(version.name);
+            }
+        }
+    }
+    add_if([&](const TopicDefinition& one) {
+        return std::ranges::any_of(referrers[one.name], [&](const std::string& table) {
+            return transfer::is_part_of(one, table);
+        });
+    });
+    return further;
+}
+
+void forget_group_offsets(Manifest& manifest, const std::set<std::string>& topics) {
+    for (transfer::GroupOffsets& group : manifest.groups) {
+        std::erase_if(group.offsets, [&](const auto& one) { return topics.contains(one.topic); });
+    }
+}
+
+std::vector<std::string> select_versions(Manifest& manifest, std::optional<Timestamp> time,
+                                         bool keeps_later) {
+    const HybridTime last = time ? last_hybrid_time_in(*time) : kHybridTimeMax;
+    std::vector<std::string> inexact;
+    std::set<std::string> names;
+    std::set<std::string> changed;
+    // A topic that is known to have had a name at that time has precedence.
+    std::vector<SavedTopic> uncertain;
+    std::vector<SavedTopic> topics;
+    for (SavedTopic& topic : std::exchange(manifest.topics, {})) {
+        const auto& versions = topic.history.versions;
+        const bool is_known = versions.empty() || versions.front().catalog->time <= last;
+        (is_known ? topics : uncertain).push_back(std::move(topic));
+    }
+    std::ranges::move(uncertain, std::back_inserter(topics));
+    for (SavedTopic& topic : topics) {
+        if (topic.history.versions.empty()) {
+            if (names.insert(topic.definition.name).second)
+                manifest.topics.push_back(std::move(topic));
+            continue;
+        }
+        const TopicDefinition& version = version_at(topic.history, last);
+        const bool is_later = topic.history.created_at > last;
+        const bool is_expired = !is_later && version.catalog->time > last;
+        const bool was_visible = version.catalog->is_visible && (keeps_later || !is_later);
+        const bool stays = was_visible && names.insert(version.name).second;
+        if (is_expired) inexact.push_back(version.name);
+        if (!stays || version.name != topic.definition.name) changed.insert(topic.definition.name);
+        if (!stays) {
+            manifest.invisible_ids.insert(version.id);
+            continue;
+        }
+        topic.definition = version;
+        manifest.topics.push_back(std::move(topic));
+    }
+    forget_group_offsets(manifest, changed);
+    return inexact;
+}
+
+}  // namespace dlog::backup

@@ -1,0 +1,45 @@
+/// The topic settings that a copy treats specially.
+#pragma once
+
+#include <string_view>
+
+#include "client/copies.h"
+#include "metadata/catalog/history.h"
+#include "schema/live.h"
+
+namespace dlog::transfer {
+
+/// With the target's defaults for these settings, a copy could delete records early or reject
+/// producers.
+inline constexpr std::string_view kInheritedSettings[] = {
+    "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
+    "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
+
+/// Settings that are specific to one cluster's state or nodes, and are never copied.
+inline constexpr std::string_view kLocalSettings[] = {
+    client::kMirrorSourceSetting, schema::kLiveErrorSetting,
+    "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"};
+
+/// Settings that an update skips, because they are fixed at creation or specific to the target.
+inline constexpr std::string_view kNotUpdatedSettings[] = {
+    "compaction.strategy",
+    "compaction.strategy.field",
+    "compaction.strategy.header",
+    "encryption",
+    "follower.replication.throttled.replicas",
+    "leader.replication.throttled.replicas",
+    "live.error",
+    "live.inputs",
+    "live.owner",
+    "live.query",
+    "mirror.origin",
+    "mirror.source",
+    "replication.mode",
+    "verification"};
+
+/// The cleanup policy must match a table's model at all times, so they change together.
+[[nodiscard]] inline bool changes_with_definition(std::string_view setting) {
+    return metadata::is_definition_setting(setting) || setting == "cleanup.policy";
+}
+
+}  // namespace dlog::transfer

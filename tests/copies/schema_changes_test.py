@@ -1,0 +1,94 @@
+"""Backups and mirrors follow DDL."""
+
+import datetime
+import json
+
+import pytest
+from mirrors import RunningMirror, dlog, mirror
+from node import Node
+from waiting import eventually
+
+SETUP = """
+    CREATE TABLE bills (id SERIAL PRIMARY KEY, note TEXT); INSERT INTO bills (note) VALUES ('a');
+    CREATE TABLE drafts (id INT); INSERT INTO drafts VALUES (1);
+    CREATE TABLE events (id INT) WITH (partitions = 1); INSERT INTO events VALUES (1);
+    CREATE TABLE people (id INT PRIMARY KEY, name TEXT UNIQUE); INSERT INTO people VALUES (1, 'ann')"""
+WRITES = "INSERT INTO bills (note) VALUES ('b'); INSERT INTO drafts VALUES (2); INSERT INTO events VALUES (2)"
+MIGRATION = """
+    BEGIN;
+    CREATE TABLE bills_new (id BIGINT PRIMARY KEY); INSERT INTO bills_new SELECT id + 10 FROM bills;
+    DROP TABLE bills, drafts; ALTER TABLE bills_new RENAME TO bills;
+    TRUNCATE events;
+    ALTER TABLE people RENAME COLUMN name TO nickname; ALTER TABLE people RENAME TO users;
+    COMMIT"""
+
+
+@pytest.fixture
+def east():
+    with Node() as node:
+        sql(node, SETUP)
+        yield node
+
+
+@pytest.fixture
+def west():
+    with Node() as node:
+        yield node
+
+
+def sql(node, statements: str) -> list[str]:
+    return dlog("sql", "--format", "csv", "-c", statements, "--bootstrap", node.bootstrap).stdout.splitlines()
+
+
+def tables(node) -> list[str]:
+    return sql(node, "SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1")[1:]
+
+
+def contents(node) -> dict[str, list[str]]:
+    return {table: sql(node, f"SELECT * FROM {table} ORDER BY 1") for table in tables(node)}
+
+
+def backup(node, *words) -> dict:
+    return json.loads(dlog("backup", *words, "--json", "--bootstrap", f"unix:{node.data}/dlog.sock").stdout)
+
+
+def test_a_restore_to_a_time_undoes_a_migration(east, west, tmp_path):
+    backup(east, "create", tmp_path)
+    sql(east, WRITES)
+    time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    before = contents(east)
+    sql(east, MIGRATION)
+    first_files = {path.relative_to(tmp_path).as_posix() for path in tmp_path.glob("data/*/people/*/*.log")}
+    manifest = next(tmp_path.glob(f"backups/{backup(east, 'create', tmp_path)['id']}*")).read_text()
+    assert first_files and all(name in manifest for name in first_files)
+    backup(west, "restore", tmp_path, "--to", time)
+    assert contents(west) == before
+    assert sql(west, "INSERT INTO bills (note) VALUES ('c') RETURNING id > 2")[1] in ("t", "true")
+    with Node() as latest:
+        backup(latest, "restore", tmp_path)
+        assert contents(latest) == contents(east) != before
+
+
+def test_a_mirror_follows_a_migration_and_leaves_other_topics_alone(east, west, tmp_path):
+    sql(west, "CREATE TABLE own AS SELECT 1 AS id")
+    mirror("", east, west, "--once")
+    with RunningMirror(tmp_path, east, west):
+        sql(east, WRITES)
+        eventually(lambda: sql(west, "SELECT count(*) FROM events")[1] == "2", "the mirror runs")
+        sql(east, MIGRATION)
+        eventually(lambda: "users" in tables(west), "the mirror applies the migration")
+    dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes")
+    assert contents(west) == contents(east) | {"own": ["id", "1"]}
+    assert "drafts" in dlog("topic", "list", "--dropped", "--bootstrap", west.bootstrap).stdout
+    sql(west, "INSERT INTO bills VALUES (1); INSERT INTO users VALUES (2, 'bob')")
+
+
+def test_a_stopped_mirror_catches_up_with_a_migration_and_an_undrop(east, west):
+    mirror("", east, west, "--once")
+    for statements in (WRITES, MIGRATION, "UNDROP TABLE drafts", "DROP TABLE bills, events PURGE"):
+        sql(east, statements)
+        if statements != WRITES:
+            mirror("", east, west, "--once")
+            assert contents(west) == contents(east)
+    mirror("failover", east, west)
+    sql(west, "INSERT INTO drafts VALUES (3)")
