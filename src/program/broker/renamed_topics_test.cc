@@ -310,7 +310,8 @@ TEST_CASE("dropped topics and truncated records are deleted when disk space is s
 
     sim::Image& image = cluster.host.disk().image;
     image.set_capacity_bytes(image.used_bytes());
-    cluster.world.run_for(seconds(5));
+    // The disk is checked every ten seconds.
+    cluster.world.run_for(seconds(25));
     CHECK(cluster.host.disk().image.files_under("data/topics/d").empty());
     CHECK(fetched_from(cluster, "t", 0, kCutLevel) == "OFFSET_OUT_OF_RANGE");
 }
