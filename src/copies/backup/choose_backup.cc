@@ -136,7 +136,9 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
         }
         const Manifest* const manifest = &read->manifest;
         if (!manifest->cluster_id.starts_with(options->cluster)) continue;
-        const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
+        const std::string as_of = options->time ? " as of " + utc_text(*options->time) : "";
+        const auto names =
+            options->selection.choose(topic_names(*manifest), "backup " + listed.id + as_of);
         if (!names) {
             if (const auto unread = unread_topics(*manifest, options->selection); !unread.empty()) {
                 co_return failed(
