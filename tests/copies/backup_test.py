@@ -340,7 +340,9 @@ def test_a_restore_by_record_time_reports_divided_transactions(node, tmp_path):
             dlog(node, "backup", "restore", tmp_path, *words, code=int(i == 1))
         counts.append(len(records(node, f"timed{i}")))
     assert counts == [0, 5, 40]
-    assert "has no topic timed" in dlog(node, "backup", "restore", tmp_path, "timed", "--to", "-1h", "--as", "timed2", code=1)
+    words = ["backup", "restore", tmp_path, "timed", "--to", "-1h", "--as", "timed2"]
+    assert "exists" in dlog(node, *words, "--record-time", code=1)
+    assert "has no topic timed" in dlog(node, *words, code=1)
 
 
 def test_a_restore_to_a_compacted_time_needs_a_backup_from_before_the_compaction(node, tmp_path):

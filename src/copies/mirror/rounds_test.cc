@@ -117,7 +117,7 @@ Task<void> copy_one_record(Sites* sites, bool fences_last) {
     for (const TopicPair& pair : found.topics) {
         PartitionCopy copy(link,
                            {pair.source.place(0), pair.target.place(0), pair.target.mirror_source});
-        CHECK((co_await copy.stage(Offset{1}, &journal)).value());
+        CHECK((co_await copy.stage({Offset{0}, Offset{1}}, &journal)).value());
     }
     if (fences_last) {
         Fence fence{found.topics.back().name, found.topics.back().target.origin().value()};
@@ -125,6 +125,7 @@ Task<void> copy_one_record(Sites* sites, bool fences_last) {
         CHECK((co_await fence_mirrors(sites->target, std::vector(1, fence))).has_value());
     }
     RoundCommit round = journal.last_round();
+    round.changes.clear();
     for (TopicCut& topic : round.topics) topic.partitions.at(0).end = 1;
     CHECK((co_await journal.commit(round)).has_value() != fences_last);
     co_await link.close();
@@ -247,7 +248,7 @@ TEST_CASE("a round continues to a later snapshot if compaction has overtaken its
         CHECK((co_await journal.open(false)).has_value());
         PartitionCopy copy(link,
                            {pair.source.place(0), pair.target.place(0), pair.target.mirror_source});
-        CHECK_FALSE((co_await copy.stage(Offset{1}, &journal)).value());
+        CHECK_FALSE((co_await copy.stage({Offset{0}, Offset{1}}, &journal)).value());
         co_await link.close();
     });
     CHECK(two.mirror_once(two.east, two.west, config_with_rounds()).all_problems() == Values());
@@ -359,7 +360,7 @@ TEST_CASE("a journal rejects records that no mirror writes") {
     CHECK(is_valid(StagedAppend{"t", 0, 1, 2, -1, {}, 0, {}}));
     CHECK_FALSE(is_valid(StagedAppend{"t", -1, 1, 2, -1, {}, 0, {}}));
     CHECK_FALSE(is_valid(StagedAppend{"t", 0, 2, 1, -1, {}, 0, {}}));
-    CHECK_FALSE(is_valid(RoundCommit{{{"b", {}, {}, 1, {}}, {"a", {}, {}, 1, {}}}}));
+    CHECK_FALSE(is_valid(RoundCommit{{{"a", {}, {}, -1, {}}}, {}}));
     CHECK_FALSE(decode_entries(batch_at(0, as_bytes("text")).view()).has_value());
 }
 

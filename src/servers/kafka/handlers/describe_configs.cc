@@ -320,12 +320,16 @@ port::Task<Response> handle_describe_configs(Request request) {
         return std::pair(one.resource_type, one.resource_name);
     });
     DescribeConfigsResponse response;
-    for (const auto& asked : body->resources) {
+    for (auto& asked : body->resources) {
         co_await share_loop(&request);
         ConfigsResult& answer = response.results.emplace_back();
         answer.error_message = std::nullopt;
         answer.resource_type = asked.resource_type;
         answer.resource_name = asked.resource_name;
+        if (asked.resource_type == kTopicResource) {
+            asked.resource_name =
+                std::string(addressed_name(request, *core.view, asked.resource_name));
+        }
         const auto type = static_cast<metadata::ConfigResource>(asked.resource_type);
         const ErrorCode denied = may_read_table_settings(request, asked)
                                      ? ErrorCode::kNone
