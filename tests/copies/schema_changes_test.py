@@ -41,7 +41,7 @@ def sql(node, statements: str) -> list[str]:
 
 
 def tables(node) -> list[str]:
-    return sql(node, "SELECT tablename FROM pg_tables WHERE tablename !~ '^__' AND schemaname = 'public' ORDER BY 1")[1:]
+    return sql(node, "SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND tablename !~ '^_' ORDER BY 1")[1:]
 
 
 def contents(node) -> dict[str, list[str]]:
