@@ -18,6 +18,7 @@
 #include "kafka/internal_net.h"
 #include "metadata/catalog/hidden_names.h"
 #include "node/engine_directories.h"
+#include "port/teardown.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "sim/run_task.h"
 #include "snapshots/cuts.h"
@@ -140,11 +141,10 @@ struct DdlCluster {
             [&] { return state(node).pending_changes().empty() != is_pending; }, limit);
     }
 
-    /// As in a real crash, the destructors of the node's writers do not run.
     void crash(std::int32_t node) {
-        static auto* const crashed = new std::vector<DdlProcess*>();
-        if (auto found = processes.extract(node)) crashed->push_back(found.mapped().release());
         nodes.world.crash(nodes.host(node));
+        const port::Teardown teardown;
+        processes.erase(node);
     }
     void isolate(std::int32_t node, bool is_blocked) {
         for (sim::Host* const other : nodes.hosts) {
@@ -228,9 +228,11 @@ void crash_migrations(std::int32_t count, std::int32_t victims) {
     int events = 0;
     for (int round = kCrashes; round >= 0; --round) {
         const std::string label = "m" + std::to_string(round);
+        CAPTURE(label);
         // A new process initializes its producers.
         for (int i = 0; i < 2; ++i) {
-            REQUIRE(cluster.finish(cluster.start(1, {.label = "warm", .version = -1})) == "done");
+            const DdlWrite& warm = cluster.start(1, {.label = "warm", .version = -1});
+            REQUIRE(cluster.finish(warm) == "done");
         }
         const DdlWrite& write = cluster.migrate(label);
         REQUIRE(cluster.await_pending(1, true));
@@ -254,7 +256,6 @@ void crash_migrations(std::int32_t count, std::int32_t victims) {
         REQUIRE(cluster.await_pending(1, false, seconds(5)));
         world.run_for(seconds(3));
         const bool is_committed = cluster.state(1).topic(label) != nullptr;
-        CAPTURE(label);
         CHECK((cluster.table(1).current.owner == label) == is_committed);
         CHECK(cluster.count(label) == (is_committed ? 3 : 0));
         CHECK((is_committed || write.outcome != "done"));

@@ -77,7 +77,9 @@ port::Task<void> poll_markers(CommitContext* context, NodeId leader, Unmarked un
     request.producers = {producer.id.value};
     for (const auto* const one : unmarked) {
         auto& topic = request.topics.emplace_back();
-        topic.name = one->second.topic_name;
+        // A DDL commit has renamed its new tables by now.
+        const node::TopicView* const present = context->core().view->find(one->first.topic);
+        topic.name = present == nullptr ? one->second.topic_name : present->topic->name;
         topic.partitions.push_back(
             {.partition_index = one->first.partition, .end = one->second.end.value + 1});
     }

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "port/teardown.h"
 #include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
 #include "supervisor/commits/markers.h"
@@ -165,6 +166,7 @@ void KafkaTransaction::abandon() {
 }
 
 void KafkaTransaction::abort() {
+    if (port::Teardown::is_under_way()) return;
     if (producer_ != nullptr) reset_ = producers_.reset(std::move(producer_));
 }
 

@@ -214,7 +214,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
     }
     if (reader == nullptr || reader->is_reading()) co_return fail(call, nonsense());
     auto piece = co_await reader->next();
-    if (!piece && has_catalog(core_) && !reader->has_same_name()) {
+    if (!piece && !reader->has_same_name() &&
+        present_name(core_, question.topic, question.topic_id)) {
         co_return fail(call, contract::outdated_definition(question.topic));
     }
     if (!piece) co_return fail(call, piece.error());

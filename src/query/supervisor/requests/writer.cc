@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "port/teardown.h"
 #include "supervisor/commits/ddl.h"
 #include "supervisor/commits/delivery.h"
 #include "supervisor/commits/records.h"
@@ -12,7 +13,7 @@
 namespace dlog::supervisor {
 
 TopicWriter::~TopicWriter() {
-    DLOG_ASSERT(transaction_ == nullptr);
+    DLOG_ASSERT(transaction_ == nullptr || port::Teardown::is_under_way());
 }
 
 port::Task<contract::Result<ipc::Appended>> TopicWriter::write(const ipc::WriteRecords* message,
