@@ -13,15 +13,13 @@ from shop.runner import SETTINGS, Plan, Shop, summary
 from shop.workloads import WORKLOADS
 
 SEED = int(os.environ.get("DLOG_SEED", "1"))
-ENFORCES_PENDING = os.environ.get("DLOG_SHOP_PENDING") == "1"
 
 QUICK = Plan((faults.kill, faults.freeze, faults.lose), calm_steps=4, background_steps=1)
 PROCESSES = Plan((faults.kill, faults.freeze) * 6 + (faults.lose,), calm_steps=10, background_steps=5)
 NETWORKS = Plan((*faults.NETWORK_FAULTS, faults.kill) * 3 + (faults.lose,), calm_steps=10, background_steps=5)
-PENDING = Plan((faults.kill, faults.freeze, faults.kill), calm_steps=4, background_steps=4)
 
 
-def run(directory, plan: Plan, with_pending: bool = False) -> History:
+def run(directory, plan: Plan) -> History:
     if set(plan.faults) & set(faults.NETWORK_FAULTS):
         require_root("create network namespaces")
         cluster = SeparateCluster(directory, settings=SETTINGS)
@@ -29,7 +27,7 @@ def run(directory, plan: Plan, with_pending: bool = False) -> History:
         # At the default of 300 ms, a machine that runs other tests too would have few calm periods.
         patient = {"failure-detection-ms": "1000"} if plan is QUICK else {}
         cluster = NodeCluster(directory, settings=SETTINGS | patient, steady_leaders=False)
-    workloads = [kind() for kind in WORKLOADS if with_pending or not kind.waits_for]
+    workloads = [kind() for kind in WORKLOADS]
     history = Shop(cluster, workloads, SEED).run(plan)
     print(f"seed {SEED}\n{summary(history)}")
     return history
@@ -50,23 +48,6 @@ def history(request, tmp_path_factory) -> History:
     return run(tmp_path_factory.mktemp("shop"), request.param)
 
 
-@pytest.fixture(scope="module")
-def history_of_all_workloads(tmp_path_factory) -> History:
-    return run(tmp_path_factory.mktemp("shop"), PENDING, with_pending=True)
-
-
-@pytest.mark.parametrize("name", [name for name, check in CHECKS.items() if not check.waits_for])
+@pytest.mark.parametrize("name", list(CHECKS))
 def test_the_shop(history, name):
     assert_holds(CHECKS[name], history)
-
-
-@pytest.mark.full
-@pytest.mark.parametrize("name", [name for name, check in CHECKS.items() if check.waits_for])
-def test_pending(history_of_all_workloads, name):
-    check = CHECKS[name]
-    if ENFORCES_PENDING:
-        assert_holds(check, history_of_all_workloads)
-    elif problems := check.problems(history_of_all_workloads):
-        pytest.xfail(f"waits for {check.waits_for.value}: {problems[0]}")
-    else:
-        pytest.skip(f"waits for {check.waits_for.value}; this run did not provoke the bug")

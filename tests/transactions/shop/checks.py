@@ -1,18 +1,9 @@
 """The registry of checks, and the checks that apply to every workload."""
 
 import dataclasses
-import enum
 from collections.abc import Callable, Iterable
 
 from shop.history import History
-
-
-class Step(enum.Enum):
-    """The steps of the transaction design that are not implemented yet. Delete a step when it is."""
-
-    CUTS = "step 4, snapshots by commit timestamp"
-    COPIES = "step 5, copies and views at one timestamp"
-    CATALOG = "step 6, the versioned catalog"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,7 +11,6 @@ class Check:
     """`function` yields one line for each violation."""
 
     function: Callable[[History], Iterable[str]]
-    waits_for: Step | None
 
     @property
     def name(self) -> str:
@@ -33,12 +23,12 @@ class Check:
 CHECKS: dict[str, Check] = {}
 
 
-def check(waits_for: Step | None = None) -> Callable:
-    """Registers a check. One that waits for a step is *pending*: it is known to fail."""
+def check() -> Callable:
+    """Registers a check."""
 
     def register(function: Callable) -> Callable:
         assert function.__name__ not in CHECKS, function.__name__
-        CHECKS[function.__name__] = Check(function, waits_for)
+        CHECKS[function.__name__] = Check(function)
         return function
 
     return register

@@ -14,7 +14,6 @@ from histories import ABORTED, COMMITTED
 from node import BINARY, Node
 from waiting import PATIENCE_S
 
-from shop.checks import Step
 from shop.history import Operation, Source, outcome_of_error
 
 if TYPE_CHECKING:
@@ -58,8 +57,6 @@ class Workload:
 
     # A regular expression for the topics that backups and mirrors copy. `observe` must be able to read the copies.
     copied_topics: str | None = None
-    # A workload that would block the others until this step runs only with the pending checks.
-    waits_for: Step | None = None
 
     def set_up(self, sql: psycopg.Connection) -> None:
         """Creates the tables."""
