@@ -27,11 +27,11 @@ def listed(node: Node) -> set[str]:
 
 
 def test_a_dropped_table_is_listed_only_on_request_and_can_be_deleted(node):
-    dlog(node, "sql", "CREATE TABLE old (n INT); INSERT INTO old VALUES (1)")
-    dlog(node, "sql", "ALTER TABLE old RENAME TO new")
+    dlog(node, "sql", "-c", "CREATE TABLE old (n INT); INSERT INTO old VALUES (1)")
+    dlog(node, "sql", "-c", "ALTER TABLE old RENAME TO new")
     assert consume(node, "new") == [1]
     assert "old" not in listed(node)
-    dlog(node, "sql", "DROP TABLE new")
+    dlog(node, "sql", "-c", "DROP TABLE new")
     [dropped] = json.loads(dlog(node, "topic", "list", "--dropped", "--json"))
     assert dropped["name"] == "new"
     assert not listed(node) & {"new", dropped["reserved_name"]}
@@ -40,7 +40,7 @@ def test_a_dropped_table_is_listed_only_on_request_and_can_be_deleted(node):
 
 
 def test_a_consumer_starts_after_the_truncated_records(node):
-    dlog(node, "sql", "CREATE TABLE events (n INT); INSERT INTO events VALUES (1)")
-    dlog(node, "sql", "TRUNCATE events")
-    dlog(node, "sql", "INSERT INTO events VALUES (2)")
+    dlog(node, "sql", "-c", "CREATE TABLE events (n INT); INSERT INTO events VALUES (1)")
+    dlog(node, "sql", "-c", "TRUNCATE events")
+    dlog(node, "sql", "-c", "INSERT INTO events VALUES (2)")
     assert consume(node, "events") == [2]
