@@ -194,6 +194,7 @@ class Backend {
     [[nodiscard]] std::shared_ptr<contract::Statement> set_statement(std::string_view text);
     [[nodiscard]] std::shared_ptr<contract::Statement> show_statement(std::string_view text);
     [[nodiscard]] std::shared_ptr<contract::Statement> discard_statement(std::string_view text);
+    [[nodiscard]] Done reset_settings();
     [[nodiscard]] Done drop_temporary();
 
     // In statements.cc: classifying and preparing statement text.
@@ -215,6 +216,8 @@ class Backend {
     /// The value of `default_transaction_read_only` last passed to the engine.
     bool is_read_only_by_default_ = false;
     bool may_have_temporary_ = false;
+    /// Never cleared, because a prepared SET can run again.
+    bool may_have_as_of_ = false;
     /// The session of the current `advance` call.
     contract::Session* session_ = nullptr;
     std::map<std::string, PreparedPtr, std::less<>> statements_;

@@ -74,15 +74,11 @@ std::shared_ptr<contract::Statement> Backend::set_statement(std::string_view tex
     SqlLexer lexer(text);
     const bool is_reset = lexer.next().is("reset");
     const SqlToken scope = SqlLexer(lexer).next();
-    if (is_reset && scope.is("all")) {
-        return quiet("RESET", [this] {
-            client_.reset_all();
-            return Done();
-        });
-    }
+    if (is_reset && scope.is("all")) return quiet("RESET", [this] { return reset_settings(); });
     const bool is_local = scope.is("local");
     if (scope.is("session") || is_local) (void)lexer.next();
     std::string name = take_name(lexer);
+    may_have_as_of_ = may_have_as_of_ || name == "as_of";
     if (!is_setting(name)) return nullptr;
     auto value = is_reset ? std::nullopt : take_value(lexer, name);
     return quiet(is_reset ? "RESET" : "SET",
@@ -143,10 +139,20 @@ std::shared_ptr<contract::Statement> Backend::discard_statement(std::string_view
         }
         statements_.clear();
         portals_.clear();
-        client_.reset_all();
+        DLOG_TRY(reset_settings());
         DLOG_TRY(follow_settings());
         return drop_temporary();
     });
+}
+
+Backend::Done Backend::reset_settings() {
+    // The engine keeps this setting. A pool's next user of the connection would read the past.
+    if (may_have_as_of_) {
+        detach_rows();
+        DLOG_TRY(run_text(*session_, "RESET as_of"));
+    }
+    client_.reset_all();
+    return {};
 }
 
 Backend::Done Backend::drop_temporary() {

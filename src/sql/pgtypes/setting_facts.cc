@@ -14,6 +14,10 @@ constexpr SettingInfo kSettings[] = {
 #include "pgtypes/setting_facts.inc"
 };
 
+/// Not a PostgreSQL setting, so `pg_settings` does not list it.
+constexpr SettingInfo kTimeTravelBy{
+    "time_travel_by", "enum", "user", "commit_time", "", "", "", "commit_time,record_time", ""};
+
 constexpr bool is_before(std::string_view one, std::string_view other) {
     return std::ranges::lexicographical_compare(
         one, other, [](char a, char b) { return lower_ascii(a) < lower_ascii(b); });
@@ -45,6 +49,7 @@ std::span<const SettingInfo> all_settings() {
 }
 
 const SettingInfo* find_setting(std::string_view name) {
+    if (equal_ignoring_case(name, kTimeTravelBy.name)) return &kTimeTravelBy;
     const auto* const found =
         std::ranges::lower_bound(kSettings, name, is_before, &SettingInfo::name);
     return found != std::end(kSettings) && equal_ignoring_case(found->name, name) ? found : nullptr;
