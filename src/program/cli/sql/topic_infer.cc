@@ -1,5 +1,6 @@
 #include "cli/sql/topic_infer.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
@@ -70,7 +72,14 @@ port::Task<client::Result<Found>> find_columns(client::SqlSession* sql, std::str
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await sql->next());
         if (std::holds_alternative<client::SqlReady>(message)) co_return found;
         if (const auto* const failure = std::get_if<client::SqlFailure>(&message)) {
-            std::fputs(failure_text(*failure, "").c_str(), stderr);
+            // The query's only column, `_value`, is absent from such a table.
+            if (failure->sqlstate == sqlstate::kUndefinedColumn) {
+                static_cast<void>(tell(kFailed, topic +
+                                                    " has a primary key, so its columns cannot "
+                                                    "be inferred: use ALTER TABLE ... ADD COLUMN"));
+            } else {
+                std::fputs(failure_text(*failure, "").c_str(), stderr);
+            }
             found.has_failed = true;
         }
         const auto* const row = std::get_if<client::SqlRow>(&message);
@@ -78,6 +87,11 @@ port::Task<client::Result<Found>> find_columns(client::SqlSession* sql, std::str
         found.columns.push_back({.name = std::string(*row->values[0]),
                                  .type = std::string(row->values[1].value_or("VARCHAR"))});
     }
+}
+
+bool records_column_changes(const client::Setting& setting) {
+    return setting.name == schema::kSetting && setting.value &&
+           schema::has_member_clauses(*setting.value);
 }
 
 port::Task<int> infer(Session& session, std::string topic, bool is_applied) {
@@ -97,6 +111,13 @@ port::Task<int> infer(Session& session, std::string topic, bool is_applied) {
             "  declare them with --apply, or with `dlog topic alter TOPIC --config schema=…`\n",
             stderr);
         co_return kOk;
+    }
+    const auto settings =
+        co_await client::describe_settings(session.cluster, {.name = topic}, session.deadline());
+    if (!settings) co_return tell(settings.error());
+    if (std::ranges::any_of(*settings, records_column_changes)) {
+        co_return tell(kFailed, "--apply would undo the renames and drops of columns in " + topic +
+                                    ": use ALTER TABLE ... ADD COLUMN");
     }
     std::vector<client::SettingChange> changes;
     changes.push_back({.name = std::string(schema::kSetting), .value = text});
