@@ -26,7 +26,9 @@ contract::Error has_changed(const std::string& topic) {
         .sqlstate = sqlstate::kSerializationFailure,
         .message = "could not serialize access due to read/write dependencies among transactions",
         .detail = "Another transaction has written to " + topic + " since this one read it.",
-        .hint = "Run the transaction again. If the table is busy, begin with LOCK TABLE."};
+        .hint =
+            "Run the transaction again. If the table is busy, begin with LOCK TABLE. If an open "
+            "Kafka transaction has written to it, that must end first: dlog txn list shows it."};
 }
 
 }  // namespace
