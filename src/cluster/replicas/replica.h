@@ -156,6 +156,13 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] HybridTime lease_ceiling() const override;
     void extend_lease_ceiling(HybridTime time) override;
 
+    /// Whether the write quorum is all voters, and one of the other `nodes` is among them.
+    [[nodiscard]] bool needs_one_of(std::span<const std::int32_t> nodes) const;
+    /// Leader only: records that a cut at `time` has ended at the current high watermark.
+    void note_provisional_cut(HybridTime time);
+    /// Leader only: false if a provisional cut at `time` may have had fewer batches than one now.
+    [[nodiscard]] bool repeats_provisional_cut(HybridTime time);
+
     /// Notifies the other voters that this replica lost records that it had acknowledged. The
     /// leader then probes for the end of its log.
     void announce_rebuild();
@@ -242,8 +249,14 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
         HybridTime requested = {};  ///< The lease ceiling that this leader needs.
         std::map<NodeId, HybridTime> granted = {};
         std::map<NodeId, std::string> refills = {};  ///< For the next Append to each follower.
+        std::vector<NodeId> heard = {};              ///< The followers whose clocks are known.
+        /// The latest provisional cut's timestamp, and the high watermark at which it ended.
+        HybridTime provisional = {};
+        Offset provisional_end = {};
+        HybridTime fenced = {};  ///< Provisional cuts up to this time may not repeat.
     };
     [[nodiscard]] TermTimes& term_times();
+    void fence_provisional_cuts(HybridTime time);
     void add_times(NodeId to, consensus::raft::Message& message);
     void hear_leader_times(const consensus::raft::Append& append);
     void hear_follower_times(NodeId from, const consensus::raft::AppendReply& reply);

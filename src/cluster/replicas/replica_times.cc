@@ -8,9 +8,14 @@
 //    stored, in a response of the leader's term, which precedes any vote for a successor. Every
 //    election quorum intersects the write quorum that granted it.
 // 3. A follower with gaps in its commit index names the first, and the leader sends its entries.
+// 4. If the write quorum is all voters, a leader serves provisional cuts without a lease ceiling
+//    (snapshots/coverage.h). A successor commits nothing until every voter has responded, and
+//    those responses carry the clocks, so it knows which cuts it must not repeat.
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
+#include <span>
 #include <utility>
 #include <variant>
 
@@ -23,6 +28,18 @@
 namespace dlog::replicas {
 
 namespace raft = consensus::raft;
+
+namespace {
+
+bool needs_all(const consensus::Voters& voters) {
+    return !voters.empty() && voters.write_quorum == voters.members.size();
+}
+
+bool needs_all(const consensus::Configuration& configuration) {
+    return needs_all(configuration.voters) || needs_all(configuration.outgoing);
+}
+
+}  // namespace
 
 Replica::TermTimes& Replica::term_times() {
     if (times_.term != group_.term()) times_ = {.term = group_.term()};
@@ -43,7 +60,12 @@ void Replica::add_times(NodeId to, raft::Message& message) {
         append->refill = std::move(refill->second);
         times.refills.erase(refill);
     } else if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
-        reply->lease_ceiling = std::min(times.promised, clock.stored().ceiling);
+        // The clock is a valid grant too, because a vote carries it.
+        const bool tells_clock =
+            group_.commit().term != group_.term() && needs_all(group_.history().configuration());
+        const HybridTime granted =
+            std::max(times.promised, tells_clock ? clock.last() : HybridTime{});
+        reply->lease_ceiling = std::min(granted, clock.stored().ceiling);
         reply->refill_start = commits.index().refill_start().value_or(kNoOffset);
     } else if (auto* vote = std::get_if<raft::VoteReply>(&message)) {
         if (vote->is_granted && !vote->is_pre_vote) vote->clock = clock.bound_of(partition_->key());
@@ -84,6 +106,12 @@ port::Task<void> Replica::grant_lease_ceiling(std::shared_ptr<Replica> self) {
 }
 
 void Replica::hear_follower_times(NodeId from, const raft::AppendReply& reply) {
+    if (needs_all(group_.history().configuration()) &&
+        std::ranges::count(term_times().heard, from) == 0) {
+        times_.heard.push_back(from);
+        fence_provisional_cuts(
+            std::max(reply.lease_ceiling, partition_->commit_times().clock().last()));
+    }
     if (reply.lease_ceiling > HybridTime{}) {
         HybridTime& granted = term_times().granted[from];
         if (reply.lease_ceiling > granted) {
@@ -130,6 +158,39 @@ void Replica::extend_lease_ceiling(HybridTime time) {
     // No timer repeats a request whose response is lost, so each read that must wait does.
     if (!is_due && time <= granted) return;
     feed(raft::Remind{});
+}
+
+bool Replica::needs_one_of(std::span<const std::int32_t> nodes) const {
+    const consensus::Configuration& configuration = group_.history().configuration();
+    return std::ranges::any_of(nodes, [&](std::int32_t id) {
+        const auto is_needed = [id](const consensus::Voters& voters) {
+            return needs_all(voters) && voters.find(NodeId(id)) != nullptr;
+        };
+        return NodeId(id) != services_.self &&
+               (is_needed(configuration.voters) || is_needed(configuration.outgoing));
+    });
+}
+
+void Replica::fence_provisional_cuts(HybridTime time) {
+    if (time == HybridTime{}) return;
+    TermTimes& times = term_times();
+    times.fenced = std::max(times.fenced, time);
+    // New snapshots must be later, even in an idle cluster.
+    partition_->commit_times().clock().observe(time + 1);
+}
+
+void Replica::note_provisional_cut(HybridTime time) {
+    TermTimes& times = term_times();
+    times.provisional = std::max(times.provisional, time);
+    times.provisional_end = partition_->high_watermark();
+}
+
+bool Replica::repeats_provisional_cut(HybridTime time) {
+    TermTimes& times = term_times();
+    if (times.provisional_end != partition_->high_watermark()) {
+        fence_provisional_cuts(std::exchange(times.provisional, {}));
+    }
+    return time > times.fenced;
 }
 
 }  // namespace dlog::replicas

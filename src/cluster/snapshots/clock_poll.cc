@@ -34,6 +34,7 @@ Task<void> read_core_clock(node::Core* home, node::Core* owner, ClockCall call, 
         partition::HybridClock& clock = there.shard.hybrid_clock();
         // The caller is at feature level 14, so this node is too, even if its metadata lags.
         clock.enable();
+        if (call.raise_to > 0) clock.observe(HybridTime(call.raise_to));
         const bool advances = call.wants_current_time || clock.last() == HybridTime{};
         return std::pair(advances ? clock.read() : clock.last(),
                          there.id() == node::kControllerCore && there.shared.dir.meta.is_refilling);
@@ -126,10 +127,16 @@ Task<Snapshot> ClockPoll::poll(bool wants_current_time) {
     co_return snapshot;
 }
 
+Task<void> raise_clocks(node::Core* home, HybridTime time) {
+    ClockCall call;
+    call.raise_to = time.value;
+    (void)co_await poll_nodes(home, call);
+}
+
 Task<std::optional<Buffer>> serve_clock_call(node::Core& core, Buffer request) {
     const auto call = replicas::decode_body<ClockCall>(request.view());
     // Until it has metadata, a starting node does not know whether its disk is new.
-    if (!call || core.view == nullptr) co_return std::nullopt;
+    if (!call || !is_hybrid_time(call->raise_to) || core.view == nullptr) co_return std::nullopt;
     co_return replicas::encode_body(co_await read_node_clock(&core, *call));
 }
 

@@ -47,6 +47,10 @@ class ClockPoll {
     std::map<NodeId, std::uint64_t> enabled_;
 };
 
+/// Raises the clocks of all reachable nodes, so that every later write is stamped above `time`,
+/// which must come from a node's clock. Requires feature level 14.
+[[nodiscard]] port::Task<void> raise_clocks(node::Core* home, HybridTime time);
+
 /// The RPC handler for a poll. Returns nullopt to reject the request.
 [[nodiscard]] port::Task<std::optional<Buffer>> serve_clock_call(node::Core& core, Buffer request);
 

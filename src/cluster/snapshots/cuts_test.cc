@@ -15,6 +15,7 @@
 #include "partition/hybrid_clock.h"
 #include "protocol/messages/list_ranges.h"
 #include "protocol/messages/update_features.h"
+#include "snapshots/clock_poll.h"
 #include "snapshots/snapshots.h"
 
 namespace dlog::snapshots {
@@ -159,6 +160,52 @@ TEST_CASE("a snapshot without a quorum of a partition fails if the partition has
     CHECK(cluster.cut(1, snapshot).has_value());
     cluster.write("b");
     CHECK(cluster.cut(1, snapshot).error().code == kNotCovered);
+}
+
+TEST_CASE("a leader whose write quorum lacks a voter serves cuts, which repeat or fail") {
+    for (const bool changes_leader : {false, true}) {
+        CutCluster cluster;
+        cluster.run(1, [](Wire& wire) {
+            return create_replicated(wire, "all", 1, {{"write.quorum", "3"}});
+        });
+        cluster.world.run_for(seconds(2));
+        cluster.topic = cluster.core(1)->view->find(std::string_view("all"))->topic->id;
+        const std::int32_t leader = leader_of(cluster, 1, "all");
+        const std::int32_t dead = leader % 3 + 1;
+        const std::int32_t third = dead % 3 + 1;
+        cluster.run(leader, [](Wire& wire) { return append_values(wire, "all", {"a"}); });
+        const Snapshot early = cluster.cut(third).value().snapshot;
+        cluster.world.crash(cluster.host(dead));
+        cluster.world.run_for(seconds(3));
+        // This batch is stamped before the snapshot, and commits when the voter returns.
+        cluster.run(leader, [](Wire& wire) {
+            return append_values(wire, "all", {"b"}, ErrorCode::kRequestTimedOut);
+        });
+        const Cuts during = cluster.cut(third).value();
+        CHECK(during.cuts.at(0).range.end == Offset(1));
+        CHECK(cluster.cut(leader, during.snapshot).value().cuts.at(0).range.end == Offset(1));
+        CHECK(cluster.cut(third, early).value().cuts.at(0).range.end == Offset(1));
+
+        if (changes_leader) {
+            cluster.world.crash(cluster.host(leader));
+            cluster.world.run_for(seconds(3));
+            cluster.world.restart(cluster.host(leader));
+        }
+        cluster.world.restart(cluster.host(dead));
+        cluster.world.run_for(seconds(10));
+        CHECK(cluster.cut(third, during.snapshot).error().code == kNotCovered);
+        CHECK(cluster.cut(third).value().cuts.at(0).range.end == Offset(2));
+    }
+}
+
+TEST_CASE("after the clocks are raised, every node stamps later") {
+    CutCluster cluster;
+    const HybridTime time = cluster.cut(1).value().snapshot.time + seconds(30).ns;
+    cluster.core(cluster.follower)
+        ->ports.spawn.spawn(raise_clocks(cluster.core(cluster.follower), time));
+    cluster.world.run_for(milliseconds(100));
+    cluster.write("a");
+    CHECK(cluster.cut(1, Snapshot{.time = time}).value().cuts.at(0).range.end == Offset(0));
 }
 
 TEST_CASE("reads of an idle cluster sync nothing") {

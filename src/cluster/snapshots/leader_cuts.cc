@@ -53,6 +53,13 @@ bool has_uncommitted_marker(const partition::Partition& log, const storage::Part
     });
 }
 
+void shorten_cut(storage::PartitionCut& cut, Offset end) {
+    if (cut.end <= end) return;
+    cut.end = end;
+    cut.stable = std::min(cut.stable, end);
+    std::erase_if(cut.excluded, [end](const auto& one) { return one.first_offset >= end; });
+}
+
 Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, NodeId self) {
     // This shows the same records, but readers need no overlay, and the record count is known. It
     // depends on the end of the log, so two cuts at one timestamp may differ in this form.
@@ -77,6 +84,7 @@ struct CutSlot {
     /// Set while the cut is being determined.
     partition::PartitionPtr log = {};
     LeaderEpoch epoch = kNoEpoch;
+    Finality finality = Finality::kFinal;
     /// The start of an excluded transaction whose coordinator did not respond to the last push.
     std::optional<Offset> unconfirmed = {};
 };
@@ -157,8 +165,9 @@ Task<void> CoreCutter::advance(CutSlot* slot) {
     slot->log = owner_.shard.find(slot->partition.topic, slot->partition.partition);
     if (slot->log == nullptr) co_return fail(*slot, partition::Error::kNotLeader);
     slot->epoch = slot->log->leader_epoch();
-    const auto advanced = co_await slot->log->commit_times().advance_to(snapshot_.time, deadline_);
-    if (!advanced) fail(*slot, advanced.error());
+    const auto advanced = co_await advance_log(&owner_, slot->log, &snapshot_, deadline_);
+    if (!advanced) co_return fail(*slot, advanced.error());
+    slot->finality = *advanced;
 }
 
 Task<void> CoreCutter::try_cut(CutSlot* slot) {
@@ -170,7 +179,8 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
     }
     if (!*found) co_return fail(*slot, kInGap, gap_text(found->error()));
     storage::PartitionCut& cut = **found;
-    DLOG_ASSERT(cut.end <= log.high_watermark(), cut.end, log.high_watermark());
+    DLOG_ASSERT(cut.end <= log.high_watermark() || slot->finality == Finality::kProvisional,
+                cut.end, log.high_watermark());
     const auto is_uncovered = [&](const storage::TransactionStart& excluded) {
         const auto known = fates_.find(excluded.producer_id);
         return known != fates_.end() && known->second == Fate::kNotCovered;
@@ -180,7 +190,13 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
         co_return fail(*slot, kNotCovered,
                        "depends on nodes that were unreachable when the snapshot was taken");
     }
-    if (!are_exclusions_final(*slot, cut) || has_uncommitted_marker(log, cut)) co_return;
+    // Transactions with uncommitted batches are pushed too, or other partitions could show them.
+    if (!are_exclusions_final(*slot, cut)) co_return;
+    shorten_cut(cut, log.high_watermark());
+    if (has_uncommitted_marker(log, cut)) co_return;
+    if (!confirm_cut(owner_, log, snapshot_, slot->finality)) {
+        co_return fail(*slot, kNotCovered, "has regained a replica since the snapshot was taken");
+    }
     *slot->result = describe_cut(log, std::move(cut), owner_.config.node_id);
     slot->log = nullptr;
 }

@@ -53,8 +53,9 @@ Task<std::optional<PushedCoordinator>> push_at_coordinator(node::Core* owner, Pa
     const Snapshot snapshot{.time = HybridTime(call->time), .unpolled_nodes = call->unpolled_nodes};
     partition::CommitTimes& times = log->commit_times();
     if (!before->transactions.empty()) {
+        // Provisional suffices: a successor decides only after it has learned this clock.
         const auto pushed =
-            co_await times.advance_to(snapshot.time, deadline_after(*owner, call->wait_ms));
+            co_await advance_log(owner, log, &snapshot, deadline_after(*owner, call->wait_ms));
         if (!pushed) co_return std::nullopt;
     }
     bool has_all_decisions = snapshot.unpolled_nodes.empty();

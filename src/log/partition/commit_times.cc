@@ -130,8 +130,11 @@ Task<Result<void>> CommitTimes::advance_to(HybridTime time, Instant deadline) {
         const bool is_committed =
             state_.high_watermark >= index_.recent().start &&
             (pending == index_.recent().entries.end() || pending->earliest > time);
+        // A write quorum has stored clocks above each committed batch, which is as good as a grant.
+        const bool is_passed =
+            pending != index_.recent().entries.begin() && std::prev(pending)->earliest > time;
         const bool is_granted =
-            state_.consensus == nullptr || time <= state_.consensus->lease_ceiling();
+            state_.consensus == nullptr || is_passed || time <= state_.consensus->lease_ceiling();
         if (state_.leadership.knows_committed && is_committed && is_granted) co_return {};
         if (timers.now() >= deadline) co_return unexpected(Error::kTimedOut);
         (void)co_await state_.progress.wait_until(timers, deadline);
