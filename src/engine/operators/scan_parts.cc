@@ -202,7 +202,8 @@ void ScanParts::Worker::open_found(std::vector<std::int64_t> offsets) {
     const contract::Scan wanted{.topic = data.table.topic(),
                                 .partition = parts_.parts_[part_].piece.partition,
                                 .range = parts_.parts_[part_].piece.range,
-                                .needs_headers = parts_.needs_ == Needs::kHeaders};
+                                .needs_headers = parts_.needs_ == Needs::kHeaders,
+                                .must_be_complete = true};
     records_.open(wanted.partition, read_found(parts_.log_, wanted, std::move(offsets)),
                   data.timestamps);
     has_records_ = true;

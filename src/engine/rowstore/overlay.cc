@@ -22,30 +22,18 @@ constexpr std::size_t kSupersededMin = 1024;
 constexpr std::size_t kCandidateBytes = 40;
 constexpr std::size_t kOverlayKeyBytes = 72;
 
-/// Returns the offset before which the cut shows the producer's records.
-std::int64_t shown_end(const OffsetRange& cut, std::int64_t producer) {
-    const auto found = std::ranges::find(cut.excluded, producer, &ExcludedTransaction::producer);
-    return found == cut.excluded.end() ? cut.end : std::max(cut.first, found->first);
-}
-
-/// Whether `cut` shows every record that `other` shows.
-bool includes_cut(const OffsetRange& cut, const OffsetRange& other) {
-    return cut.end >= other.end &&
-           std::ranges::all_of(cut.excluded, [&](const ExcludedTransaction& one) {
-               return shown_end(cut, one.producer) >= shown_end(other, one.producer);
-           });
-}
-
 /// Returns the cut that shows the records of both, from `one.first` on.
 OffsetRange united_cut(const OffsetRange& one, const OffsetRange& other) {
     OffsetRange both{.first = one.first, .end = std::max(one.end, other.end), .epoch = one.epoch};
+    std::vector<ExcludedTransaction> excluded;
     for (const OffsetRange* const cut : {&one, &other}) {
         for (const auto& [first, producer] : cut->excluded) {
-            const std::int64_t end = std::max(shown_end(one, producer), shown_end(other, producer));
-            if (end < both.end) both.excluded.push_back({.first = end, .producer = producer});
+            const std::int64_t end = std::max(one.shown_end(producer), other.shown_end(producer));
+            if (end < both.end) excluded.push_back({.first = end, .producer = producer});
         }
     }
-    sort_unique(both.excluded);
+    sort_unique(excluded);
+    both.excluded = contract::ExcludedTransactions(std::move(excluded));
     return both;
 }
 
@@ -80,7 +68,7 @@ std::size_t Overlay::bytes() const {
 
 bool Overlay::serves(const OffsetRange& cut) const {
     // Another leader's log may have other records at the same offsets.
-    if (cut.epoch != floor_.epoch || !includes_cut(cut, floor_)) return false;
+    if (cut.epoch != floor_.epoch || !cut.includes(floor_)) return false;
     // The records before the stable end are useless. They may fill up to half of the overlay.
     return cut.stable_end() - start() <= cut.end - cut.stable_end();
 }
@@ -90,8 +78,8 @@ std::optional<OffsetRange> Overlay::missing(const OffsetRange& cut) const {
     std::int64_t from = INT64_MAX;
     std::int64_t to = 0;
     const auto add_producer = [&](std::int64_t producer) {
-        const std::int64_t first = std::max(cut.first, shown_end(covered_, producer));
-        const std::int64_t end = shown_end(cut, producer);
+        const std::int64_t first = std::max(cut.first, covered_.shown_end(producer));
+        const std::int64_t end = cut.shown_end(producer);
         if (first >= end) return;
         from = std::min(from, first);
         to = std::max(to, end);
@@ -160,7 +148,7 @@ bool Overlay::should_compact(const OffsetRange& cut) const {
     // Under a ranked strategy, a tombstone that commits later can make a loser win.
     if (is_ranked_) return false;
     const std::shared_lock lock(mutex_);
-    return candidates_.size() >= 2 * keys_.size() + kSupersededMin && includes_cut(cut, covered_);
+    return candidates_.size() >= 2 * keys_.size() + kSupersededMin && cut.includes(covered_);
 }
 
 std::shared_ptr<Overlay> Overlay::compacted() const {

@@ -32,8 +32,9 @@ class OverlaidLog {
             if (records_.back().is_gone) records_.back().rank = kLowestRank;
         }
         OffsetRange& cut = cuts_.emplace_back(OffsetRange{.end = std::ssize(records_)});
-        for (const auto& [id, first] : open_) cut.excluded.push_back({first, id});
-        std::ranges::sort(cut.excluded);
+        std::vector<contract::ExcludedTransaction> excluded;
+        for (const auto& [id, first] : open_) excluded.push_back({first, id});
+        cut.excluded = contract::ExcludedTransactions(excluded);
     }
 
     /// Returns one of the latest cuts.

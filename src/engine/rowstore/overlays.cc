@@ -127,8 +127,9 @@ void Overlays::check_memory(const StoreReader& reader, const Overlay& overlay,
     raise({.sqlstate = sqlstate::kOutOfMemory,
            .message = "out of memory: too many rows of \"" + reader.topic->name +
                       "\" were written while a transaction was open",
-           .detail = "The transaction of producer " + std::to_string(cut.excluded.at(0).producer) +
-                     " begins at offset " + std::to_string(cut.stable_end()) + " of partition " +
+           .detail = "The transaction of producer " +
+                     std::to_string(cut.excluded.front().producer) + " begins at offset " +
+                     std::to_string(cut.stable_end()) + " of partition " +
                      std::to_string(partition_) + ". Later rows are kept in memory until it ends.",
            .hint = "Commit or abort that transaction, or raise sql.memory.bytes."});
 }

@@ -66,7 +66,7 @@ bool LiveInputs::have_lost_start() const {
 bool LiveInputs::have_lost_end() const {
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
-            if (!live::includes(input.ranges[i], progress_.inputs.at(id)[i])) return true;
+            if (!input.ranges[i].includes(progress_.inputs.at(id)[i])) return true;
     return false;
 }
 

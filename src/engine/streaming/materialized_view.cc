@@ -361,7 +361,7 @@ bool MaterializedView::is_ahead_of(const InputCuts& cuts) const {
         if (found == memory_->progress.inputs.end()) continue;
         for (std::size_t i = 0; i < std::min(cuts[input].size(), found->second.size()); ++i)
             if (cuts[input][i].first < found->second[i].first ||
-                !live::includes(cuts[input][i], found->second[i]))
+                !cuts[input][i].includes(found->second[i]))
                 return true;
     }
     return false;

@@ -234,7 +234,8 @@ void check_retained(contract::Log& log, const contract::TopicPtr& topic,
     }
     reject_too_early(
         topic->name, earliest,
-        "The topic settings retention.ms and retention.bytes control how long history is kept.");
+        "TRUNCATE or retention has deleted the earlier records. The topic settings retention.ms "
+        "and retention.bytes control how long history is kept.");
 }
 
 }  // namespace
@@ -265,7 +266,8 @@ std::unique_ptr<contract::Cursor> open_piece(contract::Log& log, const ScanData&
     return log.read({.topic = data.table.topic(),
                      .partition = piece.partition,
                      .range = piece.range,
-                     .needs_headers = needs == Needs::kHeaders});
+                     .needs_headers = needs == Needs::kHeaders,
+                     .must_be_complete = true});
 }
 
 std::int64_t microseconds(std::int64_t timestamp_ms) {

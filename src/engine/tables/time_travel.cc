@@ -150,12 +150,14 @@ void PointInTime::exclude_from(contract::OffsetRange& cut, std::int32_t partitio
             excluded[i + 2] >= 0)
             firsts.emplace(excluded[i + 2], excluded[i + 1]);
     if (firsts.empty()) return;
-    for (const auto& [first, producer] : std::exchange(cut.excluded, {})) {
+    for (const auto& [first, producer] : cut.excluded) {
         std::int64_t& least = firsts.try_emplace(producer, first).first->second;
         least = std::min(least, first);
     }
-    for (const auto& [producer, first] : firsts) cut.excluded.push_back({first, producer});
-    std::ranges::sort(cut.excluded);
+    std::vector<contract::ExcludedTransaction> all;
+    all.reserve(firsts.size());
+    for (const auto& [producer, first] : firsts) all.push_back({first, producer});
+    cut.excluded = contract::ExcludedTransactions(std::move(all));
     cut.record_count.reset();
 }
 

@@ -146,6 +146,16 @@ TEST_CASE("background reads take a snapshot only if they request one") {
     }
 }
 
+TEST_CASE("a request for ranges cannot repeat a topic") {
+    ColumnNode node;
+    const std::string id = node.create("t", {{"columns", "always"}});
+    ipc::FindRanges request;
+    request.topics = {"t", "t"};
+    request.ids = {id, id};
+    node.wait(10);
+    CHECK(!is<ipc::RangeList>(node.ask_log(request)));
+}
+
 TEST_CASE("an engine runs without sessions as long as a topic always has column files") {
     ColumnNode node;
     node.create("t", {{"schema", "id BIGINT"}});

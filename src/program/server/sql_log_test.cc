@@ -16,6 +16,7 @@
 #include "broker/broker.h"
 #include "kafka/internal_net.h"
 #include "node/cross_core.h"
+#include "partition/hybrid_clock.h"
 #include "reactor/reactor.h"
 #include "remote/remote_log.h"
 #include "supervisor/commits/committer.h"
@@ -340,6 +341,49 @@ TEST_CASE("commits behind an open transaction are read at once, and old snapshot
     CHECK(values_in(*log, topic, before).empty());
     CHECK(values_in(*log, topic, during.snapshot) == std::vector<std::string>{"a", "b"});
     CHECK(values_in(*log, topic).size() == 6);
+}
+
+TEST_CASE("a scan that must be complete fails if its records are deleted") {
+    RunningNode node;
+    FarLog log(node);
+    const contract::TopicPtr topic = make_topic(*log, "events", "1");
+    const auto writer = log->write();
+    REQUIRE(writer->add({{.topic = topic, .value = "a"}, {.topic = topic, .value = "b"}}));
+    REQUIRE(writer->commit());
+    const contract::TopicCuts twice = log->ranges(std::vector{topic, topic}).value();
+    REQUIRE(log->delete_before({.topic = topic, .ends = {1}}));
+    contract::Scan scan{.topic = topic, .range = twice.at(1).at(0)};
+    scan.must_be_complete = true;
+    CHECK(log->read(scan)->next().error().sqlstate == "72000");
+}
+
+TEST_CASE("a reader of one partition conflicts with a SQL commit only while that is open") {
+    RunningNode node;
+    FarLog log(node);
+    const contract::TopicPtr topic = make_topic(*log, "events", "1");
+    const auto open = log->write();
+    for (int i = 0; i < 4; ++i)
+        REQUIRE(open->add({{.topic = topic, .value = std::string(600'000, 'x')}}));
+    const std::vector<contract::TopicEnds> read = {
+        {.topic = topic, .ends = {0}, .checks_only_open_commits = true}};
+    CHECK(log->write()->commit_if_unchanged(read).error().sqlstate == "40001");
+    REQUIRE(open->commit());
+    CHECK(log->write()->commit_if_unchanged(read).has_value());
+}
+
+TEST_CASE("a write to a sequence raises the clocks of all cores") {
+    RunningNode node;
+    FarLog log(node);
+    REQUIRE(log->create({.name = "ids", .fields = {}, .settings = {{"sequence", "START 1"}}}));
+    const auto writer = log->write();
+    REQUIRE(writer->add({{.topic = log->find("ids").value(), .key = "1", .value = "{}"}}));
+    REQUIRE(writer->commit());
+    for (node::Core* const core : node.node->cores()) {
+        node.reactor.run_and_wait(core->id(), [&](port::Ports&) -> port::Task<void> {
+            CHECK(core->shard.hybrid_clock().last() >= node.observed.latest());
+            co_return;
+        });
+    }
 }
 
 TEST_CASE("an engine cannot raise a clock with a snapshot in the future") {

@@ -78,10 +78,11 @@ contract::SnapshotRanges ranges_in(const RangeList& message) {
                                   .compacted_end = range.compacted_end,
                                   .has_commit_times = range.has_commit_times});
             if (range.record_count >= 0) partitions.back().record_count = range.record_count;
+            std::vector<contract::ExcludedTransaction> excluded;
             for (const auto& one : range.excluded) {
-                partitions.back().excluded.push_back(
-                    {.first = one.first, .producer = one.producer});
+                excluded.push_back({.first = one.first, .producer = one.producer});
             }
+            partitions.back().excluded = contract::ExcludedTransactions(std::move(excluded));
         }
     }
     return cuts;

@@ -55,6 +55,7 @@ class RemoteCursor final : public contract::Cursor {
         question.partition = scan_.partition;
         question.first = scan_.range.first;
         question.end = scan_.range.end;
+        question.must_be_complete = scan_.must_be_complete;
         for (const auto& [first, producer] : scan_.range.excluded) {
             question.excluded.push_back({.first = first, .producer = producer});
         }

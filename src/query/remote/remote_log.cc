@@ -1,7 +1,9 @@
 #include "remote/remote_log.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/bytes.h"
@@ -198,7 +200,10 @@ contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::Topi
 
 contract::Result<contract::SnapshotRanges> RemoteLog::request_ranges(
     std::span<const contract::TopicPtr> topics, ipc::FindRanges request) {
+    // The node rejects a repeated topic.
+    std::map<std::string_view, std::size_t> places;
     for (const contract::TopicPtr& topic : topics) {
+        if (!places.try_emplace(topic->id, places.size()).second) continue;
         request.topics.push_back(topic->name);
         request.ids.push_back(topic->id);
     }
@@ -209,10 +214,12 @@ contract::Result<contract::SnapshotRanges> RemoteLog::request_ranges(
     }
     note_read(topics);
     contract::SnapshotRanges cuts = ipc::ranges_in(response->message);
-    cuts.ranges.resize(topics.size());
-    // The topic may have gained partitions since the statement started.
-    for (std::size_t i = 0; i < topics.size(); ++i) {
-        cuts.ranges[i].resize(static_cast<std::size_t>(topics[i]->partition_count));
+    contract::TopicCuts distinct = std::exchange(cuts.ranges, {});
+    distinct.resize(places.size());
+    for (const contract::TopicPtr& topic : topics) {
+        // The topic may have gained partitions since the statement started.
+        cuts.ranges.emplace_back(distinct[places.at(topic->id)])
+            .resize(static_cast<std::size_t>(topic->partition_count));
     }
     return cuts;
 }

@@ -85,8 +85,11 @@ class RemoteWriter final : public contract::Writer {
         ipc::WriteRecords message = ipc::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
-        for (const auto& [topic, ends] : read) {
-            message.unchanged.push_back({.name = topic->name, .id = topic->id, .ends = ends});
+        for (const auto& [topic, ends, checks_only_open_commits] : read) {
+            message.unchanged.push_back({.name = topic->name,
+                                         .id = topic->id,
+                                         .ends = ends,
+                                         .checks_only_open_commits = checks_only_open_commits});
         }
         is_open_ = true;
         auto done = send(std::move(message));

@@ -75,6 +75,9 @@ struct Scan {
     std::int32_t partition = 0;
     OffsetRange range;
     bool needs_headers = false;
+    /// Fails with 72000 if retention or a DeleteRecords request deletes records of the range before
+    /// they are read. Otherwise the cursor skips them.
+    bool must_be_complete = false;
 };
 
 /// A value for `NewRecord::expected`: the key must be absent or deleted.
@@ -113,6 +116,8 @@ struct Appended {
 struct TopicEnds {
     TopicPtr topic;
     std::vector<std::int64_t> ends;
+    /// For `Writer::commit_if_unchanged`: only a SQL commit that is in progress counts as a change.
+    bool checks_only_open_commits = false;
 };
 
 /// The writes of one transaction. Destroying the writer without a commit aborts them.

@@ -353,7 +353,7 @@ Result<const std::vector<OffsetRange>*> StagedLog::shown_ranges(const TopicPtr& 
         if (is_truncated) {
             range.first = range.end;
             range.record_count = 0;
-            range.excluded.clear();
+            range.excluded = {};
         }
         range.end += counts[i];
         if (range.record_count) *range.record_count += counts[i];

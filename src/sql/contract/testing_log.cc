@@ -78,7 +78,9 @@ class TestingWriter : public Writer {
 
     Result<void> commit_if_unchanged(std::span<const TopicEnds> read) override {
         std::lock_guard lock(log_.mutex_);
-        for (const auto& [topic, ends] : read) {
+        for (const auto& [topic, ends, checks_only_open_commits] : read) {
+            // The commits of this log are instantaneous.
+            if (checks_only_open_commits) continue;
             const auto state = log_.state_locked(topic->name);
             if (!state || (*state)->topic->id != topic->id ||
                 !std::ranges::equal((*state)->partitions, ends, {}, &TestingLog::Partition::end))
@@ -363,9 +365,11 @@ OffsetRange TestingLog::cut_of(const Partition& partition, std::int64_t time_ns)
     OffsetRange cut{.first = partition.first,
                     .end = std::max(partition.first, end),
                     .compacted_end = partition.compacted_end};
+    std::vector<ExcludedTransaction> excluded;
     for (const auto& [first, transaction] : partition.transactions)
         if (first < cut.end && transaction->end_ns > time_ns)
-            cut.excluded.push_back({.first = first, .producer = transaction->producer});
+            excluded.push_back({.first = first, .producer = transaction->producer});
+    cut.excluded = ExcludedTransactions(std::move(excluded));
     if (!has_timestamps_) cut = cut.stable();
     const auto after = std::ranges::lower_bound(
         partition.records, cut.end, {}, [](const StoredPtr& one) { return one->view.offset; });

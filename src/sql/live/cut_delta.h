@@ -12,11 +12,6 @@
 
 namespace dlog::live {
 
-/// Whether `later` shows every retained record that `earlier` shows. This is true of successive
-/// snapshots, unless the log has lost its end.
-[[nodiscard]] bool includes(const contract::OffsetRange& later,
-                            const contract::OffsetRange& earlier);
-
 /// Returns an offset in `later` before which no record is new. It is the end if none can be new.
 [[nodiscard]] std::int64_t first_new(const contract::OffsetRange& earlier,
                                      const contract::OffsetRange& later);

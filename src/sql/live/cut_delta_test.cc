@@ -32,14 +32,15 @@ TEST_CASE("a reader that steps from cut to cut sees each record once") {
         open.erase(below(12));
         if (round == 0) open.clear();
         OffsetRange later{.end = std::ssize(producers)};
-        for (const auto& [producer, first] : open) later.excluded.push_back({first, producer});
-        std::ranges::sort(later.excluded);
+        std::vector<contract::ExcludedTransaction> excluded;
+        for (const auto& [producer, first] : open) excluded.push_back({first, producer});
+        later.excluded = contract::ExcludedTransactions(excluded);
         const OffsetRange earlier = retained(progress.inputs["t"][0], later);
-        REQUIRE(includes(later, earlier));
+        REQUIRE(later.includes(earlier));
         const std::int64_t first = first_new(earlier, later);
         const OffsetRange step = step_towards(
             earlier, later, round == 0 ? later.end : std::min(later.end, first + below(40)));
-        REQUIRE((includes(later, step) && includes(step, earlier)));
+        REQUIRE((later.includes(step) && step.includes(earlier)));
         reads.resize(producers.size());
         for (std::int64_t offset = first; offset < step.end; ++offset) {
             const auto i = static_cast<std::size_t>(offset);
@@ -57,7 +58,18 @@ TEST_CASE("a transaction that stays open is not read again, and one that reopens
     CHECK(first_new(earlier, {.end = 12, .excluded = earlier.excluded}) == 10);
     CHECK(first_new(earlier, {.first = 4, .end = 12, .excluded = {{4, 7}}}) == 10);
     CHECK(first_new(earlier, {.end = 10}) == 2);
-    CHECK(!includes(earlier, {.end = 10}));
+    CHECK(!earlier.includes({.end = 10}));
+}
+
+TEST_CASE("cuts with very many excluded transactions are compared in less than quadratic time") {
+    constexpr std::int64_t kCount = 100'000;
+    std::vector<contract::ExcludedTransaction> all = {{.first = kCount, .producer = 1}};
+    for (std::int64_t i = 0; i < kCount; ++i) all.push_back({.first = i, .producer = kCount - i});
+    const OffsetRange cut{.end = kCount + 1, .excluded = contract::ExcludedTransactions(all)};
+    CHECK(cut.includes(cut));
+    CHECK(first_new(cut, cut) == cut.end);
+    CHECK(cut.shown_end(1) == kCount - 1);
+    CHECK((cut.shows(kCount - 2, 1) && !cut.shows(kCount - 1, 1)));
 }
 
 }  // namespace

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <initializer_list>
+#include <map>
 #include <span>
+#include <utility>
 
 #include "base/parse_number.h"
 #include "base/split.h"
@@ -29,7 +31,12 @@ std::optional<std::vector<std::int64_t>> parse_numbers(std::span<const std::stri
     return numbers;
 }
 
-bool parse_excluded(std::span<const std::string_view> words, Progress& progress) {
+/// The excluded transactions by input and partition.
+using ParsedExclusions =
+    std::map<std::pair<std::string, std::size_t>, std::vector<contract::ExcludedTransaction>>;
+
+bool parse_excluded(std::span<const std::string_view> words, const Progress& progress,
+                    ParsedExclusions& exclusions) {
     const auto input = progress.inputs.find(std::string(words[0]));
     std::size_t partition = 0;
     contract::ExcludedTransaction one;
@@ -37,10 +44,10 @@ bool parse_excluded(std::span<const std::string_view> words, Progress& progress)
         partition >= input->second.size() || !parse_into(words[2], one.first) ||
         !parse_into(words[3], one.producer))
         return false;
-    contract::OffsetRange& cut = input->second[partition];
-    cut.excluded.push_back(one);
-    return 0 <= one.first && one.first < cut.end &&
-           (cut.excluded.size() == 1 || cut.excluded[cut.excluded.size() - 2] <= one);
+    auto& excluded = exclusions[{input->first, partition}];
+    if (!excluded.empty() && one < excluded.back()) return false;
+    excluded.push_back(one);
+    return 0 <= one.first && one.first < input->second[partition].end;
 }
 
 bool parse_hold(std::span<const std::string_view> words, Progress& progress) {
@@ -49,10 +56,10 @@ bool parse_hold(std::span<const std::string_view> words, Progress& progress) {
     return numbers.has_value();
 }
 
-bool parse_part(std::string_view part, Progress& progress) {
+bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exclusions) {
     const std::vector<std::string_view> words = split_at(part, ' ');
     if (words.size() == 5 && words[0] == "x")
-        return parse_excluded(std::span(words).subspan(1), progress);
+        return parse_excluded(std::span(words).subspan(1), progress, exclusions);
     if (words.size() == 4 && words[0] == "w")
         return parse_hold(std::span(words).subspan(1), progress);
     const auto parsed =
@@ -124,8 +131,12 @@ std::optional<Progress> parse_progress(std::string_view text) {
     if (!head || head->size() != 5 || head->front() != kVersion) return std::nullopt;
     Progress progress{
         .shape = (*head)[1], .closed = (*head)[2], .late = (*head)[3], .missed = (*head)[4]};
+    ParsedExclusions exclusions;
     for (std::size_t i = 1; i < parts.size(); ++i)
-        if (!parse_part(parts[i], progress)) return std::nullopt;
+        if (!parse_part(parts[i], progress, exclusions)) return std::nullopt;
+    for (auto& [place, excluded] : exclusions)
+        progress.inputs[place.first][place.second].excluded =
+            contract::ExcludedTransactions(std::move(excluded));
     return progress;
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <memory>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -11,11 +12,14 @@
 #include "base/sqlstate.h"
 #include "control/producer_ids.h"
 #include "coordination/transaction/transaction.h"
+#include "schema/sequence.h"
+#include "snapshots/clock_poll.h"
 #include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
 #include "supervisor/commits/stable_wait.h"
 #include "supervisor/commits/transaction.h"
 #include "supervisor/commits/unchanged_topics.h"
+#include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
 
@@ -35,6 +39,13 @@ bool is_groupable(const CommitContext& context, const ipc::WriteRecords& message
     }
     // A batch is charged to one user, and throttled as a whole.
     return !context.access().has_produce_quota(context.core().id(), context.caller());
+}
+
+bool writes_sequence(const node::Core& core, const ipc::WriteRecords& message) {
+    return std::ranges::any_of(message.topics, [&](const auto& written) {
+        const node::TopicView* const topic = core.view->find(std::string_view(written.name));
+        return topic != nullptr && !setting_of(*topic, schema::kSequenceSetting).empty();
+    });
 }
 
 }  // namespace
@@ -68,12 +79,21 @@ port::Task<Committer::Committed> Committer::commit(CommitUser user,
     DLOG_CO_TRY(co_await check_unchanged(&context, message, &none));
     DLOG_CO_TRY_ASSIGN(const RoutedRecords records, route_records(core, *message));
     if (records.shares.empty()) co_return ipc::Appended();
+    Committed committed;
     if (records.is_one_batch() && message->unchanged.empty()) {
-        co_return co_await commit_batch(&context, &records);
+        committed = co_await commit_batch(&context, &records);
+    } else {
+        Member member{
+            .user = user, .records = records, .is_groupable = is_groupable(context, *message)};
+        committed = co_await commit_transaction(&context, &member);
     }
-    Member member{
-        .user = user, .records = records, .is_groupable = is_groupable(context, *message)};
-    co_return co_await commit_transaction(&context, &member);
+    // A client may write a sequence's value through any node. No snapshot may have that row
+    // without the reservation, or a restored sequence would repeat the value.
+    if (committed && writes_sequence(core, *message) &&
+        co_await snapshots::are_snapshots_enabled(&core)) {
+        co_await snapshots::raise_clocks(&core, observed_.latest());
+    }
+    co_return committed;
 }
 
 port::Task<Committer::Committed> Committer::commit_batch(CommitContext* context,

@@ -7,8 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "base/sqlstate.h"
 #include "client/admin/admin.h"
+#include "client/admin/transaction_admin.h"
+#include "coordination/transaction/owner.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 
@@ -29,6 +32,28 @@ contract::Error has_changed(const std::string& topic) {
         .hint =
             "Run the transaction again. If the table is busy, begin with LOCK TABLE. If an open "
             "Kafka transaction has written to it, that must end first: dlog txn list shows it."};
+}
+
+/// Whether an undecided SQL commit includes the topic, which has one partition.
+port::Task<client::Result<bool>> has_open_commit(CommitContext* context, std::string topic,
+                                                 Offset high_watermark) {
+    client::Cluster& cluster = context->client().cluster();
+    const Instant deadline = context->now() + kCommitStepTimeout;
+    DLOG_CO_TRY_ASSIGN(
+        const auto stable,
+        co_await client::list_offsets(cluster, topic, std::vector(1, 0), client::kLatestOffset,
+                                      deadline, client::Isolation::kReadCommitted));
+    if (!stable.empty() && stable.front().offset >= high_watermark) co_return false;
+    client::TransactionFilter filter{.states = {"Ongoing"}};
+    DLOG_CO_TRY_ASSIGN(const auto open,
+                       co_await client::list_transactions(cluster, std::move(filter), deadline));
+    for (const client::TransactionSummary& one : open) {
+        if (!one.id.starts_with(coordination::transaction::kSqlIdPrefix)) continue;
+        DLOG_CO_TRY_ASSIGN(const auto found,
+                           co_await client::describe_transaction(cluster, one.id, deadline));
+        if (found.state == "Ongoing" && found.partitions.contains(topic)) co_return true;
+    }
+    co_return false;
 }
 
 }  // namespace
@@ -53,9 +78,13 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
             // The topic may have gained partitions.
             const auto index = static_cast<std::size_t>(now.partition);
             const std::int64_t end = index < read.ends.size() ? read.ends[index] : 0;
-            if (now.offset.value - count_in(*own, {id, now.partition}) != end) {
-                co_return std::unexpected(has_changed(read.name));
+            if (now.offset.value - count_in(*own, {id, now.partition}) == end) continue;
+            if (read.checks_only_open_commits && watermarks->size() == 1) {
+                const auto is_open = co_await has_open_commit(context, read.name, now.offset);
+                if (!is_open) co_return std::unexpected(context->error_of(is_open.error(), false));
+                if (!*is_open) continue;
             }
+            co_return std::unexpected(has_changed(read.name));
         }
     }
     co_return contract::Result<void>();

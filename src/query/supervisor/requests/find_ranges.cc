@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,7 +31,13 @@ constexpr std::size_t kSnapshotNodesMax = 1024;
 contract::Result<std::vector<const node::TopicView*>> requested_topics(
     const NodeLog& log, const ipc::FindRanges& request) {
     std::vector<const node::TopicView*> topics;
+    std::set<std::string_view> names;
     for (const std::string& name : request.topics) {
+        // A short request could otherwise make the node cut millions of partitions.
+        if (!names.insert(name).second) {
+            return contract::fail(sqlstate::kProgramLimitExceeded,
+                                  "the SQL engine has requested a topic's ranges more than once");
+        }
         DLOG_TRY(log.check_read(name));
         const node::TopicView* const topic = log.core().view->find(std::string_view(name));
         if (topic == nullptr) return std::unexpected(no_such_topic(name));
@@ -52,10 +59,11 @@ contract::OffsetRange range_of_cut(const snapshots::Cut& cut, NodeId self) {
                                 .is_remote = cut.leader != self,
                                 .compacted_end = cut.range.compacted_end.value,
                                 .has_commit_times = cut.has_commit_times};
+    std::vector<contract::ExcludedTransaction> excluded;
     for (const auto& one : cut.excluded) {
-        range.excluded.push_back(
-            {.first = one.first_offset.value, .producer = one.producer_id.value});
+        excluded.push_back({.first = one.first_offset.value, .producer = one.producer_id.value});
     }
+    range.excluded = contract::ExcludedTransactions(std::move(excluded));
     return range;
 }
 

@@ -42,7 +42,8 @@ RecordRange range_in(const ipc::ReadNext& request) {
                       .topic_id = request.topic_id,
                       .partition = request.partition,
                       .first = request.first,
-                      .end = request.end};
+                      .end = request.end,
+                      .must_be_complete = request.must_be_complete};
     for (const auto& one : request.excluded) {
         range.excluded.push_back(
             {.first = Offset(one.first), .producer = ProducerId(one.producer)});

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/sqlstate.h"
+#include "client/admin/admin.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -41,6 +42,19 @@ std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
     }
     if (!piece.empty()) pieces.push_back(fetched.frame.slice_of(piece));
     return pieces;
+}
+
+contract::Error deleted_records_error(const RecordRange& range) {
+    return {.sqlstate = sqlstate::kSnapshotTooOld,
+            .message = "snapshot too old: records of \"" + range.topic +
+                       "\" were deleted before they were read",
+            .detail =
+                "Retention, TRUNCATE or a DeleteRecords request has deleted the start of "
+                "partition " +
+                std::to_string(range.partition) + " since the snapshot.",
+            .hint =
+                "Run the transaction again. If retention is the cause, skip the oldest records "
+                "with a filter on _timestamp or _offset."};
 }
 
 }  // namespace
@@ -86,11 +100,19 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
                                  .is_end = fetched.next_offset.value >= range_.end};
         }
         if (!fetched.error) continue;
-        // Retention has deleted the start of the range since the statement began.
-        const bool is_gone = fetched.error->code == protocol::ErrorCode::kOffsetOutOfRange &&
-                             fetched.log_start_offset > fetched.from;
-        if (!is_gone) co_return std::unexpected(*std::move(fetched.error));
-        fetcher_.seek(range_.topic, range_.partition, fetched.log_start_offset);
+        if (fetched.error->code != protocol::ErrorCode::kOffsetOutOfRange) {
+            co_return std::unexpected(*std::move(fetched.error));
+        }
+        if (!range_.must_be_complete && fetched.log_start_offset > fetched.from) {
+            fetcher_.seek(range_.topic, range_.partition, fetched.log_start_offset);
+            continue;
+        }
+        // The response rarely has the log start offset, and the log may have lost its end instead.
+        const auto starts = co_await client::list_offsets(
+            client_.cluster(), range_.topic, std::vector(1, range_.partition),
+            client::kEarliestOffset, deadline, client::Isolation::kReadUncommitted);
+        has_lost_records_ = starts && !starts->empty() && starts->front().offset > fetched.from;
+        co_return std::unexpected(*std::move(fetched.error));
     }
     co_return BatchPiece{.is_end = true};
 }
@@ -110,6 +132,7 @@ port::Task<contract::Result<BatchPiece>> RangeReader::next() {
     auto piece = co_await fetch();
     is_reading_ = false;
     has_read_.notify_all();
+    if (has_lost_records_) co_return std::unexpected(deleted_records_error(range_));
     if (!piece) co_return std::unexpected(error_of(piece.error()));
     co_return *std::move(piece);
 }

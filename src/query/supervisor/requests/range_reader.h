@@ -22,6 +22,7 @@ struct RecordRange {
     std::int64_t first = 0;
     std::int64_t end = 0;
     std::vector<client::CutFilter::Excluded> excluded = {};
+    bool must_be_complete = false;  ///< See `contract::Scan`.
 };
 
 /// Consecutive complete batches. The first ones may start before the range.
@@ -55,6 +56,7 @@ class RangeReader {
     port::Gate::Hold hold_;
     port::Notifier has_read_;
     bool is_reading_ = false;
+    bool has_lost_records_ = false;
     bool is_closing_ = false;  ///< The fetcher no longer has a position.
 };
 
