@@ -26,6 +26,7 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/run.h"
+#include "replicas/term_times.h"
 
 namespace dlog::replicas {
 
@@ -243,18 +244,6 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void count_syncs();
 
     // replica_times.cc
-    struct TermTimes {
-        LeaderEpoch term = kNoEpoch;
-        HybridTime promised = {};   ///< The lease ceiling that this follower grants.
-        HybridTime requested = {};  ///< The lease ceiling that this leader needs.
-        std::map<NodeId, HybridTime> granted = {};
-        std::map<NodeId, std::string> refills = {};  ///< For the next Append to each follower.
-        std::vector<NodeId> heard = {};              ///< The followers whose clocks are known.
-        /// The latest provisional cut's timestamp, and the high watermark at which it ended.
-        HybridTime provisional = {};
-        Offset provisional_end = {};
-        HybridTime fenced = {};  ///< Provisional cuts up to this time may not repeat.
-    };
     [[nodiscard]] TermTimes& term_times();
     void fence_provisional_cuts(HybridTime time);
     void add_times(NodeId to, consensus::raft::Message& message);

@@ -41,7 +41,7 @@ bool needs_all(const consensus::Configuration& configuration) {
 
 }  // namespace
 
-Replica::TermTimes& Replica::term_times() {
+TermTimes& Replica::term_times() {
     if (times_.term != group_.term()) times_ = {.term = group_.term()};
     return times_;
 }
