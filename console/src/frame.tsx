@@ -6,7 +6,7 @@ import { Refusal, useAnswer, useLatest } from './node';
 import { type Choice, Palette } from './parts/Palette';
 import { Logo, State, Waiting } from './parts/small';
 import { Times } from './parts/Times';
-import { change, momentSeen, to, usePlace } from './route';
+import { change, momentSeen, to, usePlace, usesRecordTime } from './route';
 import type { Cluster, Session } from './shapes';
 import { clock, moment } from './text';
 import { changeTheme } from './theme';
@@ -142,7 +142,7 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
     <>
       <Pages name={name} />
       <header class={at ? 'past' : ''}>
-        {at && <strong>Time travel: {moment(at)}</strong>}
+        {at && <strong>Time travel: {moment(at) + (usesRecordTime() ? ' (record time)' : '')}</strong>}
         <button type="button" class="find" onClick={() => setFinding(true)}>
           Go to … <kbd>Ctrl K</kbd>
         </button>
@@ -157,7 +157,7 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
           {at ? 'Change time' : `${cluster ? clock(new Date(cluster.time_ms)) : '…'} UTC ▾`}
         </button>
         {at && (
-          <button type="button" onClick={() => change({ at: '' })}>
+          <button type="button" onClick={() => change({ at: '', record_time: '' })}>
             Back to now
           </button>
         )}
@@ -172,7 +172,7 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
         {isChoosing && <Times close={() => setChoosing(false)} />}
       </header>
       <Shown
-        key={`${name} ${at?.getTime()}`}
+        key={`${name} ${at?.getTime()} ${usesRecordTime()}`}
         page={page}
         item={item}
         session={session}

@@ -44,10 +44,14 @@ export function momentSeen(): Date | null {
   return time.getUTCFullYear() >= 1970 && time.getUTCFullYear() <= 9999 ? time : null;
 }
 
+/// Whether statements travel by record timestamps instead of commit timestamps.
+export const usesRecordTime = () => !!momentSeen() && here().query.get('record_time') === 'true';
+
 /// Returns the URL of a page, keeping the time travel timestamp.
 export function to(page: string, item = '', query: Record<string, string> = {}): string {
   const at = momentSeen()?.toISOString();
-  return addressOf({ page, item, query: new URLSearchParams({ ...(at && { at }), ...query }) });
+  const kept = { ...(at && { at }), ...(usesRecordTime() && { record_time: 'true' }) };
+  return addressOf({ page, item, query: new URLSearchParams({ ...kept, ...query }) });
 }
 
 /// Updates URL parameters. An empty value removes one. With `replaces`, no history entry is added.
@@ -62,5 +66,7 @@ export function change(query: Record<string, string>, replaces = false): void {
 /// Adds the time travel timestamp to an API path.
 export function asOf(path: string): string {
   const at = momentSeen();
-  return at ? `${path}${path.includes('?') ? '&' : '?'}at=${at.toISOString()}` : path;
+  // The other endpoints always use record time.
+  const clock = usesRecordTime() && /^v1\/(sql|cypher)\b/.test(path) ? '&record_time=true' : '';
+  return at ? `${path}${path.includes('?') ? '&' : '?'}at=${at.toISOString()}${clock}` : path;
 }

@@ -14,6 +14,8 @@ export interface Rows {
   end?: { command: string; rows: number };
   /// Set if it has failed after its first rows. Without `end` and `error` there were more than the page takes.
   error?: Refusal;
+  /// The node's warnings about time travel.
+  warning?: string;
 }
 
 const rowsMax = 100_000;
@@ -46,7 +48,7 @@ export interface Asking {
 export async function ask(path: string, statement: string, { signal, watch, isOfNow }: Asking = {}): Promise<Rows> {
   const headers = { Accept: 'application/vnd.dlog.rows' };
   const response = await call(isOfNow ? path : asOf(path), { method: 'POST', body: statement, headers, signal });
-  const answer: Rows = { columns: [], rows: [] };
+  const answer: Rows = { columns: [], rows: [], warning: response.headers.get('DLog-Warning') ?? undefined };
   const take = (lines: string[]) => {
     for (const line of lines) {
       const item = parseRow(line);

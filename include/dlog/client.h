@@ -60,6 +60,9 @@ struct ClientOptions {
     TimeSpan metadata_age_max = TimeSpan::seconds(300);
     /// TLS and SASL settings. The default is plaintext without authentication.
     SecurityOptions security;
+    /// Time travel compares with record timestamps instead of commit timestamps, as imported
+    /// history requires. It applies to all of the client's queries, and can divide a transaction.
+    bool record_time = false;
 };
 
 /// Options for a client that traces its own produce requests (docs/observe.md).

@@ -44,6 +44,8 @@ type Config struct {
 	// QueryTimeout limits a statement, including the transfer of its rows, if its context has no deadline. The
 	// default is 10 min.
 	QueryTimeout time.Duration
+	// RecordTime makes time travel compare with record timestamps instead of commit timestamps, for imported history.
+	RecordTime bool
 	// KafkaOptions are applied to each franz-go client, for example to add a logger or hooks.
 	KafkaOptions []kgo.Opt
 }

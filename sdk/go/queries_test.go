@@ -135,3 +135,18 @@ func TestFactsKeepTheirTypesAndTheirHistory(t *testing.T) {
 		[]any{2, "census", moment, true})
 	is(t, facts.Transact(ctx, dlog.AddFact("a", "p", nil)), dlog.ErrUsage)
 }
+
+func TestRecordTimeShowsImportedHistory(t *testing.T) {
+	ctx, node := t.Context(), start(t, nil)
+	client := node.Connect()
+	must(client.Exec(ctx, "CREATE TABLE t (n INT)"))
+	must(client.Exec(ctx, "INSERT INTO t (n, _timestamp) VALUES (1, '2020-01-01Z')"))
+	const query = "SELECT n FROM t AT (TIMESTAMP => '2021-01-01Z')"
+	equal(t, len(must(client.Exec(ctx, query)).Rows), 0)
+	node.Config.RecordTime = true
+	client = node.Connect()
+	equal(t, len(must(collect(must(client.QuerySQL(ctx, query)).All()))), 1)
+	// The option outlasts the reset of a pooled session.
+	must(client.Exec(ctx, "SELECT set_config('TimeZone', 'Asia/Tokyo', false)"))
+	equal(t, len(must(client.Exec(ctx, query)).Rows), 1)
+}

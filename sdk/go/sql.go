@@ -79,6 +79,9 @@ func (c *Client) newPool(effect effect, size int32) (*pgxpool.Pool, error) {
 	if effect == reads { // A query that cannot write is always safe to abandon or retry.
 		own.RuntimeParams["default_transaction_read_only"] = "on"
 	}
+	if c.config.RecordTime {
+		own.RuntimeParams["time_travel_by"] = "record_time"
+	}
 	// A cached statement would fail after ALTER TABLE.
 	own.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec
 	config.MaxConns, config.AfterConnect = size, c.prepareConnection

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "client/compaction_strategy.h"
+#include "client/record_time.h"
 #include "protocol/error_code.h"
 #include "schema/columns.h"
 
@@ -40,6 +41,7 @@ std::string array_text(const std::vector<std::string>& texts) {
 struct KeyLookupResult {
     std::vector<KeyEntry> entries;
     std::optional<SqlFailure> failure;
+    std::vector<std::string> warnings;
 };
 
 port::Task<Result<KeyLookupResult>> read_answer(SqlSession* session) {
@@ -49,6 +51,9 @@ port::Task<Result<KeyLookupResult>> read_answer(SqlSession* session) {
         if (std::holds_alternative<SqlReady>(message)) co_return answer;
         if (const auto* const failure = std::get_if<SqlFailure>(&message)) {
             answer.failure = *failure;
+        } else if (const auto* const notice = std::get_if<SqlNotice>(&message)) {
+            if (answer.warnings.empty() || answer.warnings.back() != notice->message)
+                answer.warnings.push_back(notice->message);
         } else if (const auto* const row = std::get_if<SqlRow>(&message)) {
             if (auto entry = entry_of(*row)) answer.entries.push_back(*std::move(entry));
         }
@@ -152,6 +157,7 @@ port::Task<Result<std::vector<KeyEntry>>> KeyReader::try_get(const std::vector<s
     }
     DLOG_CO_TRY_ASSIGN(KeyLookupResult answer, co_await read_answer(session_.get()));
     if (answer.failure) co_return unexpected(error_of(*answer.failure));
+    warnings_ = std::move(answer.warnings);
     co_return std::move(answer.entries);
 }
 
@@ -175,8 +181,9 @@ port::Task<Result<std::optional<std::int32_t>>> KeyReader::partition_of(std::str
 /// exposes the `_value` column.
 port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
     if (session_ != nullptr) co_return {};
-    DLOG_CO_TRY_ASSIGN(auto session, co_await SqlSession::open(&cluster_, deadline,
-                                                               cluster_.config().request_timeout));
+    DLOG_CO_TRY_ASSIGN(auto session,
+                       co_await open_sql_session(&cluster_, uses_record_time_, deadline,
+                                                 cluster_.config().request_timeout));
     for (const bool has_rows : {false, true}) {
         has_rows_ = has_rows;
         DLOG_CO_TRY_ASSIGN(const std::string start,

@@ -30,7 +30,9 @@ struct KeyEntry {
 /// broker has closed it.
 class KeyReader {
   public:
-    KeyReader(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(std::move(topic)) {}
+    /// With `uses_record_time`, `get` compares `as_of` with record timestamps.
+    KeyReader(Cluster& cluster, std::string topic, bool uses_record_time = false)
+        : cluster_(cluster), topic_(std::move(topic)), uses_record_time_(uses_record_time) {}
 
     /// Returns the entries of the keys that exist, sorted by key. With `as_of`, returns them as of
     /// that time.
@@ -45,6 +47,8 @@ class KeyReader {
     /// whose producers may choose any partition.
     [[nodiscard]] port::Task<Result<std::optional<std::int32_t>>> partition_of(std::string key,
                                                                                Instant deadline);
+    /// The node's warnings about the last successful `get`.
+    [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
     void close() { session_.reset(); }
 
   private:
@@ -57,6 +61,8 @@ class KeyReader {
 
     Cluster& cluster_;
     const std::string topic_;
+    const bool uses_record_time_;
+    std::vector<std::string> warnings_;
     std::unique_ptr<SqlSession> session_;
     /// True if the topic has a PRIMARY KEY. Valid only after a session has been opened.
     bool has_rows_ = false;

@@ -151,6 +151,10 @@ void write_execute(Writer& writer) {
     writer.begin('S').end();
 }
 
+SqlNotice notice_of(const SqlFailure& report) {
+    return {.message = report.message + (report.hint.empty() ? "" : ". " + report.hint)};
+}
+
 }  // namespace
 
 std::optional<std::size_t> sql_body_size(ByteView head) {
@@ -185,7 +189,7 @@ std::optional<std::optional<SqlMessage>> read_sql_message(std::uint8_t type, Byt
             message = read_failure(reader);
             break;
         case 'N':
-            message = SqlNotice{.message = read_failure(reader).message};
+            message = notice_of(read_failure(reader));
             break;
         case 'Z':
             message = SqlReady{.transaction = static_cast<char>(reader.number<std::uint8_t>())};

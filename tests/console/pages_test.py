@@ -133,6 +133,21 @@ def test_the_past_is_one_switch_for_all_pages(ann, shop):
     window.shows("No consumer groups found")
 
 
+def test_imported_history_is_shown_by_record_time(ann, shop):
+    dlog(shop, "sql", "-c", "CREATE TABLE imported (n INT)")
+    dlog(shop, "sql", "-c", "INSERT INTO imported (n, _timestamp) VALUES (7, '2020-01-01Z')")
+    window = ann("sql?at=2021-01-01T00:00:00Z")
+    window.run("SELECT n FROM imported")
+    window.shows("was empty at that time")
+    window.button("Change time").click()
+    window.page.get_by_label("Record time").check()
+    window.page.get_by_role("button", name="Go", exact=True).click()
+    window.shows("(record time)")
+    window.run("SELECT n FROM imported")
+    expect(window.rows("Rows")).to_have_text(["7"])
+    dlog(shop, "sql", "-c", "DROP TABLE imported")
+
+
 def test_a_topic_is_made_changed_and_deleted_each_after_its_dry_run(ann, shop):
     window = ann("topics")
     page = window.page

@@ -294,3 +294,15 @@ def test_a_setting_does_not_reach_the_next_user_of_a_connection(client):
 def test_a_statement_times_out(node):
     with node.connect(query_timeout=0.1) as client, pytest.raises(dlog.UnavailableError, match="no response"):
         client.query_sql(f"SELECT pg_sleep({PATIENCE_S})")
+
+
+def test_record_time_shows_imported_history(node, client, name):
+    client.execute(f"CREATE TABLE {name} (id INT)")
+    client.execute(f"INSERT INTO {name} (id, _timestamp) VALUES (1, '2020-01-01Z')")
+    query = f"SELECT * FROM {name} AT (TIMESTAMP => '2021-01-01Z')"
+    assert list(client.query_sql(query)) == []
+    with node.connect(timeout=PATIENCE_S, record_time=True) as by_record_time:
+        assert len(list(by_record_time.query_sql(query))) == 1
+        # The option outlasts the reset of a pooled session.
+        by_record_time.execute("SELECT set_config('TimeZone', 'Asia/Tokyo', false)")
+        assert by_record_time.execute(query).scalar() == 1

@@ -258,6 +258,7 @@ export default function Sql({ session }: PageProps) {
             </span>
           </div>
           {result.error && <Trouble error={result.error} />}
+          {answer?.warning && <p role="note">Warning: {answer.warning}</p>}
           {isCut && (
             <State is="warn">
               {answer.rows.length

@@ -1,13 +1,14 @@
 /// The time travel picker. Every page can show an earlier state from the log.
 import { useState } from 'preact/hooks';
-import { change, momentSeen } from '../route';
+import { change, momentSeen, usesRecordTime } from '../route';
 
 const choices = { '5 min ago': 5, '1 h ago': 60, yesterday: 1440, 'a week ago': 10_080 };
 
 export function Times({ close }: { close: () => void }) {
   const [first] = useState(() => (momentSeen() ?? new Date()).toISOString().slice(0, 19));
+  const [isRecordTime, setRecordTime] = useState(usesRecordTime);
   const go = (time: Date) => {
-    change({ at: time.toISOString() });
+    change({ at: time.toISOString(), record_time: isRecordTime ? 'true' : '' });
     close();
   };
   return (
@@ -30,6 +31,10 @@ export function Times({ close }: { close: () => void }) {
           required
           defaultValue={first}
         />
+      </label>
+      <label class="line">
+        <input type="checkbox" checked={isRecordTime} onChange={() => setRecordTime(!isRecordTime)} />
+        Record time, for imported history
       </label>
       <div class="choices">
         {Object.entries(choices).map(([name, minutes]) => (

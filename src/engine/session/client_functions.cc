@@ -9,11 +9,13 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
+#include "contract/notice_collector.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "pgtypes/setting_facts.h"
 #include "pgtypes/types.h"
 #include "session/session.h"
+#include "types/notice_receiver.h"
 #include "types/session_client.h"
 #include "types/time_zones.h"
 
@@ -236,6 +238,8 @@ void add_client_function(ClientContext& context, duckdb::ScalarFunctionSet funct
 }  // namespace
 
 void DuckSession::set_client(contract::Client* client) {
+    NoticeReceiver::of(context()).client = client;
+    if (dynamic_cast<contract::NoticeCollector*>(client) != nullptr) return;
     state().client = client;
     if (client != nullptr) client->set_time_zones(session_zones(context()));
 }

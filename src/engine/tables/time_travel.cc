@@ -11,6 +11,7 @@
 #include "contract/transaction_snapshot.h"
 #include "duck/errors.h"
 #include "types/literals.h"
+#include "types/notice_receiver.h"
 #include "types/session_client.h"
 
 namespace dlog::duck {
@@ -54,7 +55,7 @@ duckdb::Value version_list(const std::vector<std::int64_t>& numbers) {
 }
 
 void warn_client(duckdb::ClientContext& context, std::string message, std::string hint) {
-    if (contract::Client* const client = client_of(context))
+    if (contract::Client* const client = NoticeReceiver::of(context).client)
         client->notice({.sqlstate = sqlstate::kWarning,
                         .message = std::move(message),
                         .hint = std::move(hint)});
@@ -247,12 +248,13 @@ std::optional<PartitionCuts> cut_by_commit_time(duckdb::ClientContext& context, 
     // A client with a resolution of milliseconds sends the first or the last microsecond of one.
     if (topic->model == "facts" && (time_us % 1000 == 0 || time_us % 1000 == 999))
         cuts = include_changes_at(log, snapshot, topic, time_us, *std::move(cuts));
-    if (contract::sum_of_ends(*cuts) == 0 && client_of(context) != nullptr &&
+    if (contract::sum_of_ends(*cuts) == 0 && NoticeReceiver::of(context).client != nullptr &&
         has_records_before(log, topic, time_us / 1000))
         warn_client(context,
                     '"' + topic->name +
                         "\" was empty at that time, but has records with earlier timestamps",
-                    "For imported history, SET time_travel_by = record_time.");
+                    "For imported history, SET time_travel_by = record_time, or use the option "
+                    "record_time (--record-time).");
     return cuts;
 }
 

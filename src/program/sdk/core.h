@@ -76,6 +76,7 @@ class Core final : public Shared {
     [[nodiscard]] std::vector<IdleSession>& idle_sessions() { return idle_sessions_; }
     [[nodiscard]] bool is_own_thread() const { return std::this_thread::get_id() == thread_; }
     [[nodiscard]] Duration request_timeout() const { return request_timeout_; }
+    [[nodiscard]] bool uses_record_time() const { return options_.record_time; }
 
     /// On any thread: runs a coroutine on the client's thread. False if that thread has ended.
     [[nodiscard]] bool run(reactor::Reactor::Start start);

@@ -7,6 +7,7 @@
 
 #include "base/quotes.h"
 #include "base/result.h"
+#include "client/record_time.h"
 #include "client/sql_session.h"
 #include "sdk/convert.h"
 #include "sdk/core.h"
@@ -90,9 +91,10 @@ port::Task<client::Result<Begun>> begin_in(Session session, std::string statemen
     co_return begun;
 }
 
-port::Task<client::Result<Begun>> begin(client::Cluster* cluster, std::string statement,
-                                        Values values, Instant deadline, bool is_endless = false) {
-    DLOG_CO_TRY_ASSIGN(Session session, co_await client::SqlSession::open(cluster, deadline));
+port::Task<client::Result<Begun>> begin(Core* core, std::string statement, Values values,
+                                        Instant deadline, bool is_endless = false) {
+    DLOG_CO_TRY_ASSIGN(Session session, co_await client::open_sql_session(
+                                            &core->cluster(), core->uses_record_time(), deadline));
     co_return co_await begin_in(std::move(session), std::move(statement), std::move(values),
                                 is_endless);
 }
@@ -123,8 +125,7 @@ port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statemen
     }
     if (!begun) {
         const Instant deadline = core->ports().clock.now() + core->request_timeout();
-        DLOG_CO_TRY_ASSIGN(
-            begun, co_await begin(&core->cluster(), statement, std::move(values), deadline));
+        DLOG_CO_TRY_ASSIGN(begun, co_await begin(core, statement, std::move(values), deadline));
     }
     begun->session->set_read_timeout({});
     if (begun->page.is_last && !begun->page.failure && idle.size() < kIdleSessionsMax &&
@@ -206,8 +207,8 @@ Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
 
 Result<QueryRows> ask(Core* owner, std::string statement,
                       std::initializer_list<SqlValue> parameters) {
-    return rows_of(owner, owner->call<Begun>([&](client::Cluster& cluster, Instant deadline) {
-        return begin(&cluster, std::move(statement), values_of(parameters), deadline);
+    return rows_of(owner, owner->call<Begun>([&](client::Cluster&, Instant deadline) {
+        return begin(owner, std::move(statement), values_of(parameters), deadline);
     }));
 }
 
@@ -277,10 +278,9 @@ Result<QueryRows> Client::query_sql(std::string_view statement,
 }
 
 Result<QueryRows> Client::stream_sql(std::string_view query) {
-    return sdk::rows_of(
-        core_, core_->call<sdk::Begun>([&](client::Cluster& cluster, Instant deadline) {
-            return sdk::begin(&cluster, "SUBSCRIBE " + std::string(query), {}, deadline, true);
-        }));
+    return sdk::rows_of(core_, core_->call<sdk::Begun>([&](client::Cluster&, Instant deadline) {
+        return sdk::begin(core_, "SUBSCRIBE " + std::string(query), {}, deadline, true);
+    }));
 }
 
 Result<QueryBytes> Client::query_arrow(std::string_view statement,

@@ -124,7 +124,8 @@ struct TableCore {
 
   private:
     client::KeyReader& reader_on(client::Cluster& cluster) {
-        if (reader == nullptr) reader = std::make_unique<client::KeyReader>(cluster, topic);
+        if (reader == nullptr)
+            reader = std::make_unique<client::KeyReader>(cluster, topic, core->uses_record_time());
         return *reader;
     }
 };

@@ -16,6 +16,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/time_text.h"
+#include "contract/notice_collector.h"
+#include "wire/http_statement.h"
 #include "wire/output.h"
 
 namespace dlog::backend {
@@ -81,15 +83,19 @@ std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement) {
     return nullptr;
 }
 
+contract::Result<void> run_setting(contract::Session& session, const std::string& text) {
+    DLOG_TRY_ASSIGN(const auto statement, session.prepare(text));
+    DLOG_TRY_ASSIGN(const auto rows, statement->run({}));
+    DLOG_TRY(rows->next());
+    return {};
+}
+
 /// Enables time travel: the session reads all tables as of `time` from now on.
 contract::Result<void> set_time_travel(contract::Session& session, Timestamp time) {
     // The whole millisecond counts, so a time that was taken after a commit includes it.
     std::string text = utc_text(time);
     text.insert(text.size() - 1, "999");
-    DLOG_TRY_ASSIGN(const auto statement, session.prepare("SET as_of = '" + text + "'"));
-    DLOG_TRY_ASSIGN(const auto rows, statement->run({}));
-    DLOG_TRY(rows->next());
-    return {};
+    return run_setting(session, "SET as_of = '" + text + "'");
 }
 
 class HttpConversation final : public Conversation {
@@ -98,26 +104,45 @@ class HttpConversation final : public Conversation {
         : request_(std::move(statement)), writer_(writer_for(request_)) {}
 
     wire::Response advance(contract::Session& session, Buffer input) override {
+        if (after_warnings_) return *std::exchange(after_warnings_, std::nullopt);
         DLOG_ASSERT(input.empty() && !has_ended_, input.size());
+        const bool is_first = rows_ == nullptr;
         contract::Result<wire::Response> answer = next_piece(session);
         if (!answer) answer = wire::Response{.error = std::move(answer).error()};
         has_ended_ = answer->next == wire::Next::kEnd;
         if (has_ended_) close(session);
-        return *std::move(answer);
+        return is_first ? put_warnings_before(*std::move(answer)) : *std::move(answer);
     }
     void interrupted(wire::Interrupt reason) override {
         if (reason == wire::Interrupt::kUnwanted) is_unwanted_ = true;
     }
-    void close(contract::Session& /*session*/) override {
+    void close(contract::Session& session) override {
         rows_.reset();
         statement_.reset();
+        if (writer_ != nullptr) session.set_client(nullptr);
     }
 
   private:
+    wire::Response put_warnings_before(wire::Response first) {
+        std::string lines;
+        for (const contract::Error& warning : warnings_.take())
+            lines += warning.message + ". " + warning.hint + '\n';
+        if (lines.empty() || first.error) return first;
+        after_warnings_ = std::move(first);
+        return {.bytes = Buffer::copy_of(as_bytes(lines)),
+                .next = wire::Next::kOutput,
+                .http_status = wire::kWarningsChunk};
+    }
+
     contract::Result<void> run(contract::Session& session) {
         // The client may have disconnected while the statement was queued.
         if (is_unwanted_)
             return contract::fail(sqlstate::kQueryCanceled, "the client disconnected");
+        if (writer_ != nullptr) session.set_client(&warnings_);
+        if (request_.text.starts_with(wire::kRecordTimePrefix)) {
+            request_.text.erase(0, wire::kRecordTimePrefix.size());
+            DLOG_TRY(run_setting(session, std::string(wire::kRecordTimePrefix)));
+        }
         if (request_.at != kNoTimestamp) DLOG_TRY(set_time_travel(session, request_.at));
         NodeStatements::begin_statement(session, request_.text);
         DLOG_TRY_ASSIGN(statement_, prepare_client_sql(session, std::exchange(request_.text, {})));
@@ -156,6 +181,8 @@ class HttpConversation final : public Conversation {
 
     wire::HttpStatement request_;
     const std::unique_ptr<BodyWriter> writer_;  ///< null for `wire::NoRows`
+    contract::NoticeCollector warnings_;
+    std::optional<wire::Response> after_warnings_;
     std::unique_ptr<contract::Statement> statement_;
     std::unique_ptr<contract::Rows> rows_;
     bool has_ended_ = false;

@@ -1,15 +1,22 @@
 #include "web/response_stream.h"
 
+#include <algorithm>
+#include <cstddef>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/sqlstate.h"
 #include "base/text.h"
+#include "wire/http_statement.h"
 
 namespace dlog::web {
 
 namespace {
+
+/// Proxies reject responses with large headers.
+constexpr std::size_t kWarningBytesMax = 2048;
 
 int sql_error_status(const wire::Error& error) {
     if (error.sqlstate == sqlstate::kInsufficientPrivilege) return 403;
@@ -68,8 +75,31 @@ port::Task<void> ResponseStream::close(std::unique_ptr<supervisor::Session> sess
 
 port::Task<wire::Result<void>> ResponseStream::begin() {
     answer_ = co_await session_->advance({});
+    if (answer_.http_status == wire::kWarningsChunk && answer_.next == wire::Next::kOutput) {
+        warnings_ = as_text(answer_.bytes.view()).substr(0, kWarningBytesMax);
+        answer_ = co_await session_->advance({});
+    }
     if (answer_.error) co_return std::unexpected(*answer_.error);
     co_return wire::Result<void>();
+}
+
+http::Response ResponseStream::response_of(std::unique_ptr<ResponseStream> stream,
+                                           std::string_view content_type) {
+    http::Response response{.content_type = std::string(content_type)};
+    for (const auto line : std::views::split(stream->warnings_, '\n')) {
+        std::string text(line.begin(), line.end());
+        // The engine is untrusted, and must not be able to add other header fields.
+        std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, '?');
+        if (!text.empty()) response.headers.emplace_back("DLog-Warning", std::move(text));
+    }
+    response.stream = std::move(stream);
+    return response;
+}
+
+std::expected<std::string_view, http::Response> record_time_prefix(const std::string* parameter) {
+    if (parameter == nullptr || *parameter == "false") return std::string_view();
+    if (*parameter == "true") return wire::kRecordTimePrefix;
+    return std::unexpected(http::say(400, "record_time must be true or false"));
 }
 
 port::Task<std::optional<Buffer>> ResponseStream::next() {

@@ -5,6 +5,8 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "access/principal.h"
 #include "base/buffer.h"
@@ -36,6 +38,9 @@ class ResponseStream final : public http::BodySource, private port::Notifier::Li
     [[nodiscard]] std::optional<std::uint64_t> changed_rows() const { return answer_.changed_rows; }
     [[nodiscard]] int http_status() const { return answer_.http_status; }
     [[nodiscard]] bool has_more_pieces() const { return answer_.next == wire::Next::kOutput; }
+    /// Returns the response with the stream as its body, and a header field for each warning.
+    [[nodiscard]] static http::Response response_of(std::unique_ptr<ResponseStream> stream,
+                                                    std::string_view content_type);
 
     [[nodiscard]] port::Task<std::optional<Buffer>> next() override;
 
@@ -48,7 +53,12 @@ class ResponseStream final : public http::BodySource, private port::Notifier::Li
     const std::optional<wire::RowFormat> format_;
     std::unique_ptr<supervisor::Session> session_;
     wire::Response answer_;  ///< the latest response, minus the bytes already sent
+    std::string warnings_;   ///< one per line
 };
+
+/// Returns the start of the statement's text for the parameter `record_time`, which may be null.
+[[nodiscard]] std::expected<std::string_view, http::Response> record_time_prefix(
+    const std::string* parameter);
 
 /// Runs a statement up to its first rows. If it fails before any row is sent, the error is a
 /// response with the matching HTTP status. `service` and `home` must outlive the stream.

@@ -38,6 +38,7 @@ struct SparqlRequest {
     bool has_using = false;
     /// The time as of which the query reads the table. Empty means now.
     std::string at = {};
+    std::string record_time = "false";
 };
 
 struct SparqlEncoding {
@@ -75,6 +76,8 @@ int take_parameters(const std::vector<std::pair<std::string, std::string>>& para
             question.has_using = true;
         } else if (name == "at") {
             question.at = value;
+        } else if (name == "record_time") {
+            question.record_time = value;
         }
     }
     return texts;
@@ -181,6 +184,9 @@ std::expected<Form, Response> form_of(const SparqlRequest& question,
 port::Task<Response> answer_query(supervisor::Service* service, node::Core* home,
                                   http::Request request, access::Caller caller,
                                   SparqlRequest question, std::string statement) {
+    auto prefix = record_time_prefix(&question.record_time);
+    if (!prefix) co_return std::move(prefix).error();
+    statement.insert(0, *prefix);
     // Parsing a long query would stall the event loop.
     std::expected<Form, Response> form;
     co_await kafka::offload_for(*home, caller)([&] { form = form_of(question, request.head); });
@@ -190,9 +196,7 @@ port::Task<Response> answer_query(supervisor::Service* service, node::Core* home
         wire::HttpStatement{.text = std::move(statement), .format = std::move(form->format)},
         std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
-    Response response{.content_type = std::string(form->content_type)};
-    response.stream = *std::move(rows);
-    co_return response;
+    co_return ResponseStream::response_of(*std::move(rows), form->content_type);
 }
 
 port::Task<Response> answer_update(supervisor::Service* service, port::Spawn* home,

@@ -47,15 +47,16 @@ port::Task<http::Response> handle_sql(supervisor::Service* service, const port::
     }
     auto at = time_asked(request.head, home->clock.wall_now());
     if (!at) co_return std::move(at).error();
+    auto prefix = record_time_prefix(request.head.parameter("record_time"));
+    if (!prefix) co_return std::move(prefix).error();
+    request.body.insert(0, *prefix);
     auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
                                        wire::HttpStatement{.text = std::move(request.body),
                                                            .format = shape->format,
                                                            .at = at->value_or(kNoTimestamp)},
                                        std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
-    http::Response response{.content_type = std::string(shape->content_type)};
-    response.stream = *std::move(rows);
-    co_return response;
+    co_return ResponseStream::response_of(*std::move(rows), shape->content_type);
 }
 
 /// The query is the body; `graph` and `params` are URL parameters.
@@ -90,9 +91,7 @@ port::Task<http::Response> subscribe(supervisor::Service* service, const port::P
                                                            .format = wire::RowFormat::kEvents},
                                        std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
-    http::Response response{.content_type = "text/event-stream"};
-    response.stream = *std::move(rows);
-    co_return response;
+    co_return ResponseStream::response_of(*std::move(rows), "text/event-stream");
 }
 
 }  // namespace

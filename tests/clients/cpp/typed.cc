@@ -1,6 +1,7 @@
 // typed BOOTSTRAP: runs each step of <dlog/query.h> on a node and checks the rows that come.
 
 #include <dlog/query.h>
+#include <dlog/table.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -302,6 +303,24 @@ void check_errors() {
         from<Sure>("typed_users"));
 }
 
+void check_record_time(const char* bootstrap) {
+    run("CREATE TABLE typed_imported (name VARCHAR)");
+    run("INSERT INTO typed_imported (_key, name, _timestamp) VALUES ('1', 'ann', '2020-01-01Z')");
+    const dlog::TimePoint later{1'600'000'000'000};
+    for (const bool record_time : {false, true}) {
+        dlog::ClientOptions options;
+        options.record_time = record_time;
+        auto other = dlog::Client::connect(bootstrap, options);
+        if (!other) return fail("connect", other.error().text);
+        auto table = other->table("typed_imported");
+        if (!table) return fail("table", table.error().text);
+        const auto entries = table->get_many({"1"}, later);
+        if (!entries || entries->at(0).exists() != record_time) fail("record time", "get");
+        auto scan = table->scan({}, later);
+        if (!scan || (scan->next() != nullptr) != record_time) fail("record time", "scan");
+    }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -324,6 +343,7 @@ int main(int argc, char** argv) {
     check_groups();
     check_random_steps();
     check_errors();
+    check_record_time(argv[1]);
     if (failures > 0) return 1;
     std::puts("every step gives its rows");
 }

@@ -43,6 +43,7 @@ def connect(
     log_keys: Keys = None,
     timeout: float = 30,
     query_timeout: float = 600,
+    record_time: bool = False,
     settings: Mapping[str, Any] | None = None,
 ) -> "Client":
     """Connects to a cluster and authenticates. The PostgreSQL and HTTP listeners are contacted on first use.
@@ -59,13 +60,13 @@ def connect(
         log_keys: The keys that must have signed each fetched receipt, as in `verify`.
         timeout: Seconds to wait for a connection, a record's acknowledgement, a lookup or an admin request.
         query_timeout: Seconds to wait for a statement, or for the next batch of its result.
+        record_time: Time travel compares with record timestamps instead of commit timestamps, for imported history.
         settings: Additional librdkafka settings.
     """
     named = {"bootstrap.servers": address, "sasl.username": user, "sasl.password": password, "ssl.ca.location": ca}
     given = {**(settings or {}), **{name: str(value) for name, value in named.items() if value is not None}}
-    return Client(
-        Config(resolve(profile, given, tls), {"postgres": postgres, "http": http}, timeout, query_timeout), log_keys
-    )
+    listeners = {"postgres": postgres, "http": http}
+    return Client(Config(resolve(profile, given, tls), listeners, timeout, query_timeout, record_time), log_keys)
 
 
 def _time_arguments(**times: datetime | None) -> str:

@@ -108,6 +108,7 @@ class Config:
     listeners: Mapping[str, str | None]
     timeout: float
     query_timeout: float
+    record_time: bool = False
 
     def __post_init__(self) -> None:
         if not (1 <= self.timeout <= 900 and self.query_timeout > 0):

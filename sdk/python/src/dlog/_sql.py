@@ -88,6 +88,8 @@ Connection = TypeVar("Connection", bound=psycopg.Connection[Any])
 
 
 def open_connection(kind: type[Connection], config: Config, **options: Any) -> Connection:
+    if config.record_time:
+        options["options"] = f"{options.get('options') or ''} -c time_travel_by=record_time"
     try:
         return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(), **options)
     except psycopg.Error as error:

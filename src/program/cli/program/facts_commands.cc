@@ -25,6 +25,10 @@ Command sparql_command() {
                          .value_name = "TIME",
                          .documentation =
                              "Query as of a time: 2026-11-22T20:00:00Z, or -1h for an hour ago."},
+                        {.name = "record-time",
+                         .documentation =
+                             "Compare --at with record timestamps instead of commit timestamps. "
+                             "This can divide a transaction."},
                         {.name = "terms", .documentation = "Print terms in N-Triples syntax."},
                         {.name = "format",
                          .value_name = "FORMAT",

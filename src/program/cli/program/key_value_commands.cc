@@ -19,6 +19,13 @@ Option at_option() {
             .documentation = "Read as of a time: 2026-11-22T20:00:00Z, or -1h for an hour ago."};
 }
 
+Option record_time_option() {
+    return {.name = "record-time",
+            .documentation =
+                "Compare --at with record timestamps instead of commit timestamps. "
+                "This can divide a transaction."};
+}
+
 Option version_option() {
     return {.name = "if-version",
             .value_name = "N",
@@ -34,7 +41,8 @@ std::vector<Command> key_value_commands() {
          .description = "With several keys, prints one tab-separated key and value per line.",
          .arguments = {table_argument(),
                        {.name = "KEY", .documentation = "the key as text", .is_repeated = true}},
-         .options = {at_option(), json_option(), bootstrap_option(), timeout_option()},
+         .options = {at_option(), record_time_option(), json_option(), bootstrap_option(),
+                     timeout_option()},
          .examples = {{"dlog kv get users 7", "Read the current value"},
                       {"dlog kv get users 7 --at -1h", "Read the value as of an hour ago"}}},
         {.name = "kv put",
@@ -66,7 +74,8 @@ std::vector<Command> key_value_commands() {
                        {.name = "PREFIX",
                         .documentation = "the key prefix to match",
                         .is_required = false}},
-         .options = {at_option(), json_option(), bootstrap_option(), timeout_option()},
+         .options = {at_option(), record_time_option(), json_option(), bootstrap_option(),
+                     timeout_option()},
          .examples = {{"dlog kv scan settings web.", "List keys with the prefix web."}}},
         {.name = "kv watch",
          .summary = "Print a key's value now and whenever it changes",

@@ -20,6 +20,7 @@
 #include "client/key_reader.h"
 #include "client/object_values.h"
 #include "client/producer/single_record.h"
+#include "client/record_time.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "record/expectation.h"
@@ -33,6 +34,7 @@ struct KeyPlan {
     std::string topic;
     std::vector<std::string> keys;
     std::optional<Timestamp> as_of;
+    bool uses_record_time = false;
     bool is_json = false;
 };
 
@@ -40,6 +42,8 @@ struct KeyPlan {
 std::expected<void, std::string> read_time(const Session& session, const Invocation& invocation,
                                            KeyPlan& plan) {
     const std::string text = invocation.option("at");
+    plan.uses_record_time = invocation.is_on("record-time");
+    if (text.empty() && plan.uses_record_time) return unexpected("--record-time needs --at");
     if (text.empty()) return {};
     const auto point = parse_start_point(text, session.ports.clock.wall_now());
     if (!point || point->kind != StartPoint::Kind::kTime) {
@@ -60,9 +64,10 @@ std::string line_of(const client::KeyEntry& entry, bool is_json, bool has_key) {
 }
 
 port::Task<int> get_values(Session& session, KeyPlan plan) {
-    client::KeyReader reader(session.cluster, plan.topic);
+    client::KeyReader reader(session.cluster, plan.topic, plan.uses_record_time);
     const auto entries = co_await reader.get(plan.keys, plan.as_of, session.deadline());
     if (!entries) co_return tell(entries.error());
+    for (const std::string& warning : reader.warnings()) tell(kOk, warning);
     std::string text;
     for (const client::KeyEntry& entry : *entries) {
         text += line_of(entry, plan.is_json, plan.keys.size() > 1);
@@ -78,8 +83,8 @@ port::Task<int> scan(Session& session, KeyPlan plan) {
     client::KeyReader reader(session.cluster, plan.topic);
     const auto text = co_await reader.scan_text(plan.as_of, session.deadline());
     if (!text) co_return tell(text.error());
-    const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
-                                                       session.statement_timeout);
+    const auto sql = co_await client::open_sql_session(
+        &session.cluster, plan.uses_record_time, session.deadline(), session.statement_timeout);
     if (!sql) co_return tell(sql.error());
     if (const auto asked = co_await (*sql)->ask(*text, {plan.keys.front()}); !asked) {
         co_return tell(asked.error());
@@ -91,6 +96,8 @@ port::Task<int> scan(Session& session, KeyPlan plan) {
         if (std::holds_alternative<client::SqlReady>(*message)) co_return exit_code;
         if (const auto* const failure = std::get_if<client::SqlFailure>(&*message)) {
             exit_code = tell(client::error_of(*failure));
+        } else if (const auto* const notice = std::get_if<client::SqlNotice>(&*message)) {
+            tell(kOk, notice->message);
         } else if (const auto* const row = std::get_if<client::SqlRow>(&*message)) {
             const auto entry = client::entry_of(*row);
             if (entry && !write_out(line_of(*entry, plan.is_json, true))) co_return kFailed;

@@ -21,6 +21,7 @@
 #include "cli/session.h"
 #include "cli/sql/file_copy.h"
 #include "cli/sql/results.h"
+#include "client/record_time.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -213,6 +214,7 @@ struct SqlPlan {
     ResultStyle style;
     /// The binary output format, "parquet" or "arrow". Empty for text output.
     std::string file_format;
+    bool uses_record_time = false;
 };
 
 /// Splits `texts` into statements, and wraps the last one in a COPY that outputs `format`.
@@ -231,8 +233,8 @@ std::vector<std::string> with_file(const std::vector<std::string>& texts,
 }
 
 port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
-    const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
-                                                       session.statement_timeout);
+    const auto sql = co_await client::open_sql_session(
+        &session.cluster, plan.uses_record_time, session.deadline(), session.statement_timeout);
     if (!sql) co_return tell(sql.error());
     if (!plan.texts) {
         Shell shell(session, **sql, plan.style);
@@ -287,6 +289,9 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
     const bool is_shell = texts->empty();
     if (is_shell && is_sparql) return tell(kUsage, "specify a query: -c \"SELECT ...\"");
     if (is_sparql) {
+        plan.uses_record_time = invocation.is_on("record-time");
+        if (plan.uses_record_time && invocation.option("at").empty())
+            return tell(kUsage, "--record-time needs --at");
         for (std::string& text : *texts) text = in_sparql(invocation, text);
     }
     if (!is_shell) plan.texts = *std::move(texts);

@@ -34,7 +34,7 @@ final class Config {
 
     final List<Address> kafka;
     final String user, password;
-    final boolean tls, guessesPostgres;
+    final boolean tls, guessesPostgres, recordTime;
     final SSLSocketFactory sockets;
     final Duration timeout, queryTimeout;
     final List<String> logKeys;
@@ -48,6 +48,7 @@ final class Config {
         queryTimeout = given.queryTimeout;
         check(timeout.toSeconds() >= 1 && timeout.toSeconds() <= 900 && queryTimeout.toMillis() > 0,
                 "timeout must be between 1 and 900 seconds, and queryTimeout must be positive");
+        recordTime = given.recordTime;
         logKeys = given.logKeys;
         kafkaSettings = Map.copyOf(given.kafkaSettings);
         kafka = parse(first(given.address, profile.get("bootstrap.servers"), System.getenv("DLOG_BOOTSTRAP"),

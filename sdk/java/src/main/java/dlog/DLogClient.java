@@ -35,7 +35,7 @@ public final class DLogClient implements AutoCloseable {
      */
     public static final class Builder {
         String address, postgres, http, profile, user, password;
-        boolean tls;
+        boolean tls, recordTime;
         Path ca;
         List<String> logKeys;
         Duration timeout = Duration.ofSeconds(30), queryTimeout = Duration.ofMinutes(10);
@@ -79,6 +79,9 @@ public final class DLogClient implements AutoCloseable {
 
         /** Limits the wait for a statement, or for the next rows of its result. The default is 10 min. */
         public Builder queryTimeout(Duration limit) { queryTimeout = limit; return this; }
+
+        /** Makes time travel compare with record timestamps instead of commit timestamps, for imported history. */
+        public Builder recordTime(boolean enabled) { recordTime = enabled; return this; }
 
         /** Adds a setting to each Kafka client. It does not affect the other two protocols. */
         public Builder kafkaSetting(String name, Object value) { kafkaSettings.put(name, value); return this; }

@@ -41,6 +41,9 @@ final class Session implements AutoCloseable {
     static Connection connect(Config config, Map<String, String> options) {
         Properties properties = config.jdbc();
         properties.putAll(options);
+        if (config.recordTime) {
+            properties.put("options", properties.getProperty("options", "") + " -c time_travel_by=record_time");
+        }
         return Errors.call("connect to the PostgreSQL listener", READS, () -> {
             Connection connection = new org.postgresql.Driver().connect(config.jdbcUrl(), properties);
             // A node starts without its listener if PostgreSQL itself has the default port.

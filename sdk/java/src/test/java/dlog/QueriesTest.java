@@ -3,6 +3,7 @@ package dlog;
 import static org.junit.jupiter.api.Assertions.*;
 
 import dlog.DLogException.*;
+import dlog.testing.TestNode;
 import java.math.BigDecimal;
 import java.time.*;
 import java.util.*;
@@ -29,6 +30,18 @@ class QueriesTest extends Support {
         assertEquals("23505",
                 assertThrows(Rejected.class, () -> client.execute("INSERT INTO t VALUES (1, '')")).code());
         assertThrows(Rejected.class, () -> client.querySql("DELETE FROM t"));
+    }
+
+    @Test
+    void recordTimeShowsImportedHistory(TestNode node, DLogClient client) {
+        client.execute("CREATE TABLE t (n INT)");
+        client.execute("INSERT INTO t (n, _timestamp) VALUES (1, '2020-01-01Z')");
+        String query = "SELECT n FROM t AT (TIMESTAMP => '2021-01-01Z')";
+        assertEquals(List.of(), client.querySql(query).toList());
+        try (var byRecordTime = node.client().timeout(PATIENCE).recordTime(true).connect()) {
+            assertEquals(List.of(Map.of("n", 1)), byRecordTime.querySql(query).toList());
+            assertEquals(1, byRecordTime.execute(query).scalar());
+        }
     }
 
     @Test
