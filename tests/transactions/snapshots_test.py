@@ -33,6 +33,7 @@ def test_a_time_includes_exactly_the_commits_before_it(sql):
     warnings = []
     sql.add_notice_handler(lambda notice: warnings.append(notice.message_primary))
     times = [now(sql)]
+    assert value(sql, f"SELECT count(*) FROM counted {times[0]}") == 0
     for number in range(10):
         sql.execute(f"INSERT INTO logged VALUES ({number})")
         times.append(now(sql))
