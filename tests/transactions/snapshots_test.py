@@ -3,6 +3,7 @@
 import psycopg
 import pytest
 from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, NewPartitions
 from node import Node
 from sql_clients import connect
 from waiting import PATIENCE_S
@@ -84,3 +85,15 @@ def test_serial_transactions_never_fail_to_serialize(sql):
         sql.execute(f"""BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO sales SELECT count(*) FROM seats;
                         INSERT INTO seats VALUES ({number}); COMMIT""")
     assert value(sql, "SELECT sum(n) FROM sales") == sum(range(20))
+
+
+def test_a_session_reads_partitions_that_were_added_since_its_last_read(node, sql):
+    sql.execute("CREATE TABLE widened (n INT)")
+    sql.execute("INSERT INTO widened VALUES (1)")
+    assert value(sql, "SELECT sum(n) FROM widened") == 1
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    admin.create_partitions([NewPartitions("widened", 2)])["widened"].result(PATIENCE_S)
+    producer = Producer({"bootstrap.servers": node.bootstrap})
+    producer.produce("widened", b'{"n": 2}', partition=1)
+    assert producer.flush(PATIENCE_S) == 0
+    assert value(sql, "SELECT sum(n) FROM widened") == 3

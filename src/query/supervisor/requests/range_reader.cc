@@ -66,6 +66,12 @@ RangeReader::RangeReader(InternalClient& client, RecordRange range)
                                   .partition_bytes_max = fetch_bytes_for(range_),
                                   .isolation = isolation_for(range_)}),
       hold_(client.users().enter()) {
+    // The topic may have been recreated or have gained partitions since the client last used it.
+    const client::TopicInfoPtr known = client.cluster().known_topic(range_.topic);
+    if (known == nullptr || id_text(known->id) != range_.topic_id ||
+        range_.partition >= std::ssize(known->partitions)) {
+        client.cluster().forget_topic(range_.topic);
+    }
     fetcher_.assign(range_.topic, range_.partition, Offset(range_.first),
                     {.end = Offset(range_.end), .excluded = range_.excluded});
 }
