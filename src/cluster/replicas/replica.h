@@ -26,6 +26,7 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/run.h"
+#include "replicas/term_times.h"
 
 namespace dlog::replicas {
 
@@ -156,6 +157,13 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] HybridTime lease_ceiling() const override;
     void extend_lease_ceiling(HybridTime time) override;
 
+    /// Whether the write quorum is all voters, and one of the other `nodes` is among them.
+    [[nodiscard]] bool needs_one_of(std::span<const std::int32_t> nodes) const;
+    /// Leader only: records that a cut at `time` has ended at the current high watermark.
+    void note_provisional_cut(HybridTime time);
+    /// Leader only: false if a provisional cut at `time` may have had fewer batches than one now.
+    [[nodiscard]] bool repeats_provisional_cut(HybridTime time);
+
     /// Notifies the other voters that this replica lost records that it had acknowledged. The
     /// leader then probes for the end of its log.
     void announce_rebuild();
@@ -236,14 +244,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void count_syncs();
 
     // replica_times.cc
-    struct TermTimes {
-        LeaderEpoch term = kNoEpoch;
-        HybridTime promised = {};   ///< The lease ceiling that this follower grants.
-        HybridTime requested = {};  ///< The lease ceiling that this leader needs.
-        std::map<NodeId, HybridTime> granted = {};
-        std::map<NodeId, std::string> refills = {};  ///< For the next Append to each follower.
-    };
     [[nodiscard]] TermTimes& term_times();
+    void fence_provisional_cuts(HybridTime time);
     void add_times(NodeId to, consensus::raft::Message& message);
     void hear_leader_times(const consensus::raft::Append& append);
     void hear_follower_times(NodeId from, const consensus::raft::AppendReply& reply);

@@ -55,6 +55,13 @@ bool has_uncommitted_marker(const partition::Partition& log, const storage::Part
     });
 }
 
+void shorten_cut(storage::PartitionCut& cut, Offset end) {
+    if (cut.end <= end) return;
+    cut.end = end;
+    cut.stable = std::min(cut.stable, end);
+    std::erase_if(cut.excluded, [end](const auto& one) { return one.first_offset >= end; });
+}
+
 Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, Offset start,
                  NodeId self) {
     // This shows the same records, but readers need no overlay, and the record count is known. It
@@ -80,6 +87,7 @@ struct CutSlot {
     /// Set while the cut is being determined.
     partition::PartitionPtr log = {};
     LeaderEpoch epoch = kNoEpoch;
+    Finality finality = Finality::kFinal;
     /// The start of an excluded transaction whose coordinator did not respond to the last push.
     std::optional<Offset> unconfirmed = {};
 };
@@ -161,8 +169,9 @@ Task<void> CoreCutter::advance(CutSlot* slot) {
     slot->log = owner_.shard.find(slot->partition.topic, slot->partition.partition);
     if (slot->log == nullptr) co_return fail(*slot, partition::Error::kNotLeader);
     slot->epoch = slot->log->leader_epoch();
-    const auto advanced = co_await slot->log->commit_times().advance_to(snapshot_.time, deadline_);
+    const auto advanced = co_await advance_log(&owner_, slot->log, &snapshot_, deadline_);
     if (!advanced) co_return fail(*slot, advanced.error());
+    slot->finality = *advanced;
     if (slot->partition.definition_version >= 0) check_definition(*slot);
 }
 
@@ -192,7 +201,8 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
     }
     if (!*found) co_return fail(*slot, kInGap, gap_text(found->error()));
     storage::PartitionCut& cut = **found;
-    DLOG_ASSERT(cut.end <= log.high_watermark(), cut.end, log.high_watermark());
+    DLOG_ASSERT(cut.end <= log.high_watermark() || slot->finality == Finality::kProvisional,
+                cut.end, log.high_watermark());
     const auto is_uncovered = [&](const storage::TransactionStart& excluded) {
         const auto known = fates_.find(excluded.producer_id);
         return known != fates_.end() && known->second == Fate::kNotCovered;
@@ -202,7 +212,13 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
         co_return fail(*slot, kNotCovered,
                        "depends on nodes that were unreachable when the snapshot was taken");
     }
-    if (!are_exclusions_final(*slot, cut) || has_uncommitted_marker(log, cut)) co_return;
+    // Transactions with uncommitted batches are pushed too, or other partitions could show them.
+    if (!are_exclusions_final(*slot, cut)) co_return;
+    shorten_cut(cut, log.high_watermark());
+    if (has_uncommitted_marker(log, cut)) co_return;
+    if (!confirm_cut(owner_, log, snapshot_, slot->finality)) {
+        co_return fail(*slot, kNotCovered, "has regained a replica since the snapshot was taken");
+    }
     const Offset start = node::visible_start(owner_, log, snapshot_.time);
     *slot->result = describe_cut(log, std::move(cut), start, owner_.config.node_id);
     slot->log = nullptr;
