@@ -22,7 +22,7 @@ namespace dlog::snapshots {
 
 /// The outcome of a push for a producer's transactions that began before the push.
 enum class Fate : std::uint8_t {
-    /// Those that lack a marker are not visible at the snapshot, and never will be.
+    /// The transactions without a marker cannot commit at or before the snapshot.
     kSettled,
     /// One has committed up to the snapshot, and its markers are being written.
     kCommitted,

@@ -46,7 +46,7 @@ std::unexpected<Error> changed_by_other() {
         client::broker_error(ErrorCode::kOffsetNotAvailable, "another process has written to it"));
 }
 
-/// Another process may delete records of the journal at any time.
+/// Reads a page of the journal, whose records a concurrent mirror or failover may delete.
 port::Task<Result<Page>> read_journal(Reader* reader, Place place, Offset from, ReadKind kind) {
     auto page = co_await reader->read(std::move(place), from, kind);
     if (page ? page->batches.empty() : page.error().code == ErrorCode::kOffsetOutOfRange) {

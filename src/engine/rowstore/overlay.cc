@@ -67,7 +67,7 @@ std::size_t Overlay::bytes() const {
 }
 
 bool Overlay::serves(const OffsetRange& cut) const {
-    // Another leader's log may have other records at the same offsets.
+    // After a leader change, the same offsets may hold different records.
     if (cut.epoch != floor_.epoch || !cut.includes(floor_)) return false;
     // The records before the stable end are useless. They may fill up to half of the overlay.
     return cut.stable_end() - start() <= cut.end - cut.stable_end();

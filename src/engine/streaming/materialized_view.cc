@@ -333,7 +333,7 @@ void MaterializedView::check_plan(const LivePlan& plan) {
     if (!are_same) stop("its query's columns have changed since it was created", kAnew);
 }
 
-/// Another refresh's open transaction must count as missing, so that the log rejects this refresh.
+/// Returns the stable range, so that this refresh conflicts with any uncommitted refresh.
 contract::OffsetRange MaterializedView::own_range() {
     return value_or_raise(session_.log().ranges({&view_, 1})).at(0).at(0).stable();
 }

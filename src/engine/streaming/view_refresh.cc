@@ -106,7 +106,7 @@ bool ViewRefresh::attempt() {
         return is_current;
     } catch (const std::exception& thrown) {
         const std::string state = sqlstate_of(thrown);
-        // Another owner's view is in a slow refresh.
+        // The lock wait has timed out, because a view of a different owner is still refreshing.
         if (state == sqlstate::kLockNotAvailable) return false;
         if (!has_lost_race(thrown)) throw;
         // The log may have accepted the refresh and rejected only its retry. The next one finds

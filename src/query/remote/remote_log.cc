@@ -230,7 +230,7 @@ contract::Result<contract::SnapshotRanges> RemoteLog::ranges_at(
     ipc::FindRanges request;
     request.needs_snapshot = true;
     if (snapshot) {
-        // Nothing was committed before 1970, and the values up to 0 have other meanings.
+        // A negative time would request a new snapshot. No commit precedes the timestamp 1.
         request.snapshot_time = snapshot->time_ns < 0 ? 1 : snapshot->time_ns;
         request.unpolled_nodes = snapshot->unpolled_nodes;
     }

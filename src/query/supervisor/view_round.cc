@@ -91,7 +91,7 @@ class ViewRound {
         return member.inputs;
     }
 
-    /// Whoever creates a view can list any topic among its inputs.
+    /// A view's list of inputs is untrusted, because its creator can name any topic.
     bool owner_may_read(const Member& member, std::string_view topic) const {
         return member.owner && core_.view->state().rules().may(core_.config.access, *member.owner,
                                                                access::Operation::kRead,
