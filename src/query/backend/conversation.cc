@@ -1,5 +1,6 @@
 #include "backend/conversation.h"
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <optional>
@@ -17,7 +18,6 @@
 #include "base/sqlstate.h"
 #include "base/time_text.h"
 #include "contract/notice_collector.h"
-#include "wire/http_statement.h"
 #include "wire/output.h"
 
 namespace dlog::backend {
@@ -104,14 +104,14 @@ class HttpConversation final : public Conversation {
         : request_(std::move(statement)), writer_(writer_for(request_)) {}
 
     wire::Response advance(contract::Session& session, Buffer input) override {
-        if (after_warnings_) return *std::exchange(after_warnings_, std::nullopt);
         DLOG_ASSERT(input.empty() && !has_ended_, input.size());
         const bool is_first = rows_ == nullptr;
         contract::Result<wire::Response> answer = next_piece(session);
         if (!answer) answer = wire::Response{.error = std::move(answer).error()};
         has_ended_ = answer->next == wire::Next::kEnd;
         if (has_ended_) close(session);
-        return is_first ? put_warnings_before(*std::move(answer)) : *std::move(answer);
+        if (is_first) answer->warnings = take_warnings();
+        return *std::move(answer);
     }
     void interrupted(wire::Interrupt reason) override {
         if (reason == wire::Interrupt::kUnwanted) is_unwanted_ = true;
@@ -123,15 +123,12 @@ class HttpConversation final : public Conversation {
     }
 
   private:
-    wire::Response put_warnings_before(wire::Response first) {
+    std::string take_warnings() {
         std::string lines;
         for (const contract::Error& warning : warnings_.take())
             lines += warning.message + ". " + warning.hint + '\n';
-        if (lines.empty() || first.error) return first;
-        after_warnings_ = std::move(first);
-        return {.bytes = Buffer::copy_of(as_bytes(lines)),
-                .next = wire::Next::kOutput,
-                .http_status = wire::kWarningsChunk};
+        lines.resize(std::min(lines.size(), wire::kWarningBytesMax));
+        return lines;
     }
 
     contract::Result<void> run(contract::Session& session) {
@@ -139,10 +136,8 @@ class HttpConversation final : public Conversation {
         if (is_unwanted_)
             return contract::fail(sqlstate::kQueryCanceled, "the client disconnected");
         if (writer_ != nullptr) session.set_client(&warnings_);
-        if (request_.text.starts_with(wire::kRecordTimePrefix)) {
-            request_.text.erase(0, wire::kRecordTimePrefix.size());
-            DLOG_TRY(run_setting(session, std::string(wire::kRecordTimePrefix)));
-        }
+        if (request_.uses_record_time)
+            DLOG_TRY(run_setting(session, "SET time_travel_by = record_time"));
         if (request_.at != kNoTimestamp) DLOG_TRY(set_time_travel(session, request_.at));
         NodeStatements::begin_statement(session, request_.text);
         DLOG_TRY_ASSIGN(statement_, prepare_client_sql(session, std::exchange(request_.text, {})));
@@ -182,7 +177,6 @@ class HttpConversation final : public Conversation {
     wire::HttpStatement request_;
     const std::unique_ptr<BodyWriter> writer_;  ///< null for `wire::NoRows`
     contract::NoticeCollector warnings_;
-    std::optional<wire::Response> after_warnings_;
     std::unique_ptr<contract::Statement> statement_;
     std::unique_ptr<contract::Rows> rows_;
     bool has_ended_ = false;

@@ -52,6 +52,7 @@ OpenStatement to_message(std::string user, const wire::HttpStatement& statement)
     message.user = std::move(user);
     message.format = number_of(statement);
     message.at_ms = statement.at.ms;
+    message.uses_record_time = statement.uses_record_time;
     if (const auto* const format = std::get_if<wire::SparqlFormat>(&statement.format)) {
         message.variables = format->variables;
     }
@@ -84,8 +85,10 @@ wire::PostgresClient client_in(const OpenPostgres& message) {
 }
 
 std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, std::string text) {
-    wire::HttpStatement statement{
-        .text = std::move(text), .format = wire::NoRows(), .at = Timestamp{message.at_ms}};
+    wire::HttpStatement statement{.text = std::move(text),
+                                  .format = wire::NoRows(),
+                                  .at = Timestamp{message.at_ms},
+                                  .uses_record_time = message.uses_record_time};
     if (message.format == kNoRows) return statement;
     if (message.format >= kSparql) {
         const auto format = value_of(static_cast<std::int8_t>(message.format - kSparql),
@@ -107,6 +110,7 @@ Piece to_message(const wire::Response& answer) {
     message.statement_timeout_ms = answer.statement_timeout.ms();
     message.idle_timeout_ms = answer.idle_timeout.ms();
     message.http_status = static_cast<std::int16_t>(answer.http_status);
+    message.warnings = answer.warnings;
     if (answer.changed_rows) message.changed_rows = static_cast<std::int64_t>(*answer.changed_rows);
     if (!answer.pause) return message;
     message.pause_ms = answer.pause->least_ms;
@@ -125,7 +129,8 @@ std::optional<wire::Response> answer_in(const Piece& message, Buffer bytes) {
                           .is_in_transaction = message.is_in_transaction,
                           .statement_timeout = milliseconds(message.statement_timeout_ms),
                           .idle_timeout = milliseconds(message.idle_timeout_ms),
-                          .http_status = message.http_status};
+                          .http_status = message.http_status,
+                          .warnings = message.warnings};
     if (message.changed_rows >= 0) {
         answer.changed_rows = static_cast<std::uint64_t>(message.changed_rows);
     }

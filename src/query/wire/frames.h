@@ -2,6 +2,7 @@
 /// data, so that the engine can run in a separate process.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -56,6 +57,8 @@ struct HttpStatement {
     std::variant<RowFormat, SparqlFormat, NoRows> format;
     /// If set, the statement is read-only and sees all tables as of this time.
     Timestamp at = kNoTimestamp;
+    /// Time travel compares record timestamps instead of commit timestamps.
+    bool uses_record_time = false;
 };
 
 /// A Prometheus, Jaeger or Loki API request. The session returns its response and takes no input.
@@ -74,6 +77,9 @@ enum class Next : std::uint8_t {
     kOutput,  ///< It has more output, and needs no input.
     kEnd,     ///< It has ended.
 };
+
+/// The limit of `Response::warnings`. Proxies reject responses with large headers.
+constexpr std::size_t kWarningBytesMax = 2048;
 
 /// One chunk of a session's response, with the session state that the node needs.
 struct Response {
@@ -98,6 +104,8 @@ struct Response {
     std::optional<contract::Pause> pause = {};
     /// The HTTP status for an ApiRequest.
     int http_status = 200;
+    /// The warnings of an HttpStatement, one per line. Only its first chunk has any.
+    std::string warnings = {};
 };
 
 /// The session state when the engine returns a handed-off socket.

@@ -9,14 +9,10 @@
 
 #include "base/sqlstate.h"
 #include "base/text.h"
-#include "wire/http_statement.h"
 
 namespace dlog::web {
 
 namespace {
-
-/// Proxies reject responses with large headers.
-constexpr std::size_t kWarningBytesMax = 2048;
 
 int sql_error_status(const wire::Error& error) {
     if (error.sqlstate == sqlstate::kInsufficientPrivilege) return 403;
@@ -75,10 +71,6 @@ port::Task<void> ResponseStream::close(std::unique_ptr<supervisor::Session> sess
 
 port::Task<wire::Result<void>> ResponseStream::begin() {
     answer_ = co_await session_->advance({});
-    if (answer_.http_status == wire::kWarningsChunk && answer_.next == wire::Next::kOutput) {
-        warnings_ = as_text(answer_.bytes.view()).substr(0, kWarningBytesMax);
-        answer_ = co_await session_->advance({});
-    }
     if (answer_.error) co_return std::unexpected(*answer_.error);
     co_return wire::Result<void>();
 }
@@ -86,7 +78,8 @@ port::Task<wire::Result<void>> ResponseStream::begin() {
 http::Response ResponseStream::response_of(std::unique_ptr<ResponseStream> stream,
                                            std::string_view content_type) {
     http::Response response{.content_type = std::string(content_type)};
-    for (const auto line : std::views::split(stream->warnings_, '\n')) {
+    const std::string warnings = stream->answer_.warnings.substr(0, wire::kWarningBytesMax);
+    for (const auto line : std::views::split(warnings, '\n')) {
         std::string text(line.begin(), line.end());
         // The engine is untrusted, and must not be able to add other header fields.
         std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, '?');
@@ -96,9 +89,9 @@ http::Response ResponseStream::response_of(std::unique_ptr<ResponseStream> strea
     return response;
 }
 
-std::expected<std::string_view, http::Response> record_time_prefix(const std::string* parameter) {
-    if (parameter == nullptr || *parameter == "false") return std::string_view();
-    if (*parameter == "true") return wire::kRecordTimePrefix;
+std::expected<bool, http::Response> parse_record_time(const std::string* parameter) {
+    if (parameter == nullptr || *parameter == "false") return false;
+    if (*parameter == "true") return true;
     return std::unexpected(http::say(400, "record_time must be true or false"));
 }
 

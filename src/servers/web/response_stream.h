@@ -53,12 +53,10 @@ class ResponseStream final : public http::BodySource, private port::Notifier::Li
     const std::optional<wire::RowFormat> format_;
     std::unique_ptr<supervisor::Session> session_;
     wire::Response answer_;  ///< the latest response, minus the bytes already sent
-    std::string warnings_;   ///< one per line
 };
 
-/// Returns the start of the statement's text for the parameter `record_time`, which may be null.
-[[nodiscard]] std::expected<std::string_view, http::Response> record_time_prefix(
-    const std::string* parameter);
+/// Parses the parameter `record_time`, which may be null.
+[[nodiscard]] std::expected<bool, http::Response> parse_record_time(const std::string* parameter);
 
 /// Runs a statement up to its first rows. If it fails before any row is sent, the error is a
 /// response with the matching HTTP status. `service` and `home` must outlive the stream.

@@ -184,17 +184,17 @@ std::expected<Form, Response> form_of(const SparqlRequest& question,
 port::Task<Response> answer_query(supervisor::Service* service, node::Core* home,
                                   http::Request request, access::Caller caller,
                                   SparqlRequest question, std::string statement) {
-    auto prefix = record_time_prefix(&question.record_time);
-    if (!prefix) co_return std::move(prefix).error();
-    statement.insert(0, *prefix);
+    auto record_time = parse_record_time(&question.record_time);
+    if (!record_time) co_return std::move(record_time).error();
     // Parsing a long query would stall the event loop.
     std::expected<Form, Response> form;
     co_await kafka::offload_for(*home, caller)([&] { form = form_of(question, request.head); });
     if (!form) co_return std::move(form).error();
-    auto rows = co_await run_statement(
-        service, &home->ports.spawn, std::move(caller),
-        wire::HttpStatement{.text = std::move(statement), .format = std::move(form->format)},
-        std::move(request.gone));
+    auto rows = co_await run_statement(service, &home->ports.spawn, std::move(caller),
+                                       wire::HttpStatement{.text = std::move(statement),
+                                                           .format = std::move(form->format),
+                                                           .uses_record_time = *record_time},
+                                       std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
     co_return ResponseStream::response_of(*std::move(rows), form->content_type);
 }

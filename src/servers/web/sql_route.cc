@@ -47,13 +47,13 @@ port::Task<http::Response> handle_sql(supervisor::Service* service, const port::
     }
     auto at = time_asked(request.head, home->clock.wall_now());
     if (!at) co_return std::move(at).error();
-    auto prefix = record_time_prefix(request.head.parameter("record_time"));
-    if (!prefix) co_return std::move(prefix).error();
-    request.body.insert(0, *prefix);
+    auto record_time = parse_record_time(request.head.parameter("record_time"));
+    if (!record_time) co_return std::move(record_time).error();
     auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
                                        wire::HttpStatement{.text = std::move(request.body),
                                                            .format = shape->format,
-                                                           .at = at->value_or(kNoTimestamp)},
+                                                           .at = at->value_or(kNoTimestamp),
+                                                           .uses_record_time = *record_time},
                                        std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
     co_return ResponseStream::response_of(*std::move(rows), shape->content_type);
