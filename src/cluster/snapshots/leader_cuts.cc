@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hybrid_conversions.h"
 #include "base/time_text.h"
 #include "definitions/leader_checks.h"
 #include "node/core.h"
@@ -35,13 +36,11 @@ constexpr Duration kPushInterval = milliseconds(50);
 constexpr std::size_t kPushedProducersMax = 1024;
 
 std::string gap_text(const storage::CommitGap& gap) {
-    constexpr std::int64_t kMillisecond = milliseconds(1).ns;
     const std::string text =
         "lost the timestamps around that time in a crash; the nearest readable ";
-    const std::string after = utc_text({(gap.latest.value + kMillisecond - 1) / kMillisecond});
+    const std::string after = utc_text({timestamp_of(gap.latest - 1).ms + 1});
     if (gap.earliest == HybridTime{}) return text + "time is " + after;
-    return text + "times are " + utc_text({(gap.earliest.value - 1) / kMillisecond}) + " and " +
-           after;
+    return text + "times are " + utc_text(timestamp_of(gap.earliest - 1)) + " and " + after;
 }
 
 /// True if a transaction in the cut has a marker that a new leader might not have.
