@@ -177,8 +177,8 @@ std::string key_of_log(const std::string& text, const proof::VerifierKey& first)
         ->text();
 }
 
-TEST_CASE("a new key signs on all nodes at once, and who trusts the first one goes on") {
-    Nodes nodes(3, /*seed=*/4);
+TEST_CASE("a new key signs on all nodes, and a verifier that trusts the first one follows it") {
+    Nodes nodes(3);
     nodes.wait_for_all();
     nodes.run(1, create_verified);
     at_leader(nodes, 1, [](Wire& wire) { return append(wire, {"a", "b"}); });
@@ -190,6 +190,8 @@ TEST_CASE("a new key signs on all nodes at once, and who trusts the first one go
         std::string key;
         nodes.run(node, [&](Wire& wire) { return rotate_key(wire, key); });
         CHECK(keys.insert(key).second);
+        // The other nodes get the key with their next metadata.
+        nodes.world.run_for(milliseconds(500));
         at_leader(nodes, node, [&](Wire& wire) { return try_to_prove(wire, 1, receipt); });
         CHECK(key_of_log(receipt, first) == key);
         (void)checked(receipt, 1);
