@@ -30,7 +30,8 @@ constexpr Duration kCatalogRetryPause = milliseconds(20);
 /// Longer than the controller's commit timeout. An RPC fails sooner if its node is reported down.
 constexpr Duration kCatalogCallTimeout = seconds(7);
 
-using CatalogCall = std::variant<CreateHiddenCall, PrepareCall, FinishCall, PurgeCall, CatchUpCall>;
+using CatalogCall = std::variant<CreateHiddenCall, PrepareCall, FinishCall, PurgeCall,
+                                 LowerStartsCall, CatchUpCall>;
 
 /// Sets the fields that CreateHiddenCall and PrepareCall share.
 template <class Call, class Request>
@@ -133,6 +134,14 @@ Task<CatalogReply> run_catalog_call(Controller* controller, PurgeCall call) {
     co_return catalog_reply(co_await controller->change(std::move(request)));
 }
 
+Task<CatalogReply> run_catalog_call(Controller* controller, LowerStartsCall call) {
+    metadata::LowerStarts request{call.topic_id, call.expected_version};
+    for (const auto& one : call.log_ends) {
+        request.log_ends.emplace_back(PartitionId(one.partition), Offset(one.end));
+    }
+    co_return catalog_reply(co_await controller->change(std::move(request)));
+}
+
 Task<CatalogReply> run_catalog_call(Controller* /*controller*/, CatchUpCall /*call*/) {
     co_return CatalogReply();
 }
@@ -173,6 +182,10 @@ Task<CatalogReply> call_until_decided(node::Core* core, ByteView request, Instan
                                   .call(*leader, replicas::kCatalogCall, Buffer::copy_of(request),
                                         std::min(deadline, clock.now() + kCatalogCallTimeout));
             if (body) reply = replicas::decode_body<CatalogReply>(body->view());
+            if (!body && body.error() == peers::CallError::kUnknownKind) {
+                co_return catalog_reply(
+                    {ErrorCode::kUnsupportedVersion, "The controller runs an older release."});
+            }
         }
         if (!reply || is_retriable(*reply)) continue;
         const Offset end(reply->offset);
@@ -272,10 +285,22 @@ Task<Rejection> purge_topics(node::Core* home, metadata::Purge request, Instant 
     co_return rejection_in(co_await call_controller(home, std::move(call), deadline));
 }
 
+Task<Rejection> lower_starts(node::Core* home, metadata::LowerStarts request, Instant deadline) {
+    LowerStartsCall call;
+    call.topic_id = request.topic;
+    call.expected_version = request.expected_version;
+    for (const auto& [partition, end] : request.log_ends) {
+        call.log_ends.push_back({.partition = partition.value, .end = end.value});
+    }
+    co_return rejection_in(co_await call_controller(home, std::move(call), deadline));
+}
+
 Task<bool> catch_up_with_controller(node::Core* home, Instant deadline) {
     CatchUpCall call;
     call.node_id = home->config.node_id.value;
-    co_return (co_await call_controller(home, call, deadline)).error_code == ErrorCode::kNone;
+    const ErrorCode code = (co_await call_controller(home, call, deadline)).error_code;
+    // A cluster with a node of an older release has no catalog yet.
+    co_return code == ErrorCode::kNone || code == ErrorCode::kUnsupportedVersion;
 }
 
 Task<std::optional<Buffer>> serve_catalog_call(node::Core& core, Buffer request) {

@@ -37,9 +37,12 @@ namespace dlog::control {
 [[nodiscard]] port::Task<metadata::Rejection> purge_topics(node::Core* home,
                                                            metadata::Purge request,
                                                            Instant deadline);
+[[nodiscard]] port::Task<metadata::Rejection> lower_starts(node::Core* home,
+                                                           metadata::LowerStarts request,
+                                                           Instant deadline);
 
-/// Returns true once all cores of this node have every metadata change that was committed before
-/// the call, or false at the deadline. It writes nothing. The cluster must have feature level 15.
+/// Returns true once all cores of this node have every change of the catalog that was committed
+/// before the call, or false at the deadline. It writes nothing, and works at any feature level.
 [[nodiscard]] port::Task<bool> catch_up_with_controller(node::Core* home, Instant deadline);
 
 /// The RPC handler. Returns nullopt to reject the request.

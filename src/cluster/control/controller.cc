@@ -651,6 +651,7 @@ template port::Task<Rejection> Controller::change(metadata::FinishReassignment);
 template port::Task<Rejection> Controller::change(metadata::RotateLogKey);
 template port::Task<Rejection> Controller::change(metadata::RestoreReplicas);
 template port::Task<Rejection> Controller::change(metadata::Purge);
+template port::Task<Rejection> Controller::change(metadata::LowerStarts);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::RescuePartitions);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::ImportSecrets);
 template port::Task<metadata::DeleteTopicsReply> Controller::change(metadata::DeleteTopics);

@@ -8,16 +8,25 @@
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
 #include "control/catalog_calls.h"
+#include "coordinators/group_topics.h"
 #include "metadata/catalog/hidden_names.h"
 #include "node/core.h"
+#include "partition/commit_times.h"
+#include "protocol/copy_client.h"
 #include "protocol/dropped_topics.h"
+#include "protocol/messages/add_partitions_to_txn.h"
+#include "protocol/messages/alter_copies.h"
+#include "protocol/messages/append_copy.h"
+#include "protocol/messages/create_acls.h"
 #include "protocol/messages/describe_log_dirs.h"
 #include "protocol/messages/forget_keys.h"
+#include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/list_config_resources.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/list_ranges.h"
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
+#include "protocol/messages/prove_record.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -216,22 +225,194 @@ TEST_CASE("a waiting fetch by topic id gets no records that arrive after a DROP"
     CHECK(outcome == "UNKNOWN_TOPIC_ID");
 }
 
-TEST_CASE("forget reaches a dropped topic, which keeps its other keys") {
-    Cluster cluster;
-    cluster.run([](Wire& wire) { return create_topic(wire, "t", 1, {{"encryption", "per-key"}}); });
+/// Creates an encrypted topic, in which the keys "ann" and "bob" have their names as values.
+TopicId fill_encrypted(Cluster& cluster, const std::string& name) {
+    cluster.run(
+        [&](Wire& wire) { return create_topic(wire, name, 1, {{"encryption", "per-key"}}); });
     record::BatchBuilder builder({});
     for (const std::string_view key : {"ann", "bob"}) {
         builder.append(Timestamp{1'000}, as_bytes(key), as_bytes(key));
     }
     const Buffer batch = builder.build().value();
-    (void)response_to(cluster, 9, produce_request("t", 0, batch));
-    const TopicId id = id_on(cluster.host, "t");
-    run_ddl(cluster.world, cluster.host, {{.id = id, .visibility = Visibility::kDropped}});
+    (void)response_to(cluster, 9, produce_request(name, 0, batch));
+    return id_on(cluster.host, name);
+}
+
+/// Returns the error message, which is empty on success.
+std::string forget_in_t(Cluster& cluster, std::string_view key) {
     const protocol::ForgetKeysRequest forget{
-        .topic = "t", .keys = {{.key = as_bytes(std::string_view("ann"))}}, .timeout_ms = 5'000};
-    CHECK(response_to(cluster, 0, forget).error_code == ErrorCode::kNone);
+        .topic = "t", .keys = {{.key = as_bytes(key)}}, .timeout_ms = 5'000};
+    const auto response = response_to(cluster, 0, forget);
+    return response.error_code == ErrorCode::kNone ? "" : response.error_message.value_or("?");
+}
+
+/// The first ACLs take all other privileges from the test's client.
+void allow_only(Cluster& cluster, std::vector<std::pair<std::string, access::Operation>> grants) {
+    protocol::CreateAclsRequest request;
+    for (const auto& [topic, operation] : grants) {
+        request.creations.push_back(
+            {.resource_type = static_cast<std::int8_t>(access::ResourceType::kTopic),
+             .resource_name = topic,
+             .principal = "User:ANONYMOUS",
+             .host = "*",
+             .operation = static_cast<std::int8_t>(operation),
+             .permission_type = static_cast<std::int8_t>(access::Permission::kAllow)});
+    }
+    CHECK(response_to(cluster, 3, request).results.at(0).error_code == ErrorCode::kNone);
+}
+
+TEST_CASE("forget reaches a topic that was renamed and dropped, which keeps its other keys") {
+    Cluster cluster;
+    const TopicId id = fill_encrypted(cluster, "t");
+    run_ddl(cluster.world, cluster.host, {{.id = id, .name = "old"}});
+    run_ddl(cluster.world, cluster.host, {{.id = id, .visibility = Visibility::kDropped}});
+    CHECK(forget_in_t(cluster, "ann") == "");
     run_ddl(cluster.world, cluster.host, {{.id = id}});
-    CHECK(fetched_from(cluster, "t") == "bob");
+    CHECK(fetched_from(cluster, "old") == "bob");
+}
+
+TEST_CASE("forget reports a dropped topic that is not encrypted, or belongs to another user") {
+    for (const bool is_foreign : {false, true}) {
+        Cluster cluster;
+        const TopicId id =
+            is_foreign ? fill_encrypted(cluster, "t") : fill_topic(cluster, "t", "1");
+        run_ddl(cluster.world, cluster.host, {{.id = id, .visibility = Visibility::kDropped}});
+        (void)fill_encrypted(cluster, "t");
+        if (is_foreign) allow_only(cluster, {{"t", access::Operation::kAll}});
+        CHECK(forget_in_t(cluster, "ann").contains(is_foreign ? "Another user" : "not encrypted"));
+        CHECK(fetched_from(cluster, "t") == "bob");
+        run_ddl(cluster.world, cluster.host,
+                {{.id = id}, {.id = id_on(cluster.host, "t"), .visibility = Visibility::kDeleted}});
+        CHECK(fetched_from(cluster, "t") == (is_foreign ? "annbob" : "1"));
+    }
+}
+
+TEST_CASE("AlterCopies neither moves records under other ACLs nor gives a topic away") {
+    using enum access::Operation;
+    Cluster cluster;
+    cluster.run(
+        [](Wire& wire) { return create_topic(wire, "secret", 1, {{"mirror.source", "x"}}); });
+    cluster.run([](Wire& wire) { return create_topic(wire, "mine", 1, {{"mirror.source", "x"}}); });
+    allow_only(cluster, {{"secret", kAlterConfigs},
+                         {"secret", kDelete},
+                         {"mine", kAll},
+                         {"loot", kAll},
+                         {"inbox", kCreate}});
+    const auto alter = [&](const std::string& from, const std::string& to) {
+        protocol::AlterCopiesRequest request;
+        request.timeout_ms = 5'000;
+        request.changes.push_back({.topic_id = id_on(cluster.host, from),
+                                   .source = "x",
+                                   .is_visible = true,
+                                   .name = to,
+                                   .owner = "User:eve",
+                                   .settings = std::nullopt});
+        return response_to(cluster, 0, request).error_code;
+    };
+    CHECK(alter("secret", "loot") == ErrorCode::kTopicAuthorizationFailed);
+    CHECK(alter("mine", "inbox") == ErrorCode::kTopicAuthorizationFailed);
+    CHECK(alter("mine", "loot") == ErrorCode::kNone);
+    CHECK(first_core_of(cluster.host).view->state().topic("loot")->catalog.current.owner == "");
+}
+
+Task<void> misuse_address(Wire& wire, std::string address) {
+    wire.client_id = protocol::kCopyClientId;
+    protocol::AddPartitionsToTxnRequest add;
+    add.v3_and_below_transactional_id = "id";
+    add.v3_and_below_topics.push_back({.name = address, .partitions = {0}});
+    const auto added = (co_await call(wire, 3, std::move(add))).message;
+    CHECK(
+        added.results_by_topic_v3_and_below.at(0).results_by_partition.at(0).partition_error_code ==
+        ErrorCode::kUnknownTopicOrPartition);
+    MetadataRequest describe;
+    describe.topics.emplace().emplace_back().name = address;
+    describe.topics->emplace_back().name = "D" + address.substr(1);
+    const auto described = (co_await call(wire, 12, std::move(describe))).message;
+    CHECK(std::ranges::count_if(described.topics,
+                                [](const auto& one) { return !one.partitions.empty(); }) == 1);
+}
+
+TEST_CASE("a topic's address has one spelling, and does not work in AddPartitionsToTxn") {
+    Cluster cluster;
+    const std::string address = metadata::hidden_name(fill_topic(cluster, "t", "1"));
+    cluster.run([&](Wire& wire) { return misuse_address(wire, address); });
+}
+
+/// Opens one transaction for each offset in [from, to).
+ErrorCode copy_open_transactions(Cluster& cluster, std::int64_t from, std::int64_t to) {
+    std::string batches;
+    for (std::int64_t i = from; i < to; ++i) {
+        const Buffer batch = batch_of({"x"}, {.base_offset = Offset(i),
+                                              .producer_id = ProducerId(1'000 + i),
+                                              .producer_epoch = ProducerEpoch(0),
+                                              .base_sequence = 0,
+                                              .is_transactional = true});
+        batches += as_text(batch.view());
+    }
+    protocol::AppendCopyRequest request;
+    request.timeout_ms = 30'000;
+    request.topics.push_back({.name = "t", .source = "x"});
+    request.topics[0].partitions = {{.from = from, .to = to, .records = as_bytes(batches)}};
+    return response_to(cluster, 0, request).topics.at(0).partitions.at(0).error_code;
+}
+
+Task<void> open_one_more(Wire& wire) {
+    protocol::IncrementalAlterConfigsRequest promote;
+    promote.resources.push_back({.resource_type = 2,
+                                 .resource_name = "t",
+                                 .configs = {{.name = "mirror.source", .config_operation = 1}}});
+    (void)co_await call(wire, 1, std::move(promote));
+    std::int32_t node = -1;
+    co_await find_coordinator(wire, "id", node);
+    Identity producer;
+    CHECK(co_await init(wire, "id", producer) == ErrorCode::kNone);
+    const Buffer batch = batch_of({"x"}, {.producer_id = ProducerId(producer.id),
+                                          .producer_epoch = ProducerEpoch(producer.epoch),
+                                          .base_sequence = 0,
+                                          .is_transactional = true});
+    auto request = produce_request("t", 0, batch);
+    request.transactional_id = "id";
+    const auto reply = co_await call(wire, 12, std::move(request));
+    const auto& result = reply.message.responses.at(0).partition_responses.at(0);
+    CHECK(result.error_message.value_or("").contains("too many open transactions"));
+    co_await append_values(wire, "t", {"plain"});
+}
+
+TEST_CASE("a partition limits its open transactions, from copies and from producers") {
+    constexpr auto kMax = static_cast<std::int64_t>(partition::kOpenTransactionsMax);
+    Cluster cluster;
+    cluster.run([](Wire& wire) { return create_topic(wire, "t", 1, {{"mirror.source", "x"}}); });
+    CHECK(copy_open_transactions(cluster, 0, kMax) == ErrorCode::kNone);
+    CHECK(copy_open_transactions(cluster, kMax, kMax + 1) == ErrorCode::kInvalidRecord);
+    cluster.run(open_one_more);
+}
+
+TEST_CASE("a truncated record has no receipt") {
+    Cluster cluster;
+    cluster.run([](Wire& wire) { return create_topic(wire, "t", 1, {{"verification", "true"}}); });
+    cluster.run([](Wire& wire) { return append_values(wire, "t", {"1", "2"}); });
+    run_ddl(cluster.world, cluster.host,
+            {{.id = id_on(cluster.host, "t"), .start_offsets = {Offset(1)}}});
+    protocol::ProveRecordRequest prove{.topic = "t", .offset = 0, .timeout_ms = 5'000};
+    CHECK(response_to(cluster, 0, prove).error_message.value_or("").contains("deleted"));
+    prove.offset = 1;
+    CHECK(response_to(cluster, 0, prove).error_code == ErrorCode::kNone);
+}
+
+TEST_CASE("a group coordinator can tell that it has missed a rename") {
+    Cluster cluster;
+    const TopicId id = fill_topic(cluster, "t", "1");
+    const auto look = [&] {
+        coordination::Topics::Topic topic;
+        CHECK(coordinators::SnapshotTopics(*first_core_of(cluster.host).view).find(id, topic));
+        return std::pair(topic.version, topic.named_version);
+    };
+    run_ddl(cluster.world, cluster.host, {{.id = id}});
+    CHECK(look() == std::pair<std::int64_t, std::int64_t>(1, 0));
+    run_ddl(cluster.world, cluster.host, {{.id = id, .name = "u"}});
+    run_ddl(cluster.world, cluster.host, {{.id = id, .name = "t"}});
+    run_ddl(cluster.world, cluster.host, {{.id = id}});
+    CHECK(look() == std::pair<std::int64_t, std::int64_t>(4, 3));
 }
 
 TEST_CASE("a rename deletes the committed offsets of the old name") {
@@ -282,6 +463,7 @@ TEST_CASE("TRUNCATE moves the log start, except for earlier cuts until the histo
     run_ddl(cluster.world, cluster.host,
             {{.id = id_on(cluster.host, "t"), .start_offsets = {Offset(1)}}});
     cluster.run([](Wire& wire) { return append_values(wire, "t", {"2"}); });
+    CHECK(cut_of_t(cluster, before).topics.at(0).partitions.at(0).first == 0);
     cluster.restart(Ending::kPowerLoss);
 
     CHECK(fetched_from(cluster, "t") == "OFFSET_OUT_OF_RANGE");
@@ -290,10 +472,28 @@ TEST_CASE("TRUNCATE moves the log start, except for earlier cuts until the histo
     CHECK(offset_listed_for(cluster, 0) == 1);
     const auto current = cut_of_t(cluster, 0).topics.at(0).partitions.at(0);
     CHECK((current.first == 1 && current.record_count == 1));
-    CHECK(cut_of_t(cluster, before).topics.at(0).partitions.at(0).first == 0);
+    // The power failure may have lost the timestamps around that cut.
+    const auto earlier = cut_of_t(cluster, before).topics.at(0).partitions.at(0);
+    CHECK((earlier.first == 0 || earlier.error_code == ErrorCode::kSnapshotNotFound));
 
     cluster.world.run_for(seconds(400));
     CHECK(fetched_from(cluster, "t", 0, kCutLevel) == "OFFSET_OUT_OF_RANGE");
+    CHECK(fetched_from(cluster, "t", 1) == "2");
+}
+
+Task<void> append_with_retries(Wire& wire, std::string value) {
+    while ((co_await produce(wire, "t", 0, batch_of({value}))).error_code != ErrorCode::kNone) {
+        co_await port::sleep_for(wire.ports.clock, kPause);
+    }
+}
+
+TEST_CASE("TRUNCATE hides no new record of a log that ends before its start offset") {
+    Cluster cluster;
+    const TopicId id = fill_topic(cluster, "t", "1");
+    // The log is as if an unclean recovery had removed the offsets 1 and 2.
+    run_ddl(cluster.world, cluster.host, {{.id = id, .start_offsets = {Offset(3)}}});
+    cluster.run([](Wire& wire) { return append_with_retries(wire, "2"); });
+    CHECK(offset_listed_for(cluster, -2) == 1);
     CHECK(fetched_from(cluster, "t", 1) == "2");
 }
 

@@ -1,4 +1,5 @@
-// Prepare, Finish and Purge. CreateHidden shares the checks of CreateTopics, in topics.cc.
+// The requests of changes.h. CreateHidden is in topics.cc, where it shares the checks of
+// CreateTopics.
 
 #include "metadata/catalog/changes.h"
 
@@ -11,6 +12,7 @@
 #include "metadata/catalog/stored_form.h"
 #include "metadata/features.h"
 #include "metadata/internal_topics.h"
+#include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/relation_names.h"
 #include "metadata/state.h"
@@ -35,10 +37,10 @@ bool keeps_name(const TopicState& topic, const Definition& next) {
     return next.visibility == Visibility::kVisible && next.name == topic.name;
 }
 
-std::expected<void, Rejection> check_version(const TopicState* topic, const TopicChange& change) {
+std::expected<void, Rejection> check_version(const TopicState* topic, std::int64_t expected) {
     if (topic == nullptr) return reject(kCatalogConflict, "A topic of this change was deleted.");
     if (topic->catalog.is_pending()) return std::unexpected(pending_conflict(*topic));
-    if (topic->catalog.current.version == change.expected_version) return {};
+    if (topic->catalog.current.version == expected) return {};
     return reject(kCatalogConflict,
                   "Topic '" + topic->catalog.current.name + "' was changed concurrently.");
 }
@@ -80,7 +82,8 @@ std::expected<Definition, Rejection> next_definition(const TopicState& topic,
 std::expected<void, Rejection> check_renaming(const TopicState& topic, const TopicVersion& next,
                                               const ConfigMap& broker) {
     for (const std::string& name : {topic.name, next.definition.name}) {
-        if (!is_internal_topic(name) && !is_for_super_users(name)) continue;
+        if (!is_internal_topic(name) && !is_for_super_users(name) && !is_mirror_journal(name))
+            continue;
         return reject(ErrorCode::kInvalidTopicException,
                       "SQL cannot create, rename or drop the internal topic " + name + ".");
     }
@@ -146,7 +149,7 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
             return reject(ErrorCode::kInvalidRequest, "A topic is named twice in the change.");
         }
         const TopicPtr topic = state.topic(change.id);
-        DLOG_TRY(check_version(topic.get(), change));
+        DLOG_TRY(check_version(topic.get(), change.expected_version));
         TopicVersion next{.definition = {}, .configs = topic->configs};
         DLOG_TRY_ASSIGN(next.definition, next_definition(*topic, change));
         if (!change.settings.empty()) {
@@ -224,6 +227,24 @@ Decision<Rejection> decide(const State& state, const Purge& request) {
         decision.records.emplace_back(expiry_record(id, first_version));
     }
     return decision;
+}
+
+Decision<Rejection> decide(const State& state, const LowerStarts& request) {
+    const TopicPtr topic = state.topic(request.topic);
+    const auto is_expected = check_version(topic.get(), request.expected_version);
+    if (!is_expected) return {{}, is_expected.error()};
+    CatalogEntry entry = topic->catalog;
+    const auto lower = [&](Definition& definition) {
+        for (const auto& [partition, end] : request.log_ends) {
+            if (end < Offset(0) || definition.start_offset(partition.value) <= end) continue;
+            definition.start_offsets[static_cast<std::size_t>(partition.value)] = end;
+        }
+    };
+    lower(entry.current);
+    if (entry.current == topic->catalog.current) return {};
+    for (TopicVersion& earlier : entry.history) lower(earlier.definition);
+    ++entry.current.version;
+    return {{entry_record(request.topic, entry)}, {}};
 }
 
 Rejection pending_conflict(const TopicState& topic) {

@@ -106,6 +106,17 @@ struct Purge {
 
 [[nodiscard]] Decision<Rejection> decide(const State& state, const Purge& request);
 
+/// Lowers the start offsets in all definitions of a topic to the ends of logs that have lost
+/// records, as in an unclean recovery. Otherwise an earlier TRUNCATE would hide their next records.
+/// It raises the version. Another version, or a pending change, gives kCatalogConflict.
+struct LowerStarts {
+    TopicId topic;
+    std::int64_t expected_version = 0;
+    std::vector<std::pair<PartitionId, Offset>> log_ends = {};
+};
+
+[[nodiscard]] Decision<Rejection> decide(const State& state, const LowerStarts& request);
+
 [[nodiscard]] Rejection pending_conflict(const TopicState& topic);
 /// Rejects a Kafka request that would alter a pending or hidden topic.
 [[nodiscard]] std::expected<void, Rejection> check_alterable(const TopicState& topic);

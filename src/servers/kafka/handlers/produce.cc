@@ -31,6 +31,7 @@
 #include "node/errors.h"
 #include "node/log_start.h"
 #include "node/topic_access.h"
+#include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
 #include "port/turn.h"
 #include "protocol/messages/produce.h"
@@ -147,6 +148,25 @@ bool seal(node::Core& owner, ProducePart& part, const partition::Partition& part
     return part.stage == BatchStage::kAppend;
 }
 
+/// Whether the batch is the first of its transaction in the partition. The transaction coordinator
+/// must then verify or add the partition (KIP-890).
+bool has_to_join(const ProducePart& part, const partition::Partition& partition) {
+    return part.is_transactional &&
+           !partition.has_open_transaction(part.producer.id, part.producer.epoch);
+}
+
+/// Returns false if the batch would open one transaction too many.
+bool meets_transaction_limit(ProducePart& part, const partition::Partition& partition) {
+    if (!has_to_join(part, partition) ||
+        partition.commit_times().open_transactions().size() < partition::kOpenTransactionsMax) {
+        return true;
+    }
+    // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
+    reject_produce(*part.answer, ErrorCode::kNotEnoughReplicas,
+                   "The partition has too many open transactions: see `dlog txn list`.");
+    return false;
+}
+
 /// Checks the conditions and appends without suspending, so no other append comes in between.
 void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr partition,
                 Timestamp now) {
@@ -155,8 +175,8 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     ++owner.metrics.produced_batches;
     owner.metrics.produced_records += static_cast<std::uint64_t>(part.record_count);
     owner.metrics.produced_bytes += part.batch.size();
-    if (!meets_definition(owner, part, *partition) || !meets_expectations(owner, part, partition) ||
-        !seal(owner, part, *partition)) {
+    if (!meets_definition(owner, part, *partition) || !meets_transaction_limit(part, *partition) ||
+        !meets_expectations(owner, part, partition) || !seal(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
     }
@@ -208,12 +228,6 @@ coordinators::Joins::Key join_key(const ProducePart& part, const ProduceWork& wo
     return {.topic = part.topic_id,
             .partition = PartitionId(part.partition),
             .producer = part.producer.id.value < 0 ? work.connection_id : part.producer.id};
-}
-
-/// Whether the transaction coordinator must verify or add the partition first (KIP-890).
-bool has_to_join(const ProducePart& part, const partition::Partition& partition) {
-    return part.is_transactional &&
-           !partition.has_open_transaction(part.producer.id, part.producer.epoch);
 }
 
 /// Whether the partition's index of record keys must be loaded before a conditional write can be
@@ -343,6 +357,12 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     const auto replicas_min = static_cast<std::size_t>(part.topic->config.min_insync_replicas);
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas);
+    }
+    if (partition->log_end_offset() <
+        part.topic->topic->catalog.current.start_offset(part.partition)) {
+        // See control/reclaimer.h.
+        return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
+                              "The partition has lost records, and waits for the controller.");
     }
     // This check precedes validation, whose errors would hide the cause. `write_part` repeats it.
     if (!meets_definition(owner, part, *partition)) return;
