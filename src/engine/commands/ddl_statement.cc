@@ -16,6 +16,8 @@
 #include "operators/keyed_scan.h"
 #include "operators/keyed_write.h"
 #include "operators/plan_privileges.h"
+#include "schema/dropped_limits.h"
+#include "schema/sql_parts.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/constraint_keys.h"
@@ -61,6 +63,9 @@ class SessionDatabase : public ddl::Database {
     Result<TopicPtr> find(const std::string& name) override {
         return in_transaction([&] { return transaction().find(name); });
     }
+    Result<TopicPtr> find_at(const std::string& name, std::int64_t time_ns) override {
+        return session_.state().log->find_at(name, time_ns);
+    }
     Result<TopicPtr> lock(const std::string& name) override {
         return in_transaction(
             [&] { return transaction().locks().lock_definition(transaction(), name); });
@@ -90,7 +95,10 @@ class SessionDatabase : public ddl::Database {
             [&] { value_or_raise(transaction().log().alter(topic, std::move(change))); });
     }
     Done drop(const TopicPtr& topic) override {
-        return in_transaction([&] { value_or_raise(transaction().log().drop(topic)); });
+        return in_transaction([&] {
+            value_or_raise(transaction().log().drop(topic));
+            report_large_drop();
+        });
     }
     Result<bool> has_catalog() override { return session_.state().log->has_catalog(); }
     Done purge(const TopicPtr& topic) override {
@@ -238,6 +246,20 @@ class SessionDatabase : public ddl::Database {
     LogTransaction& transaction() { return LogTransaction::of(context_); }
     contract::StagedLog& staged() { return transaction().staged(); }
 
+    void report_large_drop() {
+        if (has_reported_drop_) return;
+        const std::vector<TopicPtr> dropped = staged().dropped();
+        std::size_t partitions = 0;
+        for (const TopicPtr& topic : dropped)
+            partitions += static_cast<std::size_t>(topic->partition_count);
+        has_reported_drop_ = dropped.size() > schema::kDroppedTopicsMax ||
+                             partitions > schema::kDroppedPartitionsMax;
+        if (has_reported_drop_ && value_or_raise(has_catalog()))
+            notice("this transaction drops more than " + std::to_string(schema::kDroppedTopicsMax) +
+                   " topics or " + std::to_string(schema::kDroppedPartitionsMax) +
+                   " partitions: UNDROP can restore them only until the next DROP in the cluster");
+    }
+
     void expect_not_builtin(const std::string& name) {
         if (is_builtin_entry(context_, CatalogType::TABLE_ENTRY, name))
             raise(sqlstate::kDuplicateTable,
@@ -276,6 +298,7 @@ class SessionDatabase : public ddl::Database {
 
     DuckSession& session_;
     duckdb::ClientContext& context_;
+    bool has_reported_drop_ = false;
 };
 
 class DdlStatement : public contract::Statement {
@@ -300,12 +323,63 @@ class DdlStatement : public contract::Statement {
     const std::string text_;
 };
 
+/// Returns the table of a CREATE TABLE ... AS with ON COMMIT DROP. DuckDB ignores that clause.
+std::optional<std::string> table_dropped_at_commit(std::string_view text) {
+    SqlReader reader(text);
+    if (!reader.take({"create"})) return std::nullopt;
+    if (!reader.take({"local"})) reader.take({"global"});
+    const bool is_temporary = reader.take({"temp"}) || reader.take({"temporary"});
+    if (!reader.take({"table"})) return std::nullopt;
+    reader.take({"if", "not", "exists"});
+    const auto name = ddl::read_relation(reader);
+    (void)schema::take_bracketed(reader);
+    if (reader.take({"with"})) (void)schema::take_bracketed(reader);
+    if (reader.take({"on", "commit", "delete"})) reject("ON COMMIT DELETE ROWS is not supported");
+    if (!name || !reader.take({"on", "commit", "drop"})) return std::nullopt;
+    if (!is_temporary)
+        raise(sqlstate::kInvalidTableDefinition, "ON COMMIT can only be used on temporary tables");
+    return *name;
+}
+
+class CreateUntilCommit : public contract::Statement {
+  public:
+    CreateUntilCommit(DuckSession& session, std::string table, const std::string& text)
+        : session_(session),
+          table_(std::move(table)),
+          create_(DuckStatement::prepare(session, text)) {}
+
+    std::string_view tag() const override { return create_->tag(); }
+    std::span<const contract::Column> parameters() const override { return create_->parameters(); }
+    std::span<const contract::Column> columns() const override { return {}; }
+
+    Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> values) override {
+        std::uint64_t count = 0;
+        DLOG_TRY(run_ddl(session_, {.tag = "CREATE TABLE"}, [&](ddl::Database& database) -> Done {
+            const bool existed = database.is_temporary(table_);
+            DLOG_TRY_ASSIGN(const auto rows, create_->run(values));
+            DLOG_TRY(rows->next());
+            count = rows->affected();
+            if (!existed) database.drop_at_commit(table_);
+            return {};
+        }));
+        return std::make_unique<NoRows>(count);
+    }
+
+  private:
+    DuckSession& session_;
+    const std::string table_;
+    const std::unique_ptr<DuckStatement> create_;
+};
+
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, const std::string& text) {
     const auto kind = ddl::kind_of(text);
-    if (!kind) return nullptr;
+    const auto table = kind ? std::nullopt : table_dropped_at_commit(text);
+    if (!kind && !table) return nullptr;
     session.expect_no_failure();
+    if (table) return std::make_unique<CreateUntilCommit>(session, *table, text);
     return std::make_unique<DdlStatement>(session, *kind, text);
 }
 

@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "contract/notice_collector.h"
 #include "contract/testing_locks.h"
 #include "instance/testing_transactions.h"
 
@@ -31,6 +32,47 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: concurrent ALTER statements both su
     CHECK(after_commit("ALTER TABLE t ADD b INT DEFAULT 7") == "ok");
     run_all(bob, {"COMMIT"});
     CHECK(ann("SELECT * FROM t WHERE id = 1") == "1|10|NULL|7\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: a DROP beyond the limits of UNDROP gives a notice") {
+    log->add_topic({.name = "wide", .partition_count = 1000});
+    NoticeCollector client;
+    ann.session().set_client(&client);
+    run_all(ann, {"BEGIN", "DROP TABLE wide"});
+    CHECK(client.take().empty());
+    run_all(ann, {"DROP TABLE l", "COMMIT"});
+    CHECK(client.take().size() == 1);
+    ann.session().set_client(nullptr);
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: time travel to a purged predecessor gives a warning") {
+    const std::string before = at_present();
+    run_all(bob, {"DROP TABLE l PURGE", "CREATE TABLE l (n INT)"});
+    NoticeCollector client;
+    ann.session().set_client(&client);
+    CHECK(ann("SELECT count(*) FROM l" + before) == "0\n");
+    CHECK(client.take().size() == 1);
+    CHECK(ann("SELECT count(*) FROM l" + at_present()) == "0\n");
+    CHECK(client.take().empty());
+    ann.session().set_client(nullptr);
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: DROP TABLE notices other users of its sequence") {
+    run_all(ann, {"CREATE TABLE c (id SERIAL, n INT)",
+                  "CREATE TABLE d (id INT DEFAULT nextval('c_id_seq'), n INT)"});
+    CHECK(state_after(ann, "DROP TABLE c") == "2BP01");
+    CHECK(state_after(ann, "ALTER TABLE c DROP id") == "2BP01");
+    run_all(ann, {"BEGIN", "DROP TABLE c, d", "ROLLBACK", "DROP TABLE c CASCADE"});
+    CHECK(bob("INSERT INTO d (n) VALUES (1) RETURNING id") == "NULL\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: CREATE TABLE AS observes ON COMMIT") {
+    run_all(ann, {"BEGIN", "CREATE TEMP TABLE c (m) ON COMMIT DROP AS SELECT n FROM l"});
+    CHECK(ann("SELECT sum(m) FROM c") == "3\n");
+    run_all(ann, {"COMMIT"});
+    CHECK(state_after(ann, "FROM c") == "42P01");
+    CHECK(state_after(ann, "CREATE TABLE c ON COMMIT DROP AS FROM l") == "42P16");
+    CHECK(state_after(ann, "CREATE TEMP TABLE c ON COMMIT DELETE ROWS AS FROM l") == "0A000");
 }
 
 TEST_CASE_FIXTURE(CatalogSessions, "catalog: a new constraint checks the writers it waited for") {
@@ -124,6 +166,93 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: OWNER TO changes the owner of a tab
     CHECK(bob("SELECT tableowner FROM pg_tables WHERE tablename = 'c'") == "carol\n");
     CHECK(bob("SELECT relname FROM pg_class WHERE pg_get_userbyid(relowner) = 'carol' "
               "ORDER BY 1") == "c\nc_id_seq\nc_pkey\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: UNDROP follows ids, not reused names") {
+    run_all(ann,
+            {"CREATE SEQUENCE s", "CREATE SEQUENCE gone",
+             "CREATE TABLE c (id INT PRIMARY KEY DEFAULT nextval('s'), "
+             "a INT DEFAULT nextval('gone'), b TEXT DEFAULT 'x' || nextval('gone'), "
+             "t BIGINT REFERENCES t ON DELETE CASCADE)",
+             "INSERT INTO c (t) VALUES (1)", "DROP TABLE c", "ALTER SEQUENCE gone RENAME TO moved",
+             "CREATE SEQUENCE gone", "CREATE VIEW c AS SELECT 1", "DROP VIEW c"});
+    std::string referenced = "ok";
+    SUBCASE("the referenced table is renamed") {
+        run_all(ann, {"ALTER TABLE t RENAME TO u", "ALTER TABLE u RENAME id TO k"});
+        referenced = "23503";
+    }
+    SUBCASE("the referenced table is dropped") {
+        run_all(ann, {"DROP TABLE t"});
+    }
+    run_all(ann, {"CREATE TABLE t (id BIGINT PRIMARY KEY)", "INSERT INTO t VALUES (1), (99)",
+                  "UNDROP TABLE c"});
+    CHECK(bob("INSERT INTO c (t) VALUES (2) RETURNING id, a IS NULL AND b IS NULL") ==
+          bob("SELECT 2, true"));
+    CHECK(state_after(bob, "INSERT INTO c (t) VALUES (99)") == referenced);
+    run_all(bob, {"DELETE FROM t"});
+    CHECK(bob("SELECT count(*) FROM c WHERE t = 1") == "1\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: below its level, a statement fails and not COMMIT") {
+    log->disable_catalog();
+    const std::vector<std::pair<std::string, std::string>> rejected = {
+        {"ALTER TABLE t ADD a INT", "INSERT INTO l VALUES (3)"},
+        {"UPDATE t SET n = 0", "DROP TABLE l"},
+        {"SELECT n FROM t FOR UPDATE", "TRUNCATE l"},
+        {"SELECT 1", "ALTER TABLE t ADD a INT DEFAULT 1"},
+        {"SELECT 1", "ALTER TABLE t RENAME TO u"},
+        {"DROP TABLE l", "CREATE TABLE l (n INT)"}};
+    for (const auto& [first, second] : rejected) {
+        CAPTURE(second);
+        run_all(ann, {"BEGIN", first});
+        const Answer answer = ann.run(second);
+        REQUIRE(answer.error);
+        CHECK(answer.error->sqlstate == "0A000");
+        CHECK(answer.error->hint.contains("dlog cluster upgrade"));
+        run_all(ann, {"COMMIT"});
+        CHECK(bob("SELECT *, (SELECT sum(n) FROM l) FROM t WHERE id = 1") == "1|10|3\n");
+    }
+    run_all(ann, {"BEGIN", "INSERT INTO l VALUES (3)", "TRUNCATE l", "ALTER TABLE t ADD a INT",
+                  "CREATE TABLE c (id SERIAL PRIMARY KEY, u INT UNIQUE)",
+                  "INSERT INTO c (u) VALUES (7)", "ALTER TABLE c RENAME TO d", "COMMIT", "BEGIN",
+                  "DELETE FROM t", "DROP TABLE t", "COMMIT"});
+    CHECK(bob("SELECT *, (SELECT count(*) FROM l) FROM d") == "1|7|0\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: DDL after a truncation notices rows without a lock") {
+    run_all(ann, {"BEGIN", "DELETE FROM l"});
+    log->append("l", 0, R"({"n":5})");
+    run_all(ann, {"ALTER TABLE l ADD PRIMARY KEY (n)"});
+    CHECK(state_after(ann, "COMMIT") == "40001");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: SERIALIZABLE notices DDL on a table that it read") {
+    for (const char* const ddl : {"ALTER TABLE l ADD a INT", "TRUNCATE l", "DROP TABLE l"}) {
+        CAPTURE(ddl);
+        run_all(ann, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "FROM l", "UPDATE t SET n = 0"});
+        run_all(bob, {ddl});
+        CHECK(state_after(ann, "COMMIT") == "40001");
+    }
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: rows from before a primary key are not misread") {
+    const std::string before = at_present();
+    run_all(ann, {"BEGIN ISOLATION LEVEL REPEATABLE READ", "FROM l"});
+    run_all(bob, {"ALTER TABLE l ADD PRIMARY KEY (n)"});
+    CHECK(state_after(bob, "CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c FROM l" + before) ==
+          "0A000");
+    CHECK(bob("SELECT sum(n) FROM l" + before) == "3\n");
+    log->compact("l", 0, 4);
+    CHECK(state_after(bob, "FROM l" + before) == "72000");
+    CHECK(state_after(ann, "FROM l") == "40001");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: OWNER TO admits no other change of a live view") {
+    run_all(ann, {"CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c FROM l",
+                  "ALTER TABLE v OWNER TO carol"});
+    CHECK(state_after(ann, "ALTER TABLE v OWNER TO carol, RENAME TO w") == "42809");
+    CHECK(bob("SELECT relowner::regrole::text FROM pg_class "
+              "WHERE relowner = 'carol'::regrole AND relname = 'v'") == "carol\n");
 }
 
 TEST_CASE("catalog: a snapshot never reads its rows under a later definition") {

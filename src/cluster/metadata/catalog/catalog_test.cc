@@ -14,6 +14,7 @@
 #include "metadata/snapshot.h"
 #include "metadata/testing_cluster.h"
 #include "metadata/topic_name.h"
+#include "schema/dropped_limits.h"
 
 namespace dlog::metadata {
 namespace {
@@ -257,6 +258,29 @@ TEST_CASE("start offsets never decrease, and a full disk purges the oldest recor
     CHECK(!purge_for_space(catalog.state, NodeId(1)));
 }
 
+TEST_CASE("the start offsets of all definitions follow a log that has lost records") {
+    TestCatalog catalog;
+    const TopicId log = catalog.table("log");
+    const auto truncate = [&](std::int64_t start) {
+        TopicChange change = catalog.change(log);
+        change.start_offsets = {Offset(start)};
+        catalog.commit({change});
+    };
+    truncate(10);
+    truncate(20);
+    const std::int64_t version = catalog.entry(log).current.version;
+    const LowerStarts request{
+        log, version, {{PartitionId(0), Offset(4)}, {PartitionId(-1), Offset(0)}}};
+    CHECK(catalog.ask(request).code == ErrorCode::kNone);
+    CHECK(catalog.entry(log).current.version == version + 1);
+    CHECK(catalog.entry(log).current.start_offset(0) == Offset(4));
+    CHECK(catalog.entry(log).history.back().definition.start_offset(0) == Offset(4));
+    truncate(8);
+    // A delayed request must not undo a later TRUNCATE.
+    CHECK(catalog.ask(request).code == kCatalogConflict);
+    CHECK(catalog.entry(log).current.start_offset(0) == Offset(8));
+}
+
 TEST_CASE("AlterConfigs of a definition raises the version, at increasing times") {
     TestCatalog catalog;
     REQUIRE(catalog.kafka_create("t") == ErrorCode::kNone);
@@ -324,7 +348,7 @@ TEST_CASE("one owner's dropped topics and history do not displace those of anoth
     const TopicId sequence = catalog.table("sequence");
     catalog.commit({catalog.change(table, "", Visibility::kDropped),
                     catalog.change(sequence, "", Visibility::kDropped)});
-    for (std::size_t i = 3; i < kDroppedTopicsMax; ++i) catalog.drop(catalog.table("t"));
+    for (std::size_t i = 3; i < schema::kDroppedTopicsMax; ++i) catalog.drop(catalog.table("t"));
     CHECK(catalog.sweep().deleted_topics == 0);
     catalog.drop(catalog.table("t"));
     CHECK(catalog.sweep().deleted_topics == 2);
@@ -337,6 +361,23 @@ TEST_CASE("one owner's dropped topics and history do not displace those of anoth
     CHECK(catalog.sweep(100'000).expired_versions > 0);
     CHECK(catalog.entry(view).history.size() == 3);
     CHECK(catalog.entry(precious).history.size() == 1);
+}
+
+TEST_CASE("a DROP beyond the limits is kept until the next one, and displaces no other owner") {
+    TestCatalog catalog;
+    const TopicId precious = catalog.table("precious");
+    catalog.drop(precious);
+    catalog.author.user = "User:tests";
+    std::vector<TopicChange> all;
+    for (std::size_t i = 0; i <= schema::kDroppedTopicsMax; ++i) {
+        const TopicId id = catalog.table("t" + std::to_string(i));
+        all.push_back(catalog.change(id, "", Visibility::kDropped));
+    }
+    catalog.commit(all);
+    CHECK(catalog.sweep().deleted_topics == 0);
+    catalog.drop(catalog.table("next"));
+    CHECK(catalog.sweep().deleted_topics == all.size());
+    CHECK(catalog.state.topic(precious) != nullptr);
 }
 
 TEST_CASE("the sweep deletes the new topics of an ended process, unless they are pending") {
@@ -358,6 +399,29 @@ TEST_CASE("the sweep deletes the new topics of an ended process, unless they are
     }
     CHECK(catalog.state.topic(abandoned) == nullptr);
     CHECK(catalog.state.topic(pending) != nullptr);
+}
+
+TEST_CASE("a new mirror topic outlives the node that created it") {
+    TestCatalog catalog;
+    const TopicId id = catalog.hidden("a", {{"mirror.source", "mirror:east/id"}});
+    catalog.add_node(1);
+    catalog.now = catalog.now + 2 * kCatalogDay;
+    catalog.sweep();
+    CHECK(catalog.state.topic(id) != nullptr);
+    catalog.now = catalog.now + 30 * kCatalogDay;
+    catalog.sweep();
+    CHECK(catalog.state.topic(id) == nullptr);
+}
+
+TEST_CASE("only a mirror's journal can have or collide with the name of one") {
+    TestCatalog catalog;
+    const CatalogSettings journal = {{"mirror.source", "journal:east"}};
+    CHECK(catalog.kafka_create("__mirror.east.1") == ErrorCode::kInvalidConfig);
+    CHECK(catalog.kafka_create("__mirror_east.1", journal) == ErrorCode::kInvalidTopicException);
+    const TopicId other = catalog.table("t", journal);
+    CHECK(catalog.prepare(catalog.next_id(), {catalog.change(other, "__mirror.east.1")}) ==
+          ErrorCode::kInvalidTopicException);
+    CHECK(catalog.kafka_create("__mirror.east.1", journal) == ErrorCode::kNone);
 }
 
 TEST_CASE("full metadata rejects a change that grows, but not a DROP") {

@@ -11,11 +11,17 @@
 #include "base/time.h"
 #include "metadata/catalog/history.h"
 #include "metadata/catalog/stored_form.h"
+#include "metadata/mirror_source.h"
 #include "metadata/state.h"
+#include "schema/dropped_limits.h"
 
 namespace dlog::metadata {
 
 namespace {
+
+/// A new mirror topic does not depend on the node that created it: a committed round may need it
+/// until the next mirror or a failover completes that round.
+constexpr std::int64_t kNewMirrorTopicAgeMsMax = 30 * kNewTopicAgeMsMax;
 
 /// A dropped topic, or an earlier definition.
 struct Retained {
@@ -76,7 +82,11 @@ class CatalogSweep {
         for (const auto& [name, topic] : state_.topics()) {
             if (topic->catalog.is_hidden() && !topic->catalog.is_pending()) visit_hidden(*topic);
         }
-        for (const Retained& item : evict_over_budget(dropped_)) deleted_.insert(item.topic->id);
+        HybridTime latest_drop;
+        for (const Retained& item : dropped_) latest_drop = std::max(latest_drop, item.since);
+        for (const Retained& item : evict_over_budget(dropped_)) {
+            if (item.since < latest_drop) deleted_.insert(item.topic->id);
+        }
         for (const auto& [name, topic] : state_.topics()) {
             if (!topic->catalog.history.empty() && !deleted_.contains(topic->id)) {
                 visit_history(*topic);
@@ -106,7 +116,10 @@ class CatalogSweep {
 
     void visit_hidden(const TopicState& topic) {
         const Definition& current = topic.catalog.current;
-        if (current.visibility == Visibility::kNew) {
+        if (current.visibility == Visibility::kNew &&
+            mirror_source_of(topic.configs).starts_with("mirror:")) {
+            if (has_elapsed(current.time, kNewMirrorTopicAgeMsMax)) deleted_.insert(topic.id);
+        } else if (current.visibility == Visibility::kNew) {
             const NodeProcess& creator = topic.catalog.creator;
             if (has_ended(state_, creator) || request_.lost_nodes.contains(creator.node) ||
                 has_elapsed(current.time, kNewTopicAgeMsMax)) {
@@ -118,8 +131,8 @@ class CatalogSweep {
             deleted_.insert(topic.id);
         } else {
             const double share =
-                std::max({share_of<std::size_t>(1, kDroppedTopicsMax),
-                          share_of(topic.partitions.size(), kDroppedPartitionsMax),
+                std::max({share_of<std::size_t>(1, schema::kDroppedTopicsMax),
+                          share_of(topic.partitions.size(), schema::kDroppedPartitionsMax),
                           share_of(stored_size(current, topic.configs), request_.bytes_max)});
             dropped_.push_back({current.time, &topic, current.version, share});
         }

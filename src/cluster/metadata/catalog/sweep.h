@@ -1,7 +1,8 @@
 /// Removes what the catalog no longer needs to keep:
 /// 1. Dropped topics after their history period, and new topics whose creator has ended.
-/// 2. Dropped topics beyond the limits below. The owner with the most partitions in them loses the
-///    oldest first, so that a test suite does not displace the tables of other users.
+/// 2. Dropped topics beyond the limits (schema/dropped_limits.h). The owner with the largest share
+///    loses the oldest first, so that a test suite does not displace the tables of other users.
+///    The latest DROP is kept whatever its size.
 /// 3. Earlier definitions after their history period.
 /// 4. The oldest definitions of the owner with the largest history, while all exceed their budget.
 ///
@@ -20,8 +21,6 @@
 
 namespace dlog::metadata {
 
-inline constexpr std::size_t kDroppedTopicsMax = 100;
-inline constexpr std::size_t kDroppedPartitionsMax = 1000;
 /// A definition is kept at least this long after it is replaced, for snapshots that are in use.
 inline constexpr std::int64_t kHistoryPeriodMsMin = 300'000;
 /// A new topic that is not prepared within this time is deleted, even if its creator still runs.
