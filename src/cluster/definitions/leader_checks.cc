@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "control/catalog_calls.h"
 #include "definitions/barrier.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "partition/hybrid_clock.h"
@@ -23,6 +22,7 @@ constexpr Duration kCatchUpPause = milliseconds(50);
 
 void LeaderChecks::view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) {
     for (const coordination::DeletedTopic& topic : deleted_topics) {
+        if (topic.is_renamed) continue;
         caught_up_.erase(caught_up_.lower_bound({topic.id, PartitionId(0)}),
                          caught_up_.upper_bound({topic.id, PartitionId(INT32_MAX)}));
     }
@@ -95,8 +95,7 @@ std::optional<KnownDefinition> LeaderChecks::known(const partition::Partition& l
 }
 
 bool LeaderChecks::can_miss_changes() const {
-    return core_.shared.cluster != nullptr && core_.view != nullptr &&
-           core_.view->state().feature_level() >= metadata::kCatalogLevel;
+    return core_.shared.cluster != nullptr && core_.view != nullptr;
 }
 
 Verdict LeaderChecks::count(Verdict verdict) {

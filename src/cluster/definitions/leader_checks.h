@@ -49,7 +49,8 @@ class LeaderChecks final : public node::Part {
 
     /// Returns nullopt if the core does not know the topic.
     [[nodiscard]] std::optional<KnownDefinition> known(const partition::Partition& log);
-    /// False in a standalone node, which is its own controller, and below feature level 15.
+    /// False in a standalone node, which is its own controller. The feature level does not matter,
+    /// because its upgrade may be among the missed changes.
     [[nodiscard]] bool can_miss_changes() const;
     [[nodiscard]] Verdict count(Verdict verdict);
     [[nodiscard]] Epochs find_new_leaders(const std::set<TopicId>& topics);

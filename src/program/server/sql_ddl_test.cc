@@ -14,14 +14,19 @@
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
 #include "control/catalog_calls.h"
+#include "control/controller.h"
 #include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/features.h"
+#include "metadata/nodes.h"
 #include "node/engine_directories.h"
 #include "port/teardown.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "sim/run_task.h"
 #include "snapshots/cuts.h"
+#include "supervisor/requests/ddl_calls.h"
+#include "supervisor/requests/range_reader.h"
 #include "supervisor/requests/writer.h"
 
 namespace dlog::supervisor {
@@ -55,6 +60,8 @@ struct DdlWrite {
     std::vector<std::int32_t> partitions = {0, 1, 2};
     /// It also makes `label` the owner of "t", and creates a table of that name with one row.
     bool is_migration = false;
+    /// It has read "t" when each partition had this end offset.
+    std::optional<std::int64_t> read_end = {};
     std::shared_ptr<std::atomic<bool>> is_interrupted = std::make_shared<std::atomic<bool>>(false);
     /// Empty while it runs, and then "done" or the SQLSTATE.
     std::string outcome = {};
@@ -75,6 +82,13 @@ port::Task<void> run_ddl_write(DdlProcess* process, DdlWrite* write) {
         record.expected = ipc::kNoExpectation;
     };
     for (const std::int32_t partition : write->partitions) add_row(0, partition);
+    if (write->read_end) {
+        message.unchanged.push_back({.name = "t",
+                                     .id = node::id_text(table),
+                                     .ends = std::vector(3, *write->read_end),
+                                     .checks_only_open_commits = false,
+                                     .version = write->version});
+    }
     metadata::Prepare change;
     if (write->is_migration) {
         const TopicId id = control::random_id(core);
@@ -98,9 +112,20 @@ port::Task<void> run_ddl_write(DdlProcess* process, DdlWrite* write) {
 
 /// A cluster, or a standalone node, with the table "t" of three partitions.
 struct DdlCluster {
-    explicit DdlCluster(std::int32_t count = 3, std::uint64_t seed = 1)
+    /// The nodes support the latest feature level, but the cluster stays at `level`.
+    explicit DdlCluster(std::int32_t count = 3, std::uint64_t seed = 1,
+                        std::int16_t level = metadata::kLatestFeatureLevel)
         : nodes(count == 1 ? 0 : count, seed) {
         if (count == 1) nodes.add(1, {});
+        for (const std::int16_t supported : {level, metadata::kLatestFeatureLevel}) {
+            if (level == metadata::kLatestFeatureLevel) break;
+            for (auto& [node, config] : nodes.configs) {
+                config.feature_level = supported;
+                nodes.world.crash(nodes.host(node));
+                nodes.world.restart(nodes.host(node));
+            }
+            nodes.wait_for_all();
+        }
         nodes.wait_for_all();
         nodes.run(1, [](ddl_nodes::Wire& wire) { return create_replicated(wire, "t", 3); });
         nodes.world.run_for(seconds(2));
@@ -115,6 +140,7 @@ struct DdlCluster {
 
     node::Core& core(std::int32_t node) { return *nodes.program(node).node->cores().front(); }
     const metadata::State& state(std::int32_t node) { return core(node).view->state(); }
+    std::int32_t controller() { return core(1).shared.controller->leader().value().value; }
     const metadata::CatalogEntry& table(std::int32_t node) {
         return state(node).topic("t")->catalog;
     }
@@ -295,6 +321,16 @@ TEST_CASE("DDL whose node is cut off is rolled back, and a cut waits for that") 
     CHECK(cluster.state(1).topic("lost") == nullptr);
 }
 
+TEST_CASE("a read is not valid while DDL on its table is pending") {
+    DdlCluster cluster;
+    const DdlWrite reader{.label = "", .partitions = {}, .read_end = 2};
+    CHECK(cluster.finish(cluster.start(2, reader)) == "done");
+    const DdlWrite& ddl = cluster.migrate("next", {});
+    REQUIRE(cluster.await_pending(2, true));
+    CHECK(cluster.finish(cluster.start(2, reader)) == "40001");
+    CHECK(cluster.finish(ddl) == "done");
+}
+
 port::Task<void> set_ddl_quota(ddl_nodes::Wire* wire) {
     protocol::AlterClientQuotasRequest request;
     auto& entry = request.entries.emplace_back();
@@ -331,15 +367,56 @@ TEST_CASE("no write lands under the old definition after a prepare, with or with
     CHECK(cluster.count("late") == 0);
 }
 
+port::Task<void> plan_truncations(DdlProcess* process) {
+    node::Core& core = process->core;
+    NodeLog log(core, process->access, Privileges(core, {.is_owner = true}));
+    DdlCalls calls(log, process->access);
+    ipc::WriteRecords request;
+    auto& change = request.changes.emplace_back();
+    change.name = "t";
+    change.id = node::id_text(core.view->state().topic("t")->id);
+    change.new_name.reset();
+    change.owner.reset();
+    change.start_offsets = {1, 1, 1};
+    CHECK((co_await calls.plan(&request)).has_value());
+    change.start_offsets.back() = 1'000'000;
+    CHECK_FALSE((co_await calls.plan(&request)).has_value());
+    co_await log.close();
+}
+
+TEST_CASE("an error shows the name of a table in place of its reserved name") {
+    DdlCluster cluster(1);
+    node::Core& core = cluster.core(1);
+    const NodeLog log(core, cluster.processes.at(1)->access, Privileges(core, {.is_owner = true}));
+    const std::string reserved = metadata::hidden_name(cluster.state(1).topic("t")->id);
+    CHECK(log.with_table_names({.message = reserved + ", " + reserved}).message == "t, t");
+}
+
+TEST_CASE("an engine cannot truncate records that are not written yet") {
+    DdlCluster cluster(1);
+    CHECK(sim::run_task(cluster.nodes.world, cluster.core(1).ports,
+                        plan_truncations(cluster.processes.at(1).get()), seconds(60)));
+}
+
+port::Task<void> upgrade_ddl_level(node::Core* controller) {
+    const metadata::UpgradeFeature request{.level = metadata::kCatalogLevel};
+    CHECK((co_await control::change(*controller, request)).message == "");
+}
+
 TEST_CASE("a node that has missed DDL accepts no old write when it becomes the leader") {
-    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-        DdlCluster cluster(3, seed);
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+        // It may also have missed the upgrade to the level that has a catalog.
+        DdlCluster cluster(3, seed, metadata::kCatalogLevel - (seed > 4 ? 1 : 0));
         for (const std::int32_t i : {0, 1, 2}) {
             REQUIRE(cluster.finish(cluster.start(3, {.label = "early", .partitions = {i}})) ==
                     "done");
         }
         cluster.isolate(3, true);
         cluster.nodes.world.run_for(seconds(3));
+        node::Core& controller = cluster.core(cluster.controller());
+        REQUIRE(sim::run_task(cluster.nodes.world, controller.ports, upgrade_ddl_level(&controller),
+                              seconds(60)));
+        cluster.nodes.world.run_for(seconds(1));
         REQUIRE(cluster.finish(cluster.migrate("missed", {})) == "done");
         REQUIRE(cluster.table(3).current.version == 0);
         std::vector<const DdlWrite*> late;
@@ -352,6 +429,54 @@ TEST_CASE("a node that has missed DDL accepts no old write when it becomes the l
         CHECK(cluster.count("late", 2) == 0);
         CHECK(cluster.finish(cluster.start(3, {.label = "new", .version = 1})) == "done");
     }
+}
+
+port::Task<void> read_across_swap(DdlProcess* process, std::int32_t partition) {
+    node::Core& core = process->core;
+    const metadata::TopicPtr table = core.view->state().topic("t");
+    const metadata::TopicPtr other = core.view->state().topic("other");
+    InternalClient client(core, process->access, {.is_owner = true},
+                          std::make_shared<std::atomic<bool>>(false));
+    RangeReader reader(client, {"t", table->id, partition, 0, 1});
+    const Instant deadline = core.ports.clock.now() + seconds(30);
+    metadata::Prepare swap{.id = control::random_id(core), .topics = {}};
+    swap.topics.push_back({table->id, table->catalog.current.version});
+    swap.topics.push_back({other->id, other->catalog.current.version});
+    swap.topics.front().name = "other";
+    swap.topics.back().name = "t";
+    CHECK(co_await control::prepare_change(&core, swap, deadline));
+    CHECK(co_await control::finish_change(&core, {.id = swap.id, .commits = true}, deadline));
+    const auto piece = co_await reader.next();
+    CHECK((piece && as_text(piece->batches.at(0).view()).contains("first")));
+    co_await reader.close();
+    co_await client.close();
+}
+
+TEST_CASE("a read follows its table, although another has taken its name") {
+    // One of the partitions has a remote leader.
+    for (const std::int32_t partition : {0, 1}) {
+        DdlCluster cluster;
+        REQUIRE(cluster.finish(cluster.migrate("other")) == "done");
+        CHECK(sim::run_task(cluster.nodes.world, cluster.core(1).ports,
+                            read_across_swap(cluster.processes.at(1).get(), partition),
+                            seconds(60)));
+    }
+}
+
+TEST_CASE("a write that needs an unavailable controller can be cancelled, and fails in time") {
+    DdlCluster cluster;
+    cluster.isolate(2, true);
+    cluster.core(2).producer_ids = {};
+    const DdlWrite& cancelled = cluster.start(2, {.label = "cancelled", .partitions = {0}});
+    const DdlWrite& failed = cluster.start(2, {.label = "failed", .partitions = {0}});
+    const DdlWrite& large = cluster.start(2, {.label = "large"});
+    cluster.nodes.world.run_for(seconds(1));
+    *cancelled.is_interrupted = true;
+    CHECK(cluster.finish(cancelled, milliseconds(200)) == "57014");
+    CHECK(cluster.finish(failed, seconds(31)) == "57P03");
+    CHECK(cluster.finish(large, seconds(1)) == "57P03");
+    cluster.isolate(2, false);
+    CHECK(cluster.finish(cluster.start(2, {.label = "later"})) == "done");
 }
 
 }  // namespace
