@@ -186,8 +186,11 @@ bool is_copy_client(const Request& request) {
 
 std::string_view addressed_name(const Request& request, const node::MetadataSnapshot& view,
                                 std::string_view name) {
-    const auto id = is_copy_client(request) ? metadata::hidden_topic_id(name) : std::nullopt;
-    const node::TopicView* const topic = id ? view.find(*id) : nullptr;
+    const bool goes_by_id = is_copy_client(request) || request.listener == &inner_listener();
+    const auto id = goes_by_id ? metadata::hidden_topic_id(name) : std::nullopt;
+    // Other spellings would defeat the handlers' removal of duplicates.
+    const bool is_address = id && name == metadata::hidden_name(*id);
+    const node::TopicView* const topic = is_address ? view.find(*id) : nullptr;
     return topic != nullptr ? std::string_view(topic->topic->name) : name;
 }
 

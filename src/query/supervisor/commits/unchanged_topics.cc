@@ -1,5 +1,6 @@
 #include "supervisor/commits/unchanged_topics.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <numeric>
 #include <string>
@@ -10,7 +11,10 @@
 #include "base/sqlstate.h"
 #include "client/admin/admin.h"
 #include "client/admin/transaction_admin.h"
+#include "contract/log.h"
 #include "coordination/transaction/owner.h"
+#include "partition/hybrid_clock.h"
+#include "snapshots/cuts.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -28,8 +32,10 @@ contract::Error has_changed(const std::string& topic) {
         .message = "could not serialize access due to read/write dependencies among transactions",
         .detail = "Another transaction has written to " + topic + " since this one read it.",
         .hint =
-            "Run the transaction again. If the table is busy, begin with LOCK TABLE. If an open "
-            "Kafka transaction has written to it, that must end first: dlog txn list shows it."};
+            "Run the transaction again. If the table is busy, begin with LOCK TABLE, and stop "
+            "the writers that take no locks: Kafka producers, and INSERT into a table with several "
+            "partitions and no PRIMARY KEY. If an open Kafka transaction has written to it, that "
+            "must end first: dlog txn list shows it."};
 }
 
 /// Whether an undecided SQL commit includes the topic, which has one partition.
@@ -58,17 +64,23 @@ port::Task<client::Result<bool>> has_open_commit(CommitContext* context, std::st
 
 port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
                                                    const ipc::WriteRecords* message,
-                                                   const WrittenSpans* own) {
+                                                   const WrittenSpans* own, Instant deadline) {
     const node::Core& core = context->core();
     for (const auto& read : message->unchanged) {
         DLOG_CO_TRY_ASSIGN(const node::TopicView* const topic,
                            find_expected(core, read.name, read.id, read.version));
         const TopicId id = topic->topic->id;
+        // DDL validates its own reads after every node has its prepare, so it misses this commit's
+        // records only if this check sees it.
+        const auto is_own = [&](const auto& change) { return change.id == read.id; };
+        if (topic->topic->catalog.is_pending() && std::ranges::none_of(message->changes, is_own)) {
+            co_return std::unexpected(contract::outdated_definition(read.name));
+        }
         std::vector<std::int32_t> partitions(static_cast<std::size_t>(topic->partition_count()));
         std::iota(partitions.begin(), partitions.end(), 0);
         const auto watermarks = co_await client::list_offsets(
-            context->client().cluster(), read.name, std::move(partitions), client::kLatestOffset,
-            context->now() + kCommitStepTimeout, client::Isolation::kReadUncommitted);
+            context->client().cluster(), topic_address(core, read.name, id), std::move(partitions),
+            client::kLatestOffset, deadline, client::Isolation::kReadUncommitted);
         if (!watermarks) co_return std::unexpected(context->error_of(watermarks.error(), false));
         for (const client::ListedOffset& now : *watermarks) {
             // The topic may have gained partitions.
@@ -84,6 +96,35 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
         }
     }
     co_return contract::Result<void>();
+}
+
+port::Task<contract::Result<void>> close_reads(CommitContext* context,
+                                               const ipc::WriteRecords* message,
+                                               HybridTime commit_time, Instant deadline) {
+    node::Core& core = context->core();
+    snapshots::CutsRequest request{.deadline = deadline,
+                                   .is_cancelled = [context] { return context->is_over(); }};
+    for (const auto& read : message->unchanged) {
+        DLOG_CO_TRY_ASSIGN(const node::TopicView* const topic,
+                           find_expected(core, read.name, read.id, read.version));
+        for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
+            request.partitions.push_back({topic->topic->id, PartitionId(i)});
+        }
+    }
+    core.shard.hybrid_clock().observe(commit_time);
+    // The poll finds the failed nodes, for which a cut must not wait.
+    auto cuts = co_await snapshots::find_cuts(&core, {.partitions = {}, .deadline = deadline});
+    if (cuts) {
+        // A cut waits for the transactions that are staged up to its time. This one must not wait
+        // for itself, and two must not wait for each other.
+        request.snapshot = {.time = HybridTime(commit_time.value - 1),
+                            .unpolled_nodes = std::move(cuts->snapshot.unpolled_nodes)};
+        cuts = co_await snapshots::find_cuts(&core, std::move(request));
+    }
+    if (cuts) co_return contract::Result<void>();
+    co_return contract::fail(sqlstate::kSerializationFailure,
+                             "could not serialize access: " + cuts.error().message,
+                             "Run the transaction again.");
 }
 
 }  // namespace dlog::supervisor

@@ -14,6 +14,7 @@
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/copy_origin.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/find_ranges.h"
 #include "supervisor/requests/topic_identity.h"
@@ -39,12 +40,13 @@ contract::Error nonsense() {
 }
 
 RecordRange range_in(const ipc::ReadNext& request) {
-    RecordRange range{.topic = request.topic,
-                      .topic_id = request.topic_id,
-                      .partition = request.partition,
-                      .first = request.first,
-                      .end = request.end,
-                      .must_be_complete = request.must_be_complete};
+    RecordRange range{
+        .topic = request.topic,
+        .topic_id = metadata::parse_topic_id_hex(request.topic_id).value_or(TopicId{}),
+        .partition = request.partition,
+        .first = request.first,
+        .end = request.end,
+        .must_be_complete = request.must_be_complete};
     for (const auto& one : request.excluded) {
         range.excluded.push_back(
             {.first = Offset(one.first), .producer = ProducerId(one.producer)});
@@ -116,7 +118,8 @@ void LogCalls::tell(std::int64_t call, const ipc::ToEngine& message, std::vector
 }
 
 void LogCalls::fail(std::int64_t call, const contract::Error& error) {
-    (void)link_.send({.session = session_, .call = call}, ipc::to_message(error));
+    (void)link_.send({.session = session_, .call = call},
+                     ipc::to_message(log_.with_table_names(error)));
 }
 
 void LogCalls::tell_done(std::int64_t call, const contract::Result<void>& result) {
@@ -201,10 +204,12 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckMark question) {
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
     // A transaction keeps its cuts across RENAME and DROP.
-    question.topic =
-        present_name(core_, question.topic, question.topic_id).value_or(question.topic);
+    const std::string bound_name = question.topic;
+    question.topic = present_name(core_, bound_name, question.topic_id).value_or(bound_name);
     if (const auto allowed = log_.check_read(question.topic); !allowed) {
-        co_return fail(call, allowed.error());
+        co_return fail(call, question.topic == bound_name
+                                 ? allowed.error()
+                                 : contract::outdated_definition(bound_name));
     }
     std::shared_ptr<RangeReader> reader;
     if (const auto known = readers_.find(question.cursor); known != readers_.end()) {
@@ -215,10 +220,6 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
     }
     if (reader == nullptr || reader->is_reading()) co_return fail(call, nonsense());
     auto piece = co_await reader->next();
-    if (!piece && !reader->has_same_name() &&
-        present_name(core_, question.topic, question.topic_id)) {
-        co_return fail(call, contract::outdated_definition(question.topic));
-    }
     if (!piece) co_return fail(call, piece.error());
     ipc::Batches message;
     message.is_end = piece->is_end;

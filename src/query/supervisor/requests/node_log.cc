@@ -120,6 +120,20 @@ std::string_view NodeLog::last_name(std::string_view topic) const {
     return hidden == nullptr ? topic : hidden->topic->catalog.current.name;
 }
 
+contract::Error NodeLog::with_table_names(contract::Error error) const {
+    const std::size_t size = metadata::hidden_name(TopicId()).size();
+    for (std::string* const text : {&error.message, &error.detail, &error.hint}) {
+        for (std::size_t at = 0; at + size <= text->size(); ++at) {
+            const std::string_view word = std::string_view(*text).substr(at, size);
+            const std::string_view name = last_name(word);
+            if (name.data() != word.data() && privileges_.may(Operation::kDescribe, name)) {
+                text->replace(at, size, name);
+            }
+        }
+    }
+    return error;
+}
+
 bool NodeLog::may(Operation operation, std::string_view topic) const {
     return privileges_.may(operation, last_name(topic)) &&
            node::may_use_topic(core_.view->state(), core_.config.access, privileges_.caller(),
@@ -434,9 +448,9 @@ port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const auto listed = co_await client::list_offsets(
-        client.cluster(), std::move(topic), all_partitions(*known),
+        client.cluster(), topic_address(core_, topic, known->topic->id), all_partitions(*known),
         Timestamp{std::max<std::int64_t>(timestamp_ms, 0)}, client.cluster().default_deadline(),
-        client::Isolation::kReadUncommitted);
+        client::Isolation::kReadCut);
     if (!listed) co_return std::unexpected(client.error_of(listed.error()));
     for (const client::ListedOffset& one : *listed) {
         if (one.offset == kNoOffset) continue;
@@ -458,7 +472,8 @@ port::Task<contract::Result<bool>> NodeLog::still_has(std::string topic, std::in
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const auto found = co_await client::list_epoch_ends(
-        client.cluster(), std::move(topic), std::move(epochs), client.cluster().default_deadline());
+        client.cluster(), topic_address(core_, topic, known->topic->id), std::move(epochs),
+        client.cluster().default_deadline());
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     co_return read.end <= found->back().epoch_end;
 }
@@ -483,10 +498,11 @@ port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     if (is_check) {
-        co_return engine_result(
-            co_await client::check_new_topic(client.cluster(), std::move(topic),
-                                             client.cluster().default_deadline()),
-            "create", name);
+        const EndAtInterrupt watch(client);
+        auto checked = co_await client::check_new_topic(client.cluster(), std::move(topic),
+                                                        client.cluster().default_deadline());
+        if (client.is_ended()) co_return std::unexpected(statement_cancelled());
+        co_return engine_result(std::move(checked), "create", name);
     }
     std::vector<client::NewTopic> topics;
     topics.push_back(std::move(topic));
@@ -512,11 +528,14 @@ port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
     DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
-    co_return engine_result(
-        co_await client::alter_settings(
-            client.cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
-            std::move(changes), is_check, client.cluster().default_deadline()),
-        "change", topic);
+    // An interrupt would leave the outcome of a real change unknown.
+    std::optional<EndAtInterrupt> watch;
+    if (is_check) watch.emplace(client);
+    auto altered = co_await client::alter_settings(
+        client.cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
+        std::move(changes), is_check, client.cluster().default_deadline());
+    if (is_check && client.is_ended()) co_return std::unexpected(statement_cancelled());
+    co_return engine_result(std::move(altered), "change", topic);
 }
 
 port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) {

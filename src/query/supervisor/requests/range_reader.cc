@@ -1,7 +1,6 @@
 #include "supervisor/requests/range_reader.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -57,35 +56,31 @@ contract::Error deleted_records_error(const RecordRange& range) {
 RangeReader::RangeReader(InternalClient& client, RecordRange range)
     : client_(client),
       range_(std::move(range)),
+      address_(topic_address(client.core(), range_.topic, range_.topic_id)),
       fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
                                   .partition_bytes_max = fetch_bytes_for(range_),
                                   .isolation = client::Isolation::kReadCut}),
       hold_(client.users().enter()) {
     // The topic may have been recreated or have gained partitions since the client last used it.
-    const client::TopicInfoPtr known = client.cluster().known_topic(range_.topic);
-    if (known == nullptr || id_text(known->id) != range_.topic_id ||
+    const client::TopicInfoPtr known = client.cluster().known_topic(address_);
+    if (known == nullptr || known->id != range_.topic_id ||
         range_.partition >= std::ssize(known->partitions)) {
-        client.cluster().forget_topic(range_.topic);
+        client.cluster().forget_topic(address_);
     }
-    fetcher_.assign(range_.topic, range_.partition, Offset(range_.first),
+    fetcher_.assign(address_, range_.partition, Offset(range_.first),
                     {.end = Offset(range_.end), .excluded = range_.excluded});
 }
 
 bool RangeReader::is_secret() const {
     const node::MetadataPtr& view = client_.core().view;
-    const node::TopicView* const topic =
-        view == nullptr ? nullptr : view->find(std::string_view(range_.topic));
+    const node::TopicView* const topic = view == nullptr ? nullptr : view->find(range_.topic_id);
     return topic == nullptr || topic->config.encrypts_values;
-}
-
-bool RangeReader::has_same_name() const {
-    return is_there(client_.core(), range_.topic, range_.topic_id);
 }
 
 port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
     const Instant deadline = client_.cluster().default_deadline();
     const EndAtInterrupt watch(client_);
-    while (!is_closing_ && fetcher_.position(range_.topic, range_.partition).value < range_.end) {
+    while (!is_closing_ && fetcher_.position(address_, range_.partition).value < range_.end) {
         auto answers = co_await fetcher_.poll(deadline);
         if (is_closing_) break;
         if (client_.is_ended()) {
@@ -94,7 +89,8 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
         }
         if (!answers) co_return std::unexpected(std::move(answers).error());
         // A recreated topic has different records, and may never reach the end of the range.
-        if (!has_same_name()) {
+        const node::MetadataPtr& view = client_.core().view;
+        if (view != nullptr && view->find(range_.topic_id) == nullptr) {
             co_return std::unexpected(
                 client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition, range_.topic));
         }
@@ -109,13 +105,13 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
             co_return std::unexpected(*std::move(fetched.error));
         }
         if (!range_.must_be_complete && fetched.log_start_offset > fetched.from) {
-            fetcher_.seek(range_.topic, range_.partition, fetched.log_start_offset);
+            fetcher_.seek(address_, range_.partition, fetched.log_start_offset);
             continue;
         }
         // The response rarely has the log start offset, and the log may have lost its end instead.
         const auto starts = co_await client::list_offsets(
-            client_.cluster(), range_.topic, std::vector(1, range_.partition),
-            client::kEarliestOffset, deadline, client::Isolation::kReadUncommitted);
+            client_.cluster(), address_, std::vector(1, range_.partition), client::kEarliestOffset,
+            deadline, client::Isolation::kReadUncommitted);
         has_lost_records_ = starts && !starts->empty() && starts->front().offset > fetched.from;
         co_return std::unexpected(*std::move(fetched.error));
     }

@@ -17,7 +17,7 @@ namespace dlog::supervisor {
 /// The committed records in [first, end) of the topic with this id, except the excluded ones.
 struct RecordRange {
     std::string topic;
-    std::string topic_id;
+    TopicId topic_id;
     std::int32_t partition = 0;
     std::int64_t first = 0;
     std::int64_t end = 0;
@@ -41,8 +41,6 @@ class RangeReader {
 
     /// Returns the next batches. Calls must not overlap.
     [[nodiscard]] port::Task<contract::Result<BatchPiece>> next();
-    /// False once the topic was renamed, dropped or deleted, which ends the read.
-    [[nodiscard]] bool has_same_name() const;
     [[nodiscard]] bool is_reading() const { return is_reading_; }
     /// Returns whether the topic's values are stored encrypted and can be erased on request.
     [[nodiscard]] bool is_secret() const;
@@ -54,6 +52,7 @@ class RangeReader {
 
     InternalClient& client_;
     const RecordRange range_;
+    const std::string address_;  ///< See `topic_address`.
     client::Fetcher fetcher_;
     port::Gate::Hold hold_;
     port::Notifier has_read_;

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "contract/log.h"
+#include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "supervisor/errors.h"
@@ -36,6 +37,10 @@ contract::Result<std::string> present_name(const node::Core& core, const std::st
     const node::TopicView* const topic = parsed ? core.view->find(*parsed) : nullptr;
     if (topic == nullptr) return std::unexpected(no_such_topic(name));
     return topic->topic->name;
+}
+
+std::string topic_address(const node::Core& core, const std::string& name, TopicId id) {
+    return has_catalog(core) ? metadata::hidden_name(id) : name;
 }
 
 contract::Error was_replaced(const node::Core& core, const std::string& name) {
