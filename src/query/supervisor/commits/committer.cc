@@ -76,7 +76,8 @@ port::Task<Committer::Committed> Committer::commit(CommitUser user,
     // Check for conflicts before writing, because the records of a commit that is bound to fail
     // would make other serializable commits fail too.
     const WrittenSpans none;
-    DLOG_CO_TRY(co_await check_unchanged(&context, message, &none));
+    DLOG_CO_TRY(
+        co_await check_unchanged(&context, message, &none, context.now() + kCommitStepTimeout));
     DLOG_CO_TRY_ASSIGN(const RoutedRecords records, route_records(core, *message));
     if (records.shares.empty()) co_return ipc::Appended();
     Committed committed;
@@ -104,14 +105,11 @@ port::Task<Committer::Committed> Committer::commit_batch(CommitContext* context,
         idempotent_.pop_back();
         ++producer.epoch.value;
     }
-    for (Duration backoff; producer.id == kNoProducer;) {
-        const auto id = co_await control::next_producer_id(context->core());
-        if (id) {
-            producer = {.id = *id, .epoch = ProducerEpoch(0)};
-        } else if (!co_await context->pause(&backoff, false)) {
-            co_return std::unexpected(
-                context->error_of(client::broker_error(id.error(), "no producer id"), false));
-        }
+    while (producer.id == kNoProducer) {
+        DLOG_CO_TRY(co_await await_producer_ids(context));
+        producer = {
+            .id = (co_await control::next_producer_id(context->core())).value_or(kNoProducer),
+            .epoch = ProducerEpoch(0)};
     }
     const std::span commits(&records, 1);
     std::vector<CommitBatch> batches =
@@ -136,7 +134,9 @@ port::Task<Committer::Committed> Committer::commit_transaction(CommitContext* co
                                                                Member* member) {
     Duration backoff;
     for (bool is_first = true;; is_first = false) {
+        // In a group, these waits could not be cancelled.
         DLOG_CO_TRY(co_await await_leaders(context, &member->records));
+        if (!producers_.has_idle()) DLOG_CO_TRY(co_await await_producer_ids(context));
         if (is_first && member->is_groupable) {
             co_await join_group(member);
         } else {

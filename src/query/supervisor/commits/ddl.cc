@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,7 +15,6 @@
 #include "definitions/barrier.h"
 #include "definitions/recovery.h"
 #include "partition/hybrid_clock.h"
-#include "supervisor/commits/unchanged_topics.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
 
@@ -73,6 +73,7 @@ class DdlCommit {
     }
 
     port::Task<contract::Result<void>> run(const ipc::WriteRecords* message) {
+        for (const auto& read : message->unchanged) validated_.insert(read.name);
         DLOG_CO_TRY(co_await await_barrier_leaders());
         contract::Result<void> done = co_await prepare();
         if (done) done = co_await pass_barrier();
@@ -86,13 +87,15 @@ class DdlCommit {
     [[nodiscard]] bool is_cancelled() { return context_.is_interrupted() || context_.is_over(); }
     [[nodiscard]] bool has_rows() const { return !change_.committer.transactional_id.empty(); }
 
-    /// Only this transaction uses a hidden topic, and DROP needs no leaders.
+    /// Only this transaction uses a hidden topic. DROP needs no leaders, unless the validation of
+    /// the reads must find the appends that are in progress.
     [[nodiscard]] std::vector<LogPlace> barrier_partitions() const {
         std::vector<LogPlace> places;
         for (const metadata::TopicChange& change : change_.topics) {
             const node::TopicView* const topic = core_.view->find(change.id);
             if (topic == nullptr || topic->is_hidden()) continue;
-            if (change.visibility != metadata::Visibility::kVisible) continue;
+            const bool is_dropped = change.visibility != metadata::Visibility::kVisible;
+            if (is_dropped && !validated_.contains(topic->topic->name)) continue;
             for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
                 places.push_back({change.id, PartitionId(i)});
             }
@@ -177,7 +180,8 @@ class DdlCommit {
         const CommitAttempt written =
             co_await transaction_.write(&context_, {}, kCommitStepTimeout);
         if (!written) co_return std::unexpected(written.error().error);
-        DLOG_CO_TRY(co_await check_unchanged(&context_, message, &transaction_.written()));
+        const CommitAttempt validated = co_await transaction_.validate(&context_, message);
+        if (!validated) co_return std::unexpected(validated.error().error);
         if (is_cancelled()) co_return std::unexpected(context_.error_before_start());
         co_return {};
     }
@@ -227,6 +231,8 @@ class DdlCommit {
     ObservedTimes& observed_;
     KafkaTransaction& transaction_;
     metadata::Prepare change_;
+    /// The names of the topics that must have no concurrent writes.
+    std::set<std::string> validated_;
     bool may_be_prepared_ = false;
 };
 

@@ -26,8 +26,8 @@
 /// - *Later statements see the change*, on any node, because of step 6. Between steps 2 and 5, a
 ///   lookup of a pending name waits, so no reader sees the rows without the new tables.
 ///
-/// DROP needs no leaders in step 2. A leader that misses it is unreachable, and can only add rows
-/// to the dropped table.
+/// DROP needs no leaders in step 2, unless the transaction has read the table. A leader that misses
+/// it can only add rows to the dropped table.
 #pragma once
 
 #include "contract/error.h"

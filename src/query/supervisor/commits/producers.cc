@@ -10,9 +10,12 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "client/admin/transaction_admin.h"
 #include "client/coordinator.h"
+#include "control/controller_calls.h"
 #include "coordinators/partition_of.h"
+#include "coordinators/transaction_calls.h"
 #include "coordinators/transactions.h"
 #include "node/disk_reserve.h"
 #include "port/spawn.h"
@@ -20,6 +23,7 @@
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/init_producer_id.h"
 #include "supervisor/commits/delivery.h"
+#include "supervisor/detached.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
@@ -98,6 +102,11 @@ port::Task<CoordinatorResult> call_coordinator_on(CommitContext* context, NodeId
                                                   Instant deadline) {
     node::Core& core = context->core();
     if (node != core.config.node_id) {
+        if constexpr (std::is_same_v<Input, transaction::End>) {
+            if (input.only_stages) {
+                co_return co_await coordinators::send_stage_call(&core, node, input, deadline);
+            }
+        }
         DLOG_CO_TRY_ASSIGN(const auto connection, co_await context->connect(node));
         DLOG_CO_TRY_ASSIGN(const auto response,
                            co_await connection->call(request_for(input), {.deadline = deadline}));
@@ -129,6 +138,28 @@ int rate_coordinator(const node::Core& core, const node::TopicView& topic, std::
 }
 
 }  // namespace
+
+port::Task<contract::Result<void>> await_producer_ids(CommitContext* context) {
+    node::Core& core = context->core();
+    const Instant deadline = context->now() + kCommitStepTimeout;
+    const auto gives_up = [context, deadline] {
+        return context->is_interrupted() || context->is_over() || context->now() >= deadline;
+    };
+    for (Duration backoff; core.producer_ids.count == 0;) {
+        const auto block =
+            co_await await_detached(&core, control::allocate_producer_ids(core), gives_up);
+        if (block && *block && core.producer_ids.count == 0) core.producer_ids = **block;
+        if (core.producer_ids.count > 0) break;
+        if (co_await is_coordinator_disk_full(&core)) co_return std::unexpected(disk_full());
+        if (!gives_up() && co_await context->pause(&backoff, false)) continue;
+        if (context->now() < deadline) co_return std::unexpected(context->error_before_start());
+        co_return contract::fail(
+            sqlstate::kCannotConnectNow,
+            "cannot write: this node needs producer ids, and the controller is unavailable",
+            "Nothing was written. Start a majority of the controllers: see dlog cluster status.");
+    }
+    co_return {};
+}
 
 /// The result of a call to the coordinator, after all retries.
 struct CoordinatorReply {
@@ -227,6 +258,21 @@ port::Task<CommitAttempt> LastingProducer::add(CommitContext* context,
     }
 }
 
+port::Task<std::expected<HybridTime, CommitFailure>> LastingProducer::stage(
+    CommitContext* context, std::optional<HybridTime> batches_until) {
+    const CoordinatorReply reply =
+        co_await call(context,
+                      transaction::End{.transactional_id = name_,
+                                       .producer = identity_,
+                                       .is_commit = true,
+                                       .client_version = transaction::kEpochBumpVersion,
+                                       .batches_until = batches_until,
+                                       .only_stages = true},
+                      context->now() + kCommitStepTimeout);
+    DLOG_CO_TRY(reply.attempt(*context));
+    co_return reply.commit_time;
+}
+
 port::Task<CommitAttempt> LastingProducer::commit(CommitContext* context, ObservedTimes* observed,
                                                   std::optional<HybridTime> batches_until) {
     const CoordinatorReply reply =
@@ -260,14 +306,21 @@ port::Task<bool> LastingProducer::was_aborted(CommitContext* context) {
         state->producer_epoch <= identity_.epoch.value + 2;
 }
 
+bool ProducerPool::has_idle() const {
+    return idle_.size() >= kIdleProducersMin;
+}
+
 port::Task<std::expected<ProducerPool::ProducerPtr, CommitFailure>> ProducerPool::take(
     CommitContext* context, Instant give_up) {
     node::Core& core = clients_.core();
     std::erase_if(idle_, [&](const ProducerPtr& one) { return one->is_misplaced(context->now()); });
-    if (idle_.size() >= kIdleProducersMin) {
+    if (has_idle()) {
         ProducerPtr producer = std::move(idle_.front());
         idle_.pop_front();
         co_return producer;
+    }
+    if (auto has_ids = co_await await_producer_ids(context); !has_ids) {
+        co_return std::unexpected(CommitFailure{std::move(has_ids).error()});
     }
     DLOG_CO_TRY(co_await await_coordinators(context, give_up));
     const node::MetadataPtr view = core.view;
@@ -289,7 +342,10 @@ port::Task<CommitAttempt> ProducerPool::await_coordinators(CommitContext* contex
                                                            Instant give_up) {
     node::Core& core = clients_.core();
     for (Duration backoff;;) {
-        ErrorCode code = co_await coordinators::ensure_transactions_topic(core);
+        ErrorCode code =
+            (co_await await_detached(&core, coordinators::ensure_transactions_topic(core),
+                                     [context] { return context->is_interrupted(); }))
+                .value_or(ErrorCode::kCoordinatorNotAvailable);
         if (code == ErrorCode::kNone) {
             const bool is_known = core.view->find(coordinators::kTransactionsTopicName) != nullptr;
             if (is_known && resets_.held() < kProducerResetsMax) co_return {};

@@ -50,6 +50,9 @@ class LastingProducer {
     [[nodiscard]] port::Task<CommitAttempt> add(CommitContext* context,
                                                 coordination::transaction::Partitions partitions,
                                                 bool is_first, Instant give_up);
+    /// Fixes and returns the commit timestamp (`End::only_stages`). Requires feature level 15.
+    [[nodiscard]] port::Task<std::expected<HybridTime, CommitFailure>> stage(
+        CommitContext* context, std::optional<HybridTime> batches_until);
     /// Returns when the decision is durable. The markers follow. An unknown outcome is 08007.
     /// Without `batches_until`, the coordinator requests it from the leaders. Adds the commit
     /// timestamp, or a later one, to `observed`.
@@ -71,6 +74,9 @@ class LastingProducer {
     bool is_retired_ = false;
 };
 
+/// Waits until the core has unused producer ids. A new process gets them from the controller.
+[[nodiscard]] port::Task<contract::Result<void>> await_producer_ids(CommitContext* context);
+
 /// Completes when the markers of a discarded transaction are written.
 struct ProducerReset {
     bool is_done = false;
@@ -89,6 +95,8 @@ class ProducerPool {
 
     [[nodiscard]] port::Task<std::expected<ProducerPtr, CommitFailure>> take(CommitContext* context,
                                                                              Instant give_up);
+    /// False if `take` would create a producer.
+    [[nodiscard]] bool has_idle() const;
     /// The producer's last transaction must have its markers.
     void give_back(ProducerPtr producer);
     /// Takes back a producer in any state. A background task initializes it, which aborts its
