@@ -57,7 +57,6 @@ inline constexpr char kInvalidSavepoint[] = "3B001";
 inline constexpr char kInvalidCatalogName[] = "3D000";
 inline constexpr char kInvalidSchemaName[] = "3F000";
 inline constexpr char kSerializationFailure[] = "40001";
-inline constexpr char kStatementCompletionUnknown[] = "40003";
 inline constexpr char kDeadlockDetected[] = "40P01";
 inline constexpr char kSyntaxErrorOrAccessRuleViolation[] = "42000";
 inline constexpr char kInsufficientPrivilege[] = "42501";
