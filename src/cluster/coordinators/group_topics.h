@@ -2,10 +2,12 @@
 #pragma once
 
 #include <optional>
+#include <ranges>
 #include <string_view>
 #include <vector>
 
 #include "coordination/group/input.h"
+#include "metadata/features.h"
 #include "metadata/group_config.h"
 #include "node/metadata_snapshot.h"
 
@@ -44,11 +46,21 @@ class SnapshotTopics final : public coordination::Topics {
         if (found == configs.end()) return std::nullopt;
         return metadata::parse_integer(found->second).transform(milliseconds);
     }
-    static bool describe(const node::TopicView* topic, Topic& found) {
+    static std::int64_t named_version(const metadata::CatalogEntry& entry) {
+        for (const auto& [earlier, configs] : std::views::reverse(entry.history)) {
+            const bool is_visible = earlier.visibility == metadata::Visibility::kVisible;
+            if (!is_visible || earlier.name != entry.current.name) return earlier.version + 1;
+        }
+        return entry.created_at == HybridTime{} ? -1 : 0;
+    }
+    bool describe(const node::TopicView* topic, Topic& found) const {
         if (topic == nullptr || topic->is_hidden()) return false;
         found = {.id = topic->topic->id,
                  .name = topic->topic->name,
                  .partition_count = topic->partition_count()};
+        if (view_.state().feature_level() < metadata::kCatalogLevel) return true;
+        found.version = topic->topic->catalog.current.version;
+        found.named_version = named_version(topic->topic->catalog);
         return true;
     }
 

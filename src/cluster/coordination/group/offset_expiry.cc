@@ -13,6 +13,15 @@ namespace {
 /// The approximate number of offsets and groups that one step of an expiry pass examines.
 constexpr std::size_t kExpiredInOneStep = 2'000;
 
+/// True if the topic was deleted or renamed while the group had no coordinator. This is checked
+/// only at expiry, because a coordinator that just started may not know new topics yet.
+bool has_lost_topic(const CommittedOffset& offset, std::string_view name, const Topics& topics) {
+    Topics::Topic topic;
+    if (offset.topic_id.is_zero())
+        return topics.find(name, topic) && offset.predates_name_of(topic);
+    return !topics.find(offset.topic_id, topic) || offset.predates_name_of(topic);
+}
+
 }  // namespace
 
 void Coordinator::State::expire_offsets(Step& step) {
@@ -54,11 +63,7 @@ std::size_t Coordinator::State::expire_offsets_of(Step& step, const std::string&
             const bool is_read = is_subscribed[index++];
             for (const auto& [partition, offset] : partitions) {
                 if (pending.has(group_id, name, partition)) continue;
-                // The topic was deleted while the group had no coordinator. This is checked only at
-                // expiry, because a coordinator that just started may not know new topics yet.
-                Topics::Topic topic;
-                const bool is_gone =
-                    !offset.topic_id.is_zero() && !step.now.topics.find(offset.topic_id, topic);
+                const bool is_gone = has_lost_topic(offset, name, step.now.topics);
                 if (is_gone) expired.emplace_back(name, partition);
                 if (is_gone || is_read) continue;
                 // Retention counts from when the group became empty, if that time is known.

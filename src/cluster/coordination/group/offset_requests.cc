@@ -22,10 +22,15 @@ Timestamp expiry_of(Timestamp now, std::int64_t retention_ms) {
     return Timestamp{now.ms + std::min(retention_ms, room)};
 }
 
-/// Returns the zero id if the topic does not exist.
-TopicId id_of(const Topics& topics, std::string_view name) {
+/// The id is zero if the topic does not exist.
+Topics::Topic topic_named(const Topics& topics, std::string_view name) {
     Topics::Topic found;
-    return topics.find(name, found) ? found.id : TopicId{};
+    return topics.find(name, found) ? found : Topics::Topic{};
+}
+
+/// `named` is the topic that has the offset's name, and `id` the one that the client means.
+bool applies(const CommittedOffset& offset, TopicId id, const Topics::Topic& named) {
+    return offset.may_be_of(id) && (id != named.id || !offset.predates_name_of(named));
 }
 
 OffsetFetchResponse::OffsetFetchResponsePartitions fetched(std::int32_t partition,
@@ -94,8 +99,11 @@ void Coordinator::State::handle(Step& step, const Commit& commit) {
         auto& out = response.topics.emplace_back();
         out.name = topic.name;
         out.topic_id = topic.topic_id;
-        const TopicId known = id_of(step.now.topics, topic.name);
-        const TopicId topic_id = known.is_zero() ? topic.topic_id : known;
+        const Topics::Topic known = topic_named(step.now.topics, topic.name);
+        const TopicId topic_id = known.id.is_zero() ? topic.topic_id : known.id;
+        // The driver's metadata may be newer. Then no rename that is known later must void the
+        // offset.
+        const bool is_known = topic.topic_id.is_zero() || topic.topic_id == known.id;
         out.partitions.reserve(topic.partitions.size());
         for (const auto& partition : topic.partitions) {
             auto& outcome = out.partitions.emplace_back();
@@ -112,7 +120,8 @@ void Coordinator::State::handle(Step& step, const Commit& commit) {
                 .metadata = partition.committed_metadata.value_or(""),
                 .committed_at = step.now.wall,
                 .expires_at = expiry_of(step.now.wall, request.retention_time_ms),
-                .topic_id = topic.topic_id};
+                .topic_id = topic.topic_id,
+                .topic_version = is_known ? known.version : INT64_MAX};
             if (offset.metadata.size() > metadata_bytes_max) {
                 outcome.error_code = ErrorCode::kOffsetMetadataTooLarge;
                 continue;
@@ -169,11 +178,11 @@ void Coordinator::State::handle(Step& step, const FetchOffsets& fetch) {
             out.name = topic.name;
             out.topic_id = topic.topic_id;
             out.partitions.reserve(topic.partition_indexes.size());
-            const TopicId topic_id =
-                topic.topic_id.is_zero() ? id_of(step.now.topics, topic.name) : topic.topic_id;
+            const Topics::Topic known = topic_named(step.now.topics, topic.name);
+            const TopicId topic_id = topic.topic_id.is_zero() ? known.id : topic.topic_id;
             for (const std::int32_t partition : topic.partition_indexes) {
                 const auto* offset = offsets.find(response.group_id, topic.name, partition);
-                if (offset != nullptr && !offset->may_be_of(topic_id)) offset = nullptr;
+                if (offset != nullptr && !applies(*offset, topic_id, known)) offset = nullptr;
                 out.partitions.push_back(answer(topic.name, partition, offset));
             }
         }
@@ -181,9 +190,10 @@ void Coordinator::State::handle(Step& step, const FetchOffsets& fetch) {
         for (const auto& [name, partitions] : *committed) {
             auto& out = response.topics.emplace_back();
             out.name = name;
-            out.topic_id = id_of(step.now.topics, name);
+            const Topics::Topic known = topic_named(step.now.topics, name);
+            out.topic_id = known.id;
             for (const auto& [partition, offset] : partitions) {
-                if (!offset.may_be_of(out.topic_id)) continue;
+                if (!applies(offset, known.id, known)) continue;
                 out.partitions.push_back(answer(name, partition, &offset));
             }
             if (out.partitions.empty()) response.topics.pop_back();

@@ -1,5 +1,6 @@
 #include "coordination/group/offsets.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -76,11 +77,13 @@ GroupRecord offset_record(std::string_view group_id, std::string_view topic, std
     value.commit_timestamp = offset.committed_at.ms;
     value.expire_timestamp = offset.expires_at.ms;
     value.topic_id = offset.topic_id;
+    value.topic_version = offset.topic_version;
+    value.expires_ms = offset.expires_at.ms;
+    const bool needs_old_version = offset.expires_at != kNoTimestamp && offset.topic_version < 0;
     return make_record(
         OffsetCommitKey{
             .group = std::string(group_id), .topic = std::string(topic), .partition = partition},
-        value,
-        offset.expires_at == kNoTimestamp ? kOffsetCommitVersion : kExpiringOffsetCommitVersion);
+        value, needs_old_version ? kExpiringOffsetCommitVersion : kOffsetCommitVersion);
 }
 
 GroupRecord offset_tombstone(std::string_view group_id, std::string_view topic,
@@ -90,13 +93,14 @@ GroupRecord offset_tombstone(std::string_view group_id, std::string_view topic,
 }
 
 CommittedOffset offset_from_record(const OffsetCommitValue& value) {
-    return {
-        .offset = value.offset,
-        .leader_epoch = value.leader_epoch,
-        .metadata = value.metadata,
-        .committed_at = Timestamp{value.commit_timestamp},
-        .expires_at = value.expire_timestamp < 0 ? kNoTimestamp : Timestamp{value.expire_timestamp},
-        .topic_id = value.topic_id};
+    const std::int64_t expires_ms = std::max(value.expire_timestamp, value.expires_ms);
+    return {.offset = value.offset,
+            .leader_epoch = value.leader_epoch,
+            .metadata = value.metadata,
+            .committed_at = Timestamp{value.commit_timestamp},
+            .expires_at = expires_ms < 0 ? kNoTimestamp : Timestamp{expires_ms},
+            .topic_id = value.topic_id,
+            .topic_version = value.topic_version};
 }
 
 }  // namespace dlog::coordination

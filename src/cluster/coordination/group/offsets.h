@@ -24,10 +24,17 @@ struct CommittedOffset {
     Timestamp expires_at = kNoTimestamp;
     /// Zero if the record has no topic id.
     TopicId topic_id;
+    /// `Topics::Topic::version` at the commit.
+    std::int64_t topic_version = -1;
     bool operator==(const CommittedOffset&) const = default;
     /// Returns false if the offset was committed for another topic with the same name.
     [[nodiscard]] bool may_be_of(TopicId topic) const {
         return topic_id.is_zero() || topic.is_zero() || topic_id == topic;
+    }
+    /// True if the topic has lost its name, or got it, since the commit. That deletes the offset,
+    /// unless the group has no coordinator at that moment.
+    [[nodiscard]] bool predates_name_of(const Topics::Topic& topic) const {
+        return topic_version < topic.named_version;
     }
 };
 

@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "coordination/group/harness.h"
@@ -214,6 +215,29 @@ TEST_CASE("offsets of a topic that was deleted while nobody coordinated go in ti
     world.advance(seconds(700));
     CHECK(world.coordinator->counts().offsets == 1);
     CHECK(world.committed("orders", 0) == 7);
+}
+
+TEST_CASE("offsets do not survive a rename that the coordinator has missed") {
+    for (const std::int64_t retention_ms : {-1, 3'600'000}) {
+        World world;
+        Topics::Topic& orders = world.topics.topics[0];
+        orders.version = orders.named_version = 1;
+        auto request = World::request_of("", -1, 7);
+        request.topics[0].topic_id = orders.id;
+        request.retention_time_ms = retention_ms;
+        CHECK(world.commit(request) == ErrorCode::kNone);
+        orders.version = 2;
+        world.restart();
+        CHECK(world.committed() == 7);
+
+        const TopicId first = std::exchange(orders.id, TopicId{9, 9});
+        CHECK(world.committed() == -1);
+        orders.id = first;
+        orders.version = orders.named_version = 4;
+        CHECK(world.committed() == -1);
+        world.advance(seconds(700));
+        CHECK(world.coordinator->counts().offsets == 0);
+    }
 }
 
 TEST_CASE("offsets expire from when the group became empty, and the empty group with them") {
