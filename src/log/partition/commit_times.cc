@@ -182,6 +182,10 @@ bool CommitTimes::is_open(const storage::TransactionStart& transaction) const {
     return log_.producers().open().contains(transaction.first_offset);
 }
 
+const std::map<Offset, ProducerId>& CommitTimes::open_transactions() const {
+    return log_.producers().open();
+}
+
 bool CommitTimes::has_only_open_transactions_from(Offset start) const {
     const storage::ProducerTable& producers = log_.producers();
     std::int64_t others = log_.log_end_offset().since(start);

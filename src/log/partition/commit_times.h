@@ -2,6 +2,7 @@
 /// files, and finds cuts (docs/decisions/0040-commit-timestamps.md).
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -22,6 +23,9 @@ namespace dlog::partition {
 class HybridClock;
 struct PartitionState;
 
+/// Every cut lists and pushes the partition's open transactions, so leaders accept no more.
+inline constexpr std::size_t kOpenTransactionsMax = 10'000;
+
 /// Owned by one core. Invariant: the index ends at the log end whenever the event loop turns.
 class CommitTimes {
   public:
@@ -41,6 +45,8 @@ class CommitTimes {
     [[nodiscard]] port::Task<Result<storage::CutResult>> find_cut(HybridTime time);
     /// True if the log has no marker for the transaction, committed or not.
     [[nodiscard]] bool is_open(const storage::TransactionStart& transaction) const;
+    /// The producer of each open transaction, by the transaction's first offset.
+    [[nodiscard]] const std::map<Offset, ProducerId>& open_transactions() const;
     /// True if every offset from `start` on is known to belong to an open transaction.
     [[nodiscard]] bool has_only_open_transactions_from(Offset start) const;
 

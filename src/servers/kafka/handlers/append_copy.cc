@@ -1,6 +1,7 @@
 /// AppendCopy: appends batches of another log to a topic with `mirror.source`, preserving their
 /// offsets.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "port/clock.h"
 #include "protocol/messages/append_copy.h"
 #include "record/copy.h"
+#include "record/end_marker.h"
 #include "sealing/sealed_value.h"
 
 namespace dlog::kafka {
@@ -174,6 +176,23 @@ Offset copied_compacted_end(const record::BatchRun& run, Offset of_source) {
     return end;
 }
 
+/// True if the run would raise the number of open transactions beyond the limit.
+bool opens_too_many(const partition::Partition& log, const record::BatchRun& run) {
+    const auto& present = log.commit_times().open_transactions();
+    const std::size_t limit = std::max(present.size(), partition::kOpenTransactionsMax);
+    if (present.size() + run.size() <= limit) return false;
+    std::set<ProducerId> open;
+    for (const auto& [first, producer] : present) open.insert(producer);
+    for (const auto& [bytes, header] : run) {
+        if (header.is_control()) {
+            if (record::read_end_marker(bytes.view())) open.erase(header.producer_id);
+        } else if (header.is_transactional()) {
+            open.insert(header.producer_id);
+        }
+    }
+    return open.size() > limit;
+}
+
 /// Runs on the partition's core. Does not wait for the commit.
 port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Request* request) {
     const bool only_asks = part->asked->from < 0;
@@ -203,6 +222,10 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
     if (log->leadership().accepts_appends && !run->empty() &&
         std::cmp_less(log->live_replicas(), topic->config.min_insync_replicas)) {
         co_return reject_copy(*part, ErrorCode::kNotEnoughReplicas, "Too few replicas are alive.");
+    }
+    if (opens_too_many(*log, *run)) {
+        co_return reject_copy(*part, ErrorCode::kInvalidRecord,
+                              "The partition would have too many open transactions.");
     }
     const auto admitted = log->append_copy(*run);
     if (!admitted) co_return reject_copy(*part, admitted.error());
