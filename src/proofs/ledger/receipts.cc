@@ -13,6 +13,7 @@
 #include "metadata/records.h"
 #include "node/core.h"
 #include "node/log_replay.h"
+#include "node/log_start.h"
 #include "partition/decode_offload.h"
 #include "proof/receipt.h"
 #include "record/reader.h"
@@ -128,7 +129,7 @@ Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offse
                              " yet: the next offset is " +
                              std::to_string(log.log_end_offset().value));
     }
-    if (offset < log.log_start_offset()) {
+    if (offset < node::visible_start(core, log)) {
         co_return unexpected("the record at offset " + std::to_string(offset.value) +
                              " has been deleted");
     }

@@ -17,6 +17,7 @@
 #include "ledger/receipts.h"
 #include "metadata/topic_name.h"
 #include "node/cross_core.h"
+#include "node/log_start.h"
 #include "node/metadata_snapshot.h"
 #include "node/topic_access.h"
 #include "port/clock.h"
@@ -82,7 +83,10 @@ Task<Response> tell_entries(node::Core* core, LedgerPtr ledger, proof::TileId ti
 }
 
 /// Returns record batches as stored, starting with the one that contains `from`.
-Task<Response> tell_records(LedgerPtr ledger, Offset from) {
+Task<Response> tell_records(const node::Core* core, LedgerPtr ledger, Offset from) {
+    if (from < node::visible_start(*core, *ledger->log())) {
+        co_return say(404, "The records cannot be read: they have been deleted.");
+    }
     const auto bytes = co_await ledger->log()->read_records(
         {.from = from, .max_bytes = kRecordsBytes, .at_least_one = true});
     if (!bytes) {
@@ -175,7 +179,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
         const auto number = proof::number_in(*offset);
         if (!number || *number >= ledger->head().size)
             co_return say(404, "No such offset in the tree.");
-        co_return co_await tell_records(ledger, Offset{static_cast<std::int64_t>(*number)});
+        co_return co_await tell_records(core, ledger, Offset{static_cast<std::int64_t>(*number)});
     }
     if (const auto tile = proof::parse_tile_path(what)) {
         if (!tile->is_entries) co_return co_await tell_tile(ledger, tile->tile);
