@@ -85,8 +85,12 @@ std::map<std::string, ConstraintNames> constraints_on(const std::string& table,
 
 port::Task<client::Result<std::string>> find_value_hashes(Session& session, std::string topic) {
     const client::ConfigTarget target{.name = topic};
-    DLOG_CO_TRY_ASSIGN(const auto settings, co_await client::describe_settings(
-                                                session.cluster, target, session.deadline()));
+    auto described =
+        co_await client::describe_settings(session.cluster, target, session.deadline());
+    // Only a dropped table has the name.
+    if (!described && described.error().code == protocol::ErrorCode::kUnknownTopicOrPartition)
+        co_return std::string();
+    DLOG_CO_TRY_ASSIGN(const auto settings, std::move(described));
     const auto setting =
         std::ranges::find(settings, schema::kConstraintsSetting, &client::Setting::name);
     if (setting == settings.end()) co_return std::string();

@@ -49,22 +49,39 @@ std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& aske
     return {};
 }
 
-/// Returns `named`, which may be null, followed by the encrypted topics that were dropped under
-/// `name`. Otherwise time travel or UNDROP would bring the values back.
-std::vector<const node::TopicView*> topics_to_erase(const node::MetadataSnapshot& view,
-                                                    const node::TopicView* named,
-                                                    std::string_view name) {
-    std::vector<const node::TopicView*> topics;
-    if (named != nullptr) topics.push_back(named);
+bool has_had_name(const metadata::CatalogEntry& entry, std::string_view name) {
+    return entry.current.name == name ||
+           std::ranges::any_of(entry.history,
+                               [name](const auto& one) { return one.definition.name == name; });
+}
+
+struct Erasure {
+    /// The named topic is first, if it exists.
+    std::vector<const node::TopicView*> topics = {};
+    /// If not empty, the reason why a hidden topic keeps its values.
+    std::string obstacle = {};
+};
+
+/// Adds the hidden topics that have had the name, or are about to get it. Otherwise time travel,
+/// UNDROP or a COMMIT would bring the values back.
+void add_hidden_topics(const Request& request, const node::MetadataSnapshot& view,
+                       const std::string& name, Erasure& erasure) {
     for (const auto& [id, topic] : view.topics()) {
-        const metadata::Definition& last = topic->topic->catalog.current;
-        const bool is_dropped =
-            last.visibility == metadata::Visibility::kDropped && last.name == name;
-        if (is_dropped && topic->config.encrypts_values && !topic->config.is_copy) {
-            topics.push_back(topic.get());
+        if (!topic->is_hidden() || !has_had_name(topic->topic->catalog, name)) continue;
+        const std::string& reserved = topic->topic->name;
+        // The ACLs on the name do not cover the topics of its earlier users.
+        if (!may_use_topic(request, reserved)) {
+            erasure.obstacle = "Another user's dropped table had the name " + name +
+                               ", and keeps its values. Repeat this as a cluster administrator.";
+        } else if (!topic->config.encrypts_values || topic->config.is_copy) {
+            erasure.obstacle = "A dropped table had the name " + name +
+                               ", and keeps its values, because it is a mirror or not encrypted. "
+                               "Run `dlog topic delete " +
+                               reserved + "`.";
+        } else {
+            erasure.topics.push_back(topic.get());
         }
     }
-    return topics;
 }
 
 /// Writes a tombstone for each key, so that consumers that keep the latest value see the deletion,
@@ -114,13 +131,16 @@ port::Task<Response> handle_forget_keys(Request request) {
     ForgetKeysResponse response;
     const NamedTopic named = find_topic(request, *view, body->topic);
     const bool is_denied = named.error == ErrorCode::kTopicAuthorizationFailed;
-    std::vector<const node::TopicView*> topics;
-    if (!is_denied) topics = topics_to_erase(*view, named.topic, body->topic);
-    if (topics.empty()) {
+    Erasure erasure;
+    if (named.topic != nullptr) erasure.topics.push_back(named.topic);
+    if (!is_denied) add_hidden_topics(request, *view, body->topic, erasure);
+    const auto& [topics, obstacle] = erasure;
+    if (topics.empty() && obstacle.empty()) {
         response.error_code = named.error;
         co_return respond(request, response);
     }
-    if (std::string fault = fault_of(*topics.front(), *body); !fault.empty()) {
+    std::string fault = topics.empty() ? obstacle : fault_of(*topics.front(), *body);
+    if (!fault.empty()) {
         response.error_code = ErrorCode::kInvalidRequest;
         response.error_message = std::move(fault);
         co_return respond(request, response);
@@ -144,6 +164,11 @@ port::Task<Response> handle_forget_keys(Request request) {
         if (one.error_message) response.error_message = std::move(one.error_message);
     }
     sort_unique(response.pending_nodes);
+    if (response.error_code == ErrorCode::kNone && !obstacle.empty()) {
+        response.error_code = ErrorCode::kInvalidRequest;
+        response.error_message =
+            obstacle + " The keys are forgotten in all other tables with that name.";
+    }
     co_return respond(request, response);
 }
 
