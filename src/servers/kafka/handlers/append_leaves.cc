@@ -37,7 +37,8 @@ ErrorCode check_leaves_request(const Request& request, const NamedTopic& named,
                                const AppendLeavesRequest& asked) {
     if (const ErrorCode code = named.error_of(asked.partition); code != ErrorCode::kNone)
         return code;
-    if (!may(request, access::Operation::kAlter, access::ResourceType::kTopic, asked.topic)) {
+    if (!may(request, access::Operation::kAlter, access::ResourceType::kTopic,
+             named.topic->topic->name)) {
         return ErrorCode::kTopicAuthorizationFailed;
     }
     if (named.topic->is_internal) return ErrorCode::kInvalidTopicException;

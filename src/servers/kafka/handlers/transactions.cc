@@ -76,7 +76,10 @@ ErrorCode check_partition(const Request& request, const std::string& topic_name,
         return is_there ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition;
     }
     if (topic != nullptr && topic->is_internal) return ErrorCode::kTopicAuthorizationFailed;
-    return find_topic(request, view, topic_name).error_of(partition);
+    const NamedTopic named = find_topic(request, view, topic_name);
+    // Only backups and mirrors have a use for addresses, and not in transactions.
+    if (named.topic != nullptr && named.topic != topic) return ErrorCode::kUnknownTopicOrPartition;
+    return named.error_of(partition);
 }
 
 /// Fills `results` with an error code for each partition. Returns true if all are kNone.

@@ -110,6 +110,36 @@ std::vector<metadata::ConfigChange> definition_changes(
     return changes;
 }
 
+/// Requires the privileges of the same change in SQL (supervisor/requests/ddl_calls.h), because
+/// AlterConfigs can turn any topic into a copy.
+Rejection authorize_copy_change(const Request& request, const node::TopicView& topic,
+                                const AlterCopiesRequest::CopyChange& wanted) {
+    using enum access::Operation;
+    const std::string& name = topic.topic->name;
+    const metadata::Definition& present = topic.topic->catalog.current;
+    // The client may not know the topic's name.
+    if (!may_use_topic(request, name)) {
+        return copy_not_authorized(wanted.is_visible ? wanted.name
+                                                     : "a topic that is to be dropped");
+    }
+    const bool is_renamed = wanted.is_visible && wanted.name != present.name;
+    const bool loses_name = !topic.is_hidden() && (!wanted.is_visible || is_renamed);
+    if ((is_live(topic) && !is_super(request)) ||
+        (loses_name && !may_add_or_remove(request, kDelete, name))) {
+        return copy_not_authorized(present.name);
+    }
+    if (!wanted.is_visible || wanted.name == name) return {};
+    note_subject(request, "topic:" + wanted.name);
+    if (!may_add_or_remove(request, kCreate, wanted.name)) return copy_not_authorized(wanted.name);
+    const bool may_move = (present.visibility == Visibility::kNew ||
+                           may(request, kRead, access::ResourceType::kTopic, name)) &&
+                          may(request, kWrite, access::ResourceType::kTopic, wanted.name);
+    if (!is_renamed || may_move) return {};
+    return {ErrorCode::kTopicAuthorizationFailed, "A rename needs the privileges to read " +
+                                                      present.name + " and to write to " +
+                                                      wanted.name + "."};
+}
+
 /// Adds the change to `prepare`, unless the topic already has that definition.
 Rejection add_copy_change(const Request& request, const AlterCopiesRequest& body,
                           const AlterCopiesRequest::CopyChange& wanted,
@@ -119,13 +149,9 @@ Rejection add_copy_change(const Request& request, const AlterCopiesRequest& body
     if (topic == nullptr) return {ErrorCode::kUnknownTopicId, "A topic no longer exists."};
     const metadata::TopicState& state = *topic->topic;
     const metadata::Definition& present = state.catalog.current;
-    const bool loses_name =
-        !topic->is_hidden() && (!wanted.is_visible || wanted.name != present.name);
-    const bool takes_name = wanted.is_visible && wanted.name != state.name;
-    if (!may_use_topic(request, state.name) || (is_live(*topic) && !is_super(request)) ||
-        (loses_name && !may_add_or_remove(request, access::Operation::kDelete, state.name)) ||
-        (takes_name && !may_add_or_remove(request, access::Operation::kCreate, wanted.name))) {
-        return copy_not_authorized(wanted.is_visible ? wanted.name : state.name);
+    if (Rejection denied = authorize_copy_change(request, *topic, wanted);
+        denied.code != ErrorCode::kNone) {
+        return denied;
     }
     if (wanted.source.empty() || wanted.source != metadata::mirror_source_of(state.configs)) {
         return {ErrorCode::kPolicyViolation,
@@ -137,18 +163,22 @@ Rejection add_copy_change(const Request& request, const AlterCopiesRequest& body
     metadata::TopicChange change{.id = state.id, .expected_version = present.version};
     if (!wanted.is_visible) {
         if (present.visibility == Visibility::kDropped) return {};
-        if (loses_name && !request.core->config.delete_topic_enable) {
+        if (!topic->is_hidden() && !request.core->config.delete_topic_enable) {
             return {ErrorCode::kTopicDeletionDisabled, "delete.topic.enable is false."};
         }
         change.visibility = Visibility::kDropped;
     } else {
         change.name = wanted.name;
-        if (!wanted.owner.empty() && wanted.owner != present.owner) change.owner = wanted.owner;
+        if (!wanted.owner.empty() && wanted.owner != present.owner &&
+            may(request, access::Operation::kAlter, access::ResourceType::kCluster,
+                access::kClusterName)) {
+            change.owner = wanted.owner;
+        }
         if (wanted.settings) {
             change.settings =
                 definition_changes(view, state.configs, *wanted.settings, body.kept_settings);
         }
-        if (!takes_name && !change.owner && change.settings.empty()) return {};
+        if (wanted.name == state.name && !change.owner && change.settings.empty()) return {};
     }
     prepare.topics.push_back(std::move(change));
     return {};

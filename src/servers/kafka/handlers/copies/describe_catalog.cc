@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/sorted.h"
 #include "control/catalog_calls.h"
 #include "kafka/api_table.h"
 #include "kafka/authorization.h"
@@ -29,6 +30,7 @@ constexpr Duration kCatalogWaitMax = seconds(30);
 constexpr Duration kPendingChangePause = milliseconds(5);
 constexpr std::int64_t kCatalogPageBytes = 1 << 20;
 constexpr std::size_t kDefaultNamesMax = 16;
+constexpr std::size_t kProbedIdsMax = 200'000;
 
 /// Returns true once no definition up to `time` can change anymore.
 port::Task<bool> await_final_catalog(node::Core* core, HybridTime time, Instant deadline) {
@@ -141,17 +143,20 @@ port::Task<void> list_catalog(Request* request, const DescribeCatalogRequest* bo
 
 port::Task<Response> handle_describe_catalog(Request request) {
     node::Core& core = *request.core;
-    const auto body = decode_request<DescribeCatalogRequest>(request);
+    auto body = decode_request<DescribeCatalogRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     DescribeCatalogResponse response;
     response.has_catalog = core.view->state().feature_level() >= metadata::kCatalogLevel;
     if (!response.has_catalog || body->snapshot_time < 0) co_return respond(request, response);
     const Instant deadline = core.ports.clock.now() +
                              std::min(milliseconds(std::max(0, body->timeout_ms)), kCatalogWaitMax);
-    if (!is_hybrid_time(body->snapshot_time) || body->default_names.size() > kDefaultNamesMax) {
+    if (!is_hybrid_time(body->snapshot_time) || body->default_names.size() > kDefaultNamesMax ||
+        body->probed_ids.size() > kProbedIdsMax) {
         response.error_code = ErrorCode::kInvalidRequest;
-        response.error_message = "the snapshot is invalid, or there are too many default names";
+        response.error_message =
+            "the snapshot is invalid, or there are too many default names or ids";
     } else if (co_await await_final_catalog(&core, HybridTime(body->snapshot_time), deadline)) {
+        sort_unique(body->probed_ids);
         co_await list_catalog(&request, &*body, &response);
     } else {
         response.error_code = ErrorCode::kRequestTimedOut;
