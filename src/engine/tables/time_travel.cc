@@ -237,7 +237,7 @@ bool travels_by_record_time(duckdb::ClientContext& context) {
 std::optional<PartitionCuts> cut_by_commit_time(duckdb::ClientContext& context, contract::Log& log,
                                                 contract::TransactionSnapshot& snapshot,
                                                 const contract::TopicPtr& topic,
-                                                const PointInTime& at) {
+                                                const PointInTime& at, bool existed) {
     const std::int64_t time_us = commit_time_of(at) / 1000;
     auto cuts = cut_at_microsecond(snapshot, topic, time_us);
     if (!cuts) {
@@ -252,13 +252,19 @@ std::optional<PartitionCuts> cut_by_commit_time(duckdb::ClientContext& context, 
     // A client with a resolution of milliseconds sends the first or the last microsecond of one.
     if (topic->model == "facts" && (time_us % 1000 == 0 || time_us % 1000 == 999))
         cuts = include_changes_at(log, snapshot, topic, time_us, *std::move(cuts));
-    if (contract::sum_of_ends(*cuts) == 0 && NoticeReceiver::of(context).client != nullptr &&
-        has_records_before(log, topic, time_us / 1000))
+    if (contract::sum_of_ends(*cuts) > 0 || NoticeReceiver::of(context).client == nullptr)
+        return cuts;
+    if (has_records_before(log, topic, time_us / 1000))
         warn_client(context,
                     '"' + topic->name +
                         "\" was empty at that time, but has records with earlier timestamps",
                     "For imported history, SET time_travel_by = record_time, or use the option "
                     "record_time (--record-time).");
+    else if (!existed)
+        // A deleted topic leaves no trace, so the name may have belonged to another table.
+        warn_client(context,
+                    '"' + topic->name + "\" did not exist at that time, and is shown as empty",
+                    "If an earlier table had this name, it was purged or is no longer retained.");
     return cuts;
 }
 

@@ -51,10 +51,10 @@ std::int64_t commit_time_of(const PointInTime& at);
 /// Whether the session compares a time with the records' timestamps instead of their commit times.
 bool travels_by_record_time(duckdb::ClientContext& context);
 /// Returns the cuts at the time `at`. If the table has no commit times, it warns the client and
-/// returns nothing.
+/// returns nothing. `existed` says whether the table had its name at that time.
 std::optional<std::vector<contract::OffsetRange>> cut_by_commit_time(
     duckdb::ClientContext& context, contract::Log& log, contract::TransactionSnapshot& snapshot,
-    const contract::TopicPtr& topic, const PointInTime& at);
+    const contract::TopicPtr& topic, const PointInTime& at, bool existed);
 
 /// Throws SQLSTATE 72000 (snapshot_too_old). The table's history starts at `earliest_ms`.
 [[noreturn]] void reject_too_early(const std::string& table, std::int64_t earliest_ms,
