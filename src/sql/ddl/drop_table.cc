@@ -59,7 +59,10 @@ Done drop_table(Database& database, const std::string& name, const std::vector<s
     const auto remove = [&](const contract::TopicPtr& one) {
         return purges ? database.purge(one) : database.drop(one);
     };
-    for (const contract::TopicPtr& sequence : sequences) DLOG_TRY(remove(sequence));
+    for (const contract::TopicPtr& sequence : sequences) {
+        DLOG_TRY(detach_sequence(database, sequence, cascades, all));
+        DLOG_TRY(remove(sequence));
+    }
     if (!table.topic->constraints.empty()) DLOG_TRY(drop_conflict_table(database, name));
     return remove(table.topic);
 }
