@@ -1,5 +1,6 @@
 """Backups and mirrors follow DDL."""
 
+import concurrent.futures
 import datetime
 import json
 
@@ -67,6 +68,61 @@ def test_a_restore_to_a_time_undoes_a_migration(east, west, tmp_path):
     with Node() as latest:
         backup(latest, "restore", tmp_path)
         assert contents(latest) == contents(east) != before
+
+
+@pytest.mark.full
+def test_a_table_that_is_restored_from_before_its_drop_enforces_its_constraints(east, west, tmp_path):
+    backup(east, "create", tmp_path)
+    time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    sql(east, "DROP TABLE people")
+    backup(east, "create", tmp_path)
+    backup(west, "restore", tmp_path, "--to", time)
+    sql(west, "INSERT INTO people VALUES (2, 'bob'), (3, 'ann') ON CONFLICT DO NOTHING")
+    assert sql(west, "SELECT id FROM people ORDER BY 1") == ["id", "1", "2"]
+
+
+@pytest.mark.full
+def test_a_search_by_timestamp_finds_the_records_that_its_reader_sees_across_a_truncate(east):
+    time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    sql(east, "TRUNCATE events; INSERT INTO events VALUES (2)")
+    recent = "WHERE _timestamp > TIMESTAMPTZ '2020-01-01 00:00:00Z'"
+    assert sql(east, f"SELECT id FROM events AT (TIMESTAMP => '{time}') {recent}") == ["id", "1"]
+    assert sql(east, f"SELECT id FROM events {recent}") == ["id", "2"]
+
+
+@pytest.mark.full
+def test_a_restored_sequence_passes_its_later_values_even_after_a_restart(east, west, tmp_path):
+    time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    furthest = sql(east, "SELECT max(nextval('bills_id_seq')) FROM generate_series(1, 50)")[1]
+    sql(east, "TRUNCATE bills RESTART IDENTITY; INSERT INTO bills (note) VALUES ('again')")
+    backup(east, "create", tmp_path)
+    for _ in range(2):
+        backup(west, "restore", tmp_path, "--to", time)
+    assert int(sql(west, "SELECT nextval('bills_id_seq')")[1]) > int(furthest)
+
+
+@pytest.mark.full
+def test_a_backup_is_complete_while_tables_are_created_and_swapped(east, tmp_path):
+    swap = """BEGIN; CREATE TABLE next AS SELECT id FROM drafts; DROP TABLE drafts;
+              ALTER TABLE next RENAME TO drafts; COMMIT;"""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        swaps = pool.submit(sql, east, swap * 40)
+        ids = [backup(east, "create", tmp_path)["id"]]
+        while not swaps.done():
+            ids.append(backup(east, "create", tmp_path)["id"])
+        swaps.result()
+    for number, id in enumerate(ids[:8]):
+        backup(east, "restore", tmp_path, "drafts", "--backup", id, "--as", f"copy{number}")
+        assert sql(east, f"SELECT id FROM copy{number}") == ["id", "1"]
+
+
+@pytest.mark.full
+def test_a_restored_topic_does_not_sign_as_its_renamed_original(east, tmp_path):
+    sql(east, "CREATE TABLE ledger (id INT) WITH (verification = true); INSERT INTO ledger VALUES (1)")
+    backup(east, "create", tmp_path)
+    sql(east, "ALTER TABLE ledger RENAME TO ledger_old")
+    backup(east, "restore", tmp_path, "ledger")
+    assert "mirror.origin" not in dlog("topic", "describe", "ledger", "--bootstrap", east.bootstrap).stdout
 
 
 def test_a_mirror_follows_a_migration_and_leaves_other_topics_alone(east, west, tmp_path):

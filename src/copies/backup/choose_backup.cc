@@ -10,6 +10,7 @@
 #include "base/hybrid_conversions.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "schema/constraints.h"
 
 namespace dlog::backup {
 
@@ -189,13 +190,19 @@ Task<Result<void>> check_one_cluster(Destination at, std::vector<Listed> all,
 std::string change_between(const SavedTopic& before, const Manifest& later) {
     const TopicId id = before.definition.id;
     if (later.invisible_ids.contains(id)) return {};
+    // See `add_conflict_tables`.
+    const bool has_catalog = !later.topics.empty() && later.topics.front().definition.catalog;
+    if (has_catalog && before.definition.name.ends_with(schema::kConflictTableEnding)) return {};
     const auto versioned = std::ranges::find_if(later.topics, [id](const SavedTopic& one) {
         return one.definition.catalog && one.definition.id == id;
     });
-    const bool has_history = versioned != later.topics.end();
-    const SavedTopic* const after = has_history ? &*versioned : later.find(before.definition.name);
+    const SavedTopic* const after =
+        versioned != later.topics.end() ? &*versioned : later.find(before.definition.name);
     if (after == nullptr) return "was deleted";
     if (after->definition.id != before.definition.id) return "was deleted and recreated";
+    // A definition from before feature level 15 has no commit timestamp.
+    const auto& catalog = after->definition.catalog;
+    const bool has_history = catalog && catalog->time > HybridTime{};
     if (!has_history && transfer::setting_of(after->definition, "schema") !=
                             transfer::setting_of(before.definition, "schema")) {
         return "changed its schema";
@@ -249,6 +256,7 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
     auto read =
         options->backups.empty() ? read_best(at, all, options) : read_named(at, all, options);
     DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await std::move(read));
+    add_conflict_tables(chosen.manifest);
     if (options->selection.is_all() && chosen.manifest.scope.starts_with("cluster without ")) {
         at.observer.noted("backup " + chosen.manifest.id + " covers the " + chosen.manifest.scope +
                           "; name such a topic to restore it from an earlier backup");

@@ -39,8 +39,8 @@ constexpr std::size_t kBaseBackupsMax = 32;
 constexpr Duration kHeartbeatInterval = seconds(60);
 /// The pause after a write of the in-progress manifest, as a multiple of the write's duration.
 constexpr std::int64_t kPauseFactor = 10;
-/// A backup starts again if a table is created between its listing of topics and its snapshot.
-constexpr int kListingAttemptsMax = 10;
+/// Bounds the reads of the catalog at the backup's snapshot. See `follow_catalog`.
+constexpr int kCatalogReadsMax = 10;
 constexpr std::string_view kRunAgain = "run the command again; it reuses the saved files";
 constexpr std::string_view kWasDeleted = " was deleted during the backup, and is not saved";
 
@@ -52,8 +52,10 @@ struct Earlier {
 
 struct Job {
     const TopicDefinition* topic = nullptr;
+    const transfer::TopicHistory* history = nullptr;
     SavedPartition* saved = nullptr;
     Range range = {};
+    bool lacks_range = true;
     /// The partition's state in the newest finished backup that contains it, and in later
     /// unfinished backups.
     std::vector<Earlier> earlier = {};
@@ -81,6 +83,11 @@ bool has_transactional_batches(const SavedTopic& topic) {
     });
 }
 
+void add_all_partitions(SavedTopic& topic) {
+    for (auto i = std::ssize(topic.partitions); i < topic.definition.partition_count; ++i)
+        topic.partitions.push_back({.number = static_cast<std::int32_t>(i)});
+}
+
 std::string scope_of(const CreateOptions& options) {
     std::vector<std::string> parts;
     if (options.node) parts.push_back("node " + std::to_string(options.node->value));
@@ -102,19 +109,21 @@ class Creator {
           saving_{.at = at, .cluster = cluster, .limits = options_.limits},
           manifest_(saving_.manifest) {}
 
-    /// Returns false if the snapshot has a selected table that the backup lacks. Writes nothing.
-    Task<Result<bool>> take_snapshot();
     Task<Result<Created>> run();
 
   private:
+    using PartitionKey = std::pair<TopicId, std::int32_t>;
     using Step = Task<Result<void>> (Creator::*)(Job*);
 
     Task<Result<std::vector<TopicDefinition>>> read_topics();
     Task<Result<std::vector<SavedTopic>>> add_histories(std::vector<TopicDefinition> definitions);
     Task<Result<void>> choose_partitions(std::vector<SavedTopic> topics);
-    Task<Result<bool>> read_final_catalog();
-    Task<Result<void>> find_stored_start(Job* job);
-    void apply_final_catalog();
+    void make_jobs(std::map<PartitionKey, Job> known);
+    Task<Result<void>> follow_catalog();
+    void adopt_definitions(const transfer::Catalog& catalog);
+    void add_late_partitions(const transfer::Catalog& catalog);
+    Task<Result<void>> find_late_range(Job* job);
+    Task<Result<void>> extend_range(Job* job);
     Task<Result<void>> find_earlier();
     void take_earlier(Manifest earlier, bool is_finished);
     Task<Result<void>> find_ends();
@@ -125,6 +134,7 @@ class Creator {
     Task<Result<void>> attempt_all(Step step);
     Task<Result<void>> save_job(Job* job);
     void leave_out(const std::string& topic, const Error& error);
+    void note_deleted(const std::string& name);
     Result<void> remove_failed();
     void report_compacted();
     Task<Result<void>> choose_base(Job* job);
@@ -144,9 +154,7 @@ class Creator {
     Manifest& manifest_;
     std::vector<Job> jobs_;
     bool has_catalog_ = false;
-    /// The definitions as of the snapshot. Until the records are saved, the manifest has earlier
-    /// ones, whose names identify the topics here.
-    std::optional<transfer::Catalog> final_catalog_;
+    client::Snapshot snapshot_;
     FileSizes sizes_;
     /// The ids of the base backups, whose files this backup reuses.
     std::set<std::string> bases_;
@@ -157,7 +165,7 @@ class Creator {
     port::StopSignal stopping_;
 };
 
-Task<Result<bool>> Creator::take_snapshot() {
+Task<Result<Created>> Creator::run() {
     manifest_.started_at = at_.ports.clock.wall_now();
     manifest_.id = make_id(manifest_.started_at, at_.ports.entropy.next());
     manifest_.scope = scope_of(options_);
@@ -170,18 +178,14 @@ Task<Result<bool>> Creator::take_snapshot() {
     // read next.
     DLOG_CO_TRY(co_await find_earlier());
     DLOG_CO_TRY(co_await find_ends());
-    co_return co_await read_final_catalog();
-}
-
-Task<Result<Created>> Creator::run() {
-    DLOG_CO_TRY(co_await attempt_all(&Creator::find_stored_start));
+    DLOG_CO_TRY(co_await follow_catalog());
+    DLOG_CO_TRY(co_await attempt_all(&Creator::extend_range));
     DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
     DLOG_CO_TRY(co_await attempt_all(&Creator::choose_base));
     DLOG_CO_TRY(co_await announce());
     DLOG_CO_TRY(co_await save_records());
     DLOG_CO_TRY(remove_failed());
     report_compacted();
-    apply_final_catalog();
     DLOG_CO_TRY(co_await finish());
     co_return Created{.manifest = std::move(manifest_),
                       .written_bytes = saving_.written_bytes,
@@ -253,69 +257,123 @@ Task<Result<std::vector<SavedTopic>>> Creator::add_histories(
         if (history != nullptr) {
             topics.push_back(saved_topic_of(*history));
         } else if (has_catalog_) {
-            at_.observer.noted(definition.name + std::string(kWasDeleted));
+            note_deleted(definition.name);
         } else {
             topics.push_back({.definition = std::move(definition)});
         }
     }
     for (const auto* const history : further_topics(*catalog, options_.selection, chosen)) {
-        topics.push_back(saved_topic_of(*history));
+        const std::string& name = topics.emplace_back(saved_topic_of(*history)).definition.name;
+        if (options_.selection.is_all() || transfer::is_address(name)) continue;
+        at_.observer.noted(name + " is saved too, because a restore to an earlier time needs it");
     }
     co_return topics;
 }
 
-Task<Result<bool>> Creator::read_final_catalog() {
-    if (!has_catalog_ || manifest_.snapshot_time == HybridTime{}) co_return true;
-    const transfer::CatalogQuery query{.time = manifest_.snapshot_time, .wants_history = true};
-    DLOG_CO_TRY_ASSIGN(final_catalog_, co_await transfer::read_catalog(
-                                           cluster_, query, cluster_.default_deadline()));
-    // A backup of one node is never a complete state.
-    if (options_.node) co_return true;
-    std::set<TopicId> chosen;
-    for (const SavedTopic& topic : manifest_.topics) chosen.insert(topic.definition.id);
-    bool is_complete = true;
-    for (const auto* const history : further_topics(*final_catalog_, options_.selection, chosen)) {
-        const TopicDefinition& last = history->versions.back();
-        if (!last.is_table() || !last.catalog->is_visible) continue;
-        is_complete = false;
-        manifest_.incomplete.insert(last.name);
-        shortfalls_.push_back(last.name +
-                              " was created while the backup started, and is not saved");
+/// Gives the backup the topics and definitions of its snapshot, which may differ from those that it
+/// has listed. Only its cut keeps a topic's DDL from committing before the snapshot, so the catalog
+/// is read again after each new cut.
+Task<Result<void>> Creator::follow_catalog() {
+    if (!has_catalog_ || snapshot_.time == HybridTime{}) co_return {};
+    const transfer::CatalogQuery query{.time = snapshot_.time, .wants_history = true};
+    for (int i = 0; i < kCatalogReadsMax; ++i) {
+        DLOG_CO_TRY_ASSIGN(
+            const transfer::Catalog catalog,
+            co_await transfer::read_catalog(cluster_, query, cluster_.default_deadline()));
+        std::map<PartitionKey, Job> known;
+        for (Job& job : std::exchange(jobs_, {})) {
+            const PartitionKey key(job.topic->id, job.saved->number);
+            known.emplace(key, std::move(job));
+        }
+        adopt_definitions(catalog);
+        // A backup of one node is never a complete state.
+        if (!options_.node) add_late_partitions(catalog);
+        make_jobs(std::move(known));
+        if (std::ranges::none_of(jobs_, &Job::lacks_range)) co_return {};
+        DLOG_CO_TRY(co_await attempt_all(&Creator::find_late_range));
     }
-    co_return is_complete;
-}
-
-/// Extends the range to the records that TRUNCATE has removed, as far as they are still stored.
-Task<Result<void>> Creator::find_stored_start(Job* job) {
-    const auto* const history = final_catalog_ ? final_catalog_->find(job->topic->id) : nullptr;
-    if (history == nullptr || !job->range.cut) co_return {};
-    const std::int32_t number = job->saved->number;
-    const Offset oldest = history->versions.front().truncated_end(number);
-    if (oldest == history->versions.back().truncated_end(number)) co_return {};
-    DLOG_CO_TRY_ASSIGN(const IndexPage found,
-                       co_await read_index_page(cluster_, job->topic, number, job->range.end));
-    job->range.start = std::min(job->range.start, std::max(oldest, found.stored_start));
+    shortfalls_.emplace_back(
+        "partitions kept being added while the backup started, so it may lack the last of them");
     co_return {};
 }
 
-void Creator::apply_final_catalog() {
-    if (!final_catalog_) return;
-    std::set<std::string> renamed;
+/// Also removes the topics that were deleted, because their names may be in use again.
+void Creator::adopt_definitions(const transfer::Catalog& catalog) {
+    std::set<std::string> former_names;
     for (SavedTopic& topic : std::exchange(manifest_.topics, {})) {
-        const transfer::TopicHistory* const history = final_catalog_->find(topic.definition.id);
-        if (history == nullptr) {
-            at_.observer.noted(topic.definition.name + std::string(kWasDeleted));
+        const std::string& name = topic.definition.name;
+        const transfer::TopicHistory* const history = catalog.find(topic.definition.id);
+        if (history != nullptr) {
+            SavedTopic& adopted = manifest_.topics.emplace_back(saved_topic_of(*history));
+            adopted.partitions = std::move(topic.partitions);
+            if (adopted.definition.name != name) former_names.insert(name);
             continue;
         }
-        SavedTopic& final = manifest_.topics.emplace_back(saved_topic_of(*history));
-        final.partitions = std::move(topic.partitions);
-        // Partitions that were added since the listing are not saved.
-        final.definition.partition_count = topic.definition.partition_count;
-        for (TopicDefinition& version : final.history.versions)
-            version.partition_count = topic.definition.partition_count;
-        if (final.definition.name != topic.definition.name) renamed.insert(topic.definition.name);
+        former_names.insert(name);
+        manifest_.incomplete.erase(name);
+        if (std::ranges::count(options_.selection.topics, name) == 0) {
+            note_deleted(name);
+        } else {
+            manifest_.incomplete.insert(name);
+            shortfalls_.push_back(name + std::string(kWasDeleted));
+        }
     }
-    forget_group_offsets(manifest_, renamed);
+    deleted_.clear();
+    forget_group_offsets(manifest_, former_names);
+}
+
+void Creator::add_late_partitions(const transfer::Catalog& catalog) {
+    std::set<TopicId> chosen;
+    for (const SavedTopic& topic : manifest_.topics) chosen.insert(topic.definition.id);
+    for (const auto* const history : further_topics(catalog, options_.selection, chosen)) {
+        manifest_.topics.push_back(saved_topic_of(*history));
+    }
+    for (SavedTopic& topic : manifest_.topics) add_all_partitions(topic);
+}
+
+/// Makes a job for each partition of the manifest, and keeps the state of the `known` ones.
+void Creator::make_jobs(std::map<PartitionKey, Job> known) {
+    DLOG_ASSERT(jobs_.empty());
+    for (SavedTopic& topic : manifest_.topics) {
+        for (SavedPartition& saved : topic.partitions) {
+            const auto found = known.find({topic.definition.id, saved.number});
+            Job& job = jobs_.emplace_back(found == known.end() ? Job() : std::move(found->second));
+            job.topic = &topic.definition;
+            job.history = &topic.history;
+            job.saved = &saved;
+        }
+    }
+}
+
+Task<Result<void>> Creator::find_late_range(Job* job) {
+    if (!std::exchange(job->lacks_range, false)) co_return {};
+    const std::vector<SavedTopic> alone(1, {*job->topic, {*job->saved}});
+    DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_ranges(cluster_, &alone, snapshot_));
+    job->range = ranges.of[job->topic->name][job->saved->number];
+    job->range.end = std::max(job->range.start, job->range.end);
+    co_return {};
+}
+
+/// Adds the later value of a sequence, and the records that TRUNCATE has removed, as far as they
+/// are still stored.
+Task<Result<void>> Creator::extend_range(Job* job) {
+    Range& range = job->range;
+    if (!range.cut) co_return {};
+    const std::int32_t number = job->saved->number;
+    DLOG_CO_TRY_ASSIGN(range.cut->later_value,
+                       co_await read_later_value(cluster_, job->topic, number, range.end));
+    if (job->history->versions.empty()) co_return {};
+    const Offset oldest = job->history->versions.front().truncated_end(number);
+    if (oldest == job->topic->truncated_end(number)) co_return {};
+    DLOG_CO_TRY_ASSIGN(const IndexPage found,
+                       co_await read_index_page(cluster_, job->topic, number, range.end));
+    range.start = std::min(range.start, std::max(oldest, found.stored_start));
+    co_return {};
+}
+
+/// Dropped tables expire routinely.
+void Creator::note_deleted(const std::string& name) {
+    if (!transfer::is_address(name)) at_.observer.noted(name + std::string(kWasDeleted));
 }
 
 Task<Result<void>> Creator::choose_partitions(std::vector<SavedTopic> topics) {
@@ -325,14 +383,13 @@ Task<Result<void>> Creator::choose_partitions(std::vector<SavedTopic> topics) {
         const TopicDefinition& definition = topic.definition;
         // Only a backup of one node needs the replicas.
         if (has_catalog_ && !options_.node) {
-            for (std::int32_t i = 0; i < definition.partition_count; ++i)
-                topic.partitions.push_back({.number = i});
+            add_all_partitions(topic);
             manifest_.topics.push_back(std::move(topic));
             continue;
         }
         auto found = co_await cluster_.shape_of(definition.address(), cluster_.default_deadline());
         if (!found && found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) {
-            at_.observer.noted(definition.name + std::string(kWasDeleted));
+            note_deleted(definition.name);
             continue;
         }
         DLOG_CO_TRY_ASSIGN(const auto shape, std::move(found));
@@ -346,9 +403,7 @@ Task<Result<void>> Creator::choose_partitions(std::vector<SavedTopic> topics) {
         }
         if (!topic.partitions.empty()) manifest_.topics.push_back(std::move(topic));
     }
-    for (SavedTopic& topic : manifest_.topics) {
-        for (SavedPartition& saved : topic.partitions) jobs_.push_back({&topic.definition, &saved});
-    }
+    make_jobs({});
     if (options_.node && jobs_.empty()) {
         co_return failed("node " + std::to_string(options_.node->value) + " holds no partition",
                          "`dlog cluster status` shows the nodes");
@@ -443,10 +498,12 @@ Task<Result<void>> Creator::find_ranges() {
         if (std::erase_if(topics, is_apart) == 0) co_return unexpected(ranges.error());
         ranges = co_await read_ranges(cluster_, &topics);
     }
-    manifest_.snapshot_time = ranges->snapshot_time;
+    snapshot_ = ranges->snapshot;
+    manifest_.snapshot_time = snapshot_.time;
     manifest_.has_whole_transactions = ranges->has_whole_transactions && failing.empty();
     std::vector<Job*> apart;
     for (Job& job : jobs_) {
+        job.lacks_range = false;
         if (ranges->of.contains(job.topic->name)) {
             job.range = ranges->of[job.topic->name][job.saved->number];
         } else {
@@ -527,12 +584,15 @@ Result<void> Creator::remove_failed() {
         shortfalls_.push_back(client::partition_text(name, job.saved->number) +
                               " is not saved: " + job.error->text +
                               (job.error->hint.empty() ? "" : "; " + job.error->hint));
+        if (!transfer::is_address(name)) continue;
+        shortfalls_.back() += "; this is the dropped table " + job.history->versions.back().name +
+                              ", which `dlog topic delete " + name + "` removes";
     }
     for (SavedTopic& topic : manifest_.topics) {
         const std::string& name = topic.definition.name;
         if (!lost.contains(name)) continue;
         if (deleted_.contains(name)) {
-            at_.observer.noted(name + std::string(kWasDeleted));
+            note_deleted(name);
             topic.partitions.clear();
         }
         std::erase_if(topic.partitions,
@@ -743,11 +803,8 @@ Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOpt
     // With any other client id, the broker would return the values of encrypted topics as
     // plaintext.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
-    for (int attempt = 1;; ++attempt) {
-        Creator creator(at, cluster, options);
-        DLOG_CO_TRY_ASSIGN(const bool is_complete, co_await creator.take_snapshot());
-        if (is_complete || attempt == kListingAttemptsMax) co_return co_await creator.run();
-    }
+    Creator creator(at, cluster, std::move(options));
+    co_return co_await creator.run();
 }
 
 }  // namespace dlog::backup

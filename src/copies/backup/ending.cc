@@ -20,12 +20,15 @@ constexpr std::int64_t kLateCommitMsMax = 4000;
 
 }  // namespace
 
-void Ending::append_marker(const record::EndMarker& marker, Timestamp time) {
-    Buffer batch = record::build_end_marker(marker, time);
+void Ending::append(Buffer batch) {
     record::set_base_offset(batch.mutable_view(), end);
     last = BatchMark::of(*record::read_batch_header(batch.view()));
     tail.push_back(std::move(batch));
     ++end;
+}
+
+void Ending::append_marker(const record::EndMarker& marker, Timestamp time) {
+    append(record::build_end_marker(marker, time));
 }
 
 Ending whole_ending(const SavedPartition& saved) {

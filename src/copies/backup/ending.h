@@ -19,8 +19,8 @@ namespace dlog::backup {
 struct Ending {
     /// The saved batches before this offset are restored unchanged.
     Offset whole_end;
-    /// Appended after `whole_end`: the prefix of a batch that spans the cutoff, and a marker for
-    /// each transaction that is open there.
+    /// Appended after `whole_end`: the prefix of a batch that spans the cutoff, a marker for each
+    /// transaction that is open there, and the value of a sequence (sequences.h).
     std::vector<Buffer> tail = {};
     Offset end;
     /// The last restored batch, if there is one.
@@ -33,6 +33,8 @@ struct Ending {
     /// Set if the first batch after a cut was written by its time, but stamped much later.
     std::optional<Timestamp> late_commit = {};
 
+    /// Appends a batch of one record to `tail`.
+    void append(Buffer batch);
     void append_marker(const record::EndMarker& marker, Timestamp time);
 };
 

@@ -5,8 +5,10 @@
 #include <map>
 #include <utility>
 
+#include "backup/incremental.h"
 #include "base/assert.h"
 #include "base/hybrid_conversions.h"
+#include "schema/constraints.h"
 #include "transfer/referenced_topics.h"
 
 namespace dlog::backup {
@@ -16,12 +18,23 @@ using transfer::TopicHistory;
 
 namespace {
 
+/// As for the conflict tables that SQL creates.
+constexpr const char* kConflictHistoryMs = "604800000";
+
 /// Returns the oldest version if all are later than `time`.
 const TopicDefinition& version_at(const TopicHistory& history, HybridTime time) {
     DLOG_ASSERT(!history.versions.empty());
     const auto later = std::ranges::find_if(
         history.versions, [time](const TopicDefinition& one) { return one.catalog->time > time; });
     return later == history.versions.begin() ? *later : *std::prev(later);
+}
+
+bool needs_conflict_table(const TopicDefinition& table) {
+    const auto constraints =
+        schema::parse_constraints(transfer::setting_of(table, schema::kConstraintsSetting));
+    return constraints && std::ranges::any_of(*constraints, [](const schema::Constraint& one) {
+               return one.is_unique || one.kind == schema::ConstraintKind::kForeignKey;
+           });
 }
 
 }  // namespace
@@ -82,6 +95,7 @@ std::vector<std::string> select_versions(Manifest& manifest, std::optional<Times
     std::vector<std::string> inexact;
     std::set<std::string> names;
     std::set<std::string> changed;
+    std::set<std::string> incomplete;
     // A topic that is known to have had a name at that time has precedence.
     std::vector<SavedTopic> uncertain;
     std::vector<SavedTopic> topics;
@@ -97,8 +111,9 @@ std::vector<std::string> select_versions(Manifest& manifest, std::optional<Times
                 manifest.topics.push_back(std::move(topic));
             continue;
         }
-        const TopicDefinition& version = version_at(topic.history, last);
         const bool is_later = topic.history.created_at > last;
+        const TopicDefinition& version =
+            version_at(topic.history, is_later ? kHybridTimeMax : last);
         const bool is_expired = !is_later && version.catalog->time > last;
         const bool was_visible = version.catalog->is_visible && (keeps_later || !is_later);
         const bool stays = was_visible && names.insert(version.name).second;
@@ -108,11 +123,44 @@ std::vector<std::string> select_versions(Manifest& manifest, std::optional<Times
             manifest.invisible_ids.insert(version.id);
             continue;
         }
+        if (manifest.incomplete.contains(topic.definition.name)) incomplete.insert(version.name);
         topic.definition = version;
         manifest.topics.push_back(std::move(topic));
     }
     forget_group_offsets(manifest, changed);
+    // A dropped table that the backup could not read matters only at an earlier time.
+    std::erase_if(manifest.incomplete, [&](const std::string& name) {
+        return changed.contains(name) || (!time && transfer::is_address(name));
+    });
+    manifest.incomplete.merge(incomplete);
     return inexact;
+}
+
+void add_conflict_tables(Manifest& manifest) {
+    std::set<std::string> names = manifest.unselected;
+    names.insert(manifest.incomplete.begin(), manifest.incomplete.end());
+    for (const SavedTopic& topic : manifest.topics) names.insert(topic.definition.name);
+    std::vector<SavedTopic> added;
+    for (const SavedTopic& topic : manifest.topics) {
+        const TopicDefinition& table = topic.definition;
+        const std::string name = table.name + std::string(schema::kConflictTableEnding);
+        if (!table.catalog || names.contains(name) || !needs_conflict_table(table)) continue;
+        const TopicDefinition definition{
+            .name = name,
+            .id = {},
+            .partition_count = 1,
+            .replication_factor = table.replication_factor,
+            .settings = {{"cleanup.policy", "compact"},
+                         {"message.timestamp.type", "LogAppendTime"},
+                         {"min.compaction.lag.ms", kConflictHistoryMs},
+                         {"model", "table"},
+                         {"schema", "entry VARCHAR PRIMARY KEY"}},
+            .catalog = transfer::CatalogFields{.first_name = name, .owner = table.catalog->owner}};
+        SavedPartition empty = nothing_saved(0, Offset{0}, manifest.started_at);
+        empty.cut = Cut{.time = manifest.snapshot_time, .end = Offset{0}};
+        added.push_back({.definition = definition, .partitions = {empty}});
+    }
+    std::ranges::move(added, std::back_inserter(manifest.topics));
 }
 
 }  // namespace dlog::backup

@@ -27,10 +27,14 @@ namespace dlog::backup {
 void forget_group_offsets(Manifest& manifest, const std::set<std::string>& topics);
 
 /// Gives the topics their definitions as of `time`, or as of the snapshot, and removes those that
-/// were not visible then. With `keeps_later`, a topic that was created later stays if its name is
-/// free. Returns the names of the topics whose definition of that time had expired; they get their
-/// oldest one.
+/// were not visible then. With `keeps_later`, a topic that was created later stays as it is at the
+/// snapshot, if its name is free. Returns the names of the topics whose definition of that time had
+/// expired; they get their oldest one.
 std::vector<std::string> select_versions(Manifest& manifest, std::optional<Timestamp> time,
                                          bool keeps_later);
+
+/// Adds an empty conflict table for each table that lacks its own. DROP deletes it at once, because
+/// its rows matter only to open transactions.
+void add_conflict_tables(Manifest& manifest);
 
 }  // namespace dlog::backup

@@ -59,6 +59,38 @@ TEST_CASE("a restore selects the names of its time, from a manifest that has bee
     CHECK(names_at(std::nullopt) == TopicNames{"bills2", "other3"});
 }
 
+TEST_CASE("a restore by record time takes later topics as they are at the snapshot") {
+    Manifest manifest;
+    for (const auto& topic : migrated_catalog().topics)
+        manifest.topics.push_back(saved_topic_of(topic));
+    select_versions(manifest, Timestamp{4}, true);
+    REQUIRE(manifest.topics.size() == 2);
+    CHECK(manifest.find("bills")->definition.id == TopicId{1, 2});
+}
+
+TEST_CASE("the incomplete topics of a backup get their names of the restored time") {
+    const auto incomplete_at = [](std::optional<Timestamp> time) {
+        Manifest manifest;
+        manifest.topics.push_back(saved_topic_of(migrated_catalog().topics[1]));
+        manifest.incomplete = {"bills", transfer::address_of(TopicId{1, 1})};
+        select_versions(manifest, time, false);
+        return TopicNames(manifest.incomplete.begin(), manifest.incomplete.end());
+    };
+    CHECK(incomplete_at(std::nullopt) == TopicNames{"bills"});
+    CHECK(incomplete_at(Timestamp{29}) == TopicNames{transfer::address_of(TopicId{1, 1}), "next"});
+}
+
+TEST_CASE("a table whose conflict table was deleted by DROP is restored with an empty one") {
+    Manifest manifest;
+    for (const auto& topic : migrated_catalog().topics)
+        manifest.topics.push_back(saved_topic_of(topic));
+    select_versions(manifest, Timestamp{29}, false);
+    manifest.topics.at(0).definition.settings["constraints"] = "one UNIQUE (id)";
+    for (int i = 0; i < 2; ++i) add_conflict_tables(manifest);
+    CHECK(manifest.topics.size() == 4);
+    CHECK(manifest.find("bills__constraints") != nullptr);
+}
+
 TEST_CASE("a backup of one name also saves the topics that had this name") {
     const transfer::Catalog catalog = migrated_catalog();
     CHECK(further_topics(catalog, {.topics = {"bills"}}, {TopicId{1, 2}}) ==

@@ -58,9 +58,11 @@ std::string cut_json(const std::optional<Cut>& cut) {
                             {"marker", number(one.marker_offset)},
                             {"time", number(one.commit_time)}});
     };
-    return json_object({{"first_open", number(cut->first_open)},
-                        {"excluded", json_array(cut->excluded, excluded_json)},
-                        {"committed", json_array(cut->committed, committed_json)}});
+    return json_object(
+        {{"first_open", number(cut->first_open)},
+         {"excluded", json_array(cut->excluded, excluded_json)},
+         {"committed", json_array(cut->committed, committed_json)},
+         {"later_value", cut->later_value ? std::to_string(*cut->later_value) : "null"}});
 }
 
 std::string segment_json(const Segment& segment) {

@@ -68,6 +68,8 @@ struct Cut {
     std::vector<storage::TransactionStart> excluded = {};
     /// In a backup's own cut: the commit timestamps of the other transactions that are open.
     std::vector<storage::CommitTransaction> committed = {};
+    /// In a backup's own cut of a sequence: its furthest value beyond the cut (sequences.h).
+    std::optional<std::int64_t> later_value = {};
     bool operator==(const Cut&) const = default;
 };
 

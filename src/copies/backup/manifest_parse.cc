@@ -176,6 +176,8 @@ Cut Reader::cut(const json& value, Offset end) {
                                   .marker_offset = offset(one, "marker", end),
                                   .commit_time = hybrid_time(one, "time")});
     }
+    if (has_value(value, "later_value"))
+        read.later_value = number(value, "later_value", INT64_MIN, INT64_MAX);
     return read;
 }
 

@@ -7,6 +7,7 @@
 #include "backup/background.h"
 #include "backup/record_time.h"
 #include "backup/saved_index.h"
+#include "backup/sequences.h"
 #include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "base/time_text.h"
@@ -72,6 +73,8 @@ class EndingSearch {
         DLOG_CO_TRY(co_await find_later_refreshes());
         DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
                                       [this](std::size_t i) { return find_ending(i); }));
+        DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
+                                      [this](std::size_t i) { return advance_sequence(i); }));
         co_return std::move(endings_);
     }
 
@@ -183,6 +186,18 @@ class EndingSearch {
         DLOG_CO_TRY(co_await scan_segments(at_, &saved, &builder));
         endings_[i] = builder.finish();
         endings_[i].is_by_record_time = history == History::kUnknown;
+        co_return {};
+    }
+
+    Task<Result<void>> advance_sequence(std::size_t i) {
+        const auto& [topic, saved] = partitions_[i];
+        const auto later_value = saved->cut ? saved->cut->later_value : std::nullopt;
+        if (endings_[i].whole_end == saved->end && !later_value) co_return {};
+        auto scan = SequenceScan::of(topic->definition, endings_[i].whole_end);
+        if (!scan) co_return {};
+        DLOG_CO_TRY(co_await scan_segments(at_, saved, &*scan));
+        if (later_value) scan->add_later(*later_value);
+        scan->advance(endings_[i], saved->caught_up_at);
         co_return {};
     }
 

@@ -106,6 +106,7 @@ class Restorer {
     Result<void> plan_topics();
     [[nodiscard]] Plan plan_of(const SavedTopic& saved, std::string name) const;
     Task<Result<void>> look_at_cluster();
+    Task<Result<void>> separate_from_renamed();
     Task<Result<void>> look_at(Plan* plan);
     void find_missing_dependencies(const std::vector<std::string>& present);
     Result<void> reject_existing(Plan& plan, const std::string& why);
@@ -175,11 +176,10 @@ Task<Result<Restored>> Restorer::run() {
 
 Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
     Plan plan{.saved = &saved, .copy = {.definition = saved.definition}};
-    // A copy under another name may coexist with its original, and so is a new log.
-    if (plan.copy.definition.catalog && name != saved.definition.name) {
-        plan.copy.definition.catalog->first_name = name;
-    }
     plan.copy.definition.name = std::move(name);
+    // A copy under another name may coexist with its original, and so is a new log.
+    if (plan.copy.definition.name != saved.definition.name)
+        transfer::forget_origin(plan.copy.definition);
     for (const auto& [key, value] : options_.settings) {
         plan.copy.definition.settings[key] = value;
         plan.copy.definition.inherited.erase(key);
@@ -246,6 +246,7 @@ Result<void> Restorer::plan_topics() {
 Task<Result<void>> Restorer::look_at_cluster() {
     DLOG_CO_TRY_ASSIGN(const auto present,
                        co_await transfer::list_topics(cluster_, cluster_.default_deadline()));
+    DLOG_CO_TRY(co_await separate_from_renamed());
     for (Plan& plan : plans_) {
         const TopicDefinition& wanted = plan.copy.definition;
         if (std::ranges::binary_search(present, wanted.name)) DLOG_CO_TRY(co_await look_at(&plan));
@@ -263,6 +264,19 @@ Task<Result<void>> Restorer::look_at_cluster() {
         at_.observer.noted(lack + "; the others stay empty");
     }
     find_missing_dependencies(present);
+    co_return {};
+}
+
+/// A copy is a new log if its original still exists under another name. Otherwise both would sign
+/// checkpoints as the same log, and contradict each other.
+Task<Result<void>> Restorer::separate_from_renamed() {
+    DLOG_CO_TRY_ASSIGN(const auto present,
+                       co_await cluster_.all_topics(cluster_.default_deadline()));
+    std::set<TopicId> ids;
+    for (const client::TopicInfoPtr& topic : present) ids.insert(topic->id);
+    for (Plan& plan : plans_) {
+        if (ids.contains(plan.copy.definition.id)) transfer::forget_origin(plan.copy.definition);
+    }
     co_return {};
 }
 

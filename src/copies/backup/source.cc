@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/sequences.h"
 #include "backup/written_ranges.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
-#include "client/snapshot.h"
 #include "port/clock.h"
 #include "protocol/messages/read_commit_index.h"
 #include "transfer/describe_configs.h"
@@ -17,6 +17,8 @@ using port::Task;
 using protocol::ErrorCode;
 
 namespace {
+
+constexpr std::int32_t kSequenceFetchBytes = 1 << 20;
 
 Range range_at(HybridTime time, const client::RangeResponse& response) {
     // Retention may have deleted the records of the cut since the snapshot.
@@ -95,7 +97,8 @@ Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, clien
 
 }  // namespace
 
-Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<SavedTopic>* topics) {
+Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<SavedTopic>* topics,
+                                 std::optional<client::Snapshot> snapshot) {
     if (topics->empty()) co_return Ranges{};
     // Without timestamps, the cuts would end at the last stable offsets. So test for them first.
     client::TopicSizes sizes;
@@ -105,20 +108,43 @@ Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<Sav
         for (const SavedTopic& topic : *topics) {
             sizes[topic.definition.address()] = topic.partitions.back().number + 1;
         }
-        DLOG_CO_TRY_ASSIGN(cuts, co_await client::list_cuts(cluster, sizes, std::nullopt,
-                                                            cluster.default_deadline()));
+        DLOG_CO_TRY_ASSIGN(
+            cuts, co_await client::list_cuts(cluster, sizes, snapshot, cluster.default_deadline()));
     }
     if (cuts.snapshot.time == HybridTime{}) co_return co_await read_written_ranges(cluster, topics);
-    Ranges ranges{.snapshot_time = cuts.snapshot.time};
+    Ranges ranges{.snapshot = cuts.snapshot};
     for (const SavedTopic& topic : *topics) {
         const auto& partitions = cuts.ranges.at(topic.definition.address());
         for (std::size_t i = 0; i < partitions.size(); ++i) {
             ranges.of[topic.definition.name][static_cast<std::int32_t>(i)] =
-                range_at(ranges.snapshot_time, partitions[i]);
+                range_at(cuts.snapshot.time, partitions[i]);
         }
     }
     DLOG_CO_TRY(co_await replace_mirror_ranges(cluster, topics, &ranges));
     co_return ranges;
+}
+
+Task<Result<std::optional<std::int64_t>>> read_later_value(client::Cluster& cluster,
+                                                           const transfer::TopicDefinition* topic,
+                                                           std::int32_t partition, Offset from) {
+    auto scan = SequenceScan::of(*topic, from);
+    if (!scan) co_return std::nullopt;
+    const std::string address = topic->address();
+    DLOG_CO_TRY_ASSIGN(const Range range, co_await read_range(cluster, address, partition));
+    for (from = std::max(from, range.start); from < range.end;) {
+        client::Fetcher fetcher(cluster, fetcher_config(kSequenceFetchBytes, address));
+        fetcher.assign(address, partition, from);
+        const auto fetched = co_await fetch_next(cluster, fetcher, address, topic->id);
+        co_await fetcher.close();
+        if (!fetched) co_return unexpected(fetched.error());
+        if (fetched->error) co_return unexpected(*fetched->error);
+        for (const ByteView batch : fetched->batches) {
+            const auto taken = scan->take(batch);
+            if (!taken) co_return failed(std::string(record::error_text(taken.error())));
+        }
+        from = fetched->next_offset;
+    }
+    co_return scan->furthest();
 }
 
 Task<Result<IndexPage>> read_index_page(client::Cluster& cluster,

@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
+#include "client/snapshot.h"
 #include "port/task.h"
 
 namespace dlog::backup {
@@ -27,14 +28,21 @@ struct Range {
 struct Ranges {
     /// Keyed by topic, then by partition number.
     std::map<std::string, std::map<std::int32_t, Range>> of;
-    HybridTime snapshot_time = {};
+    client::Snapshot snapshot = {};
     bool has_whole_transactions = true;
 };
 
-/// Returns the cut of each partition at a new snapshot. If the cluster has no snapshots, the ranges
-/// end at the high watermarks. `topics` must be in dependency order.
+/// Returns the cut of each partition at `snapshot`, or at a new one. If the cluster has no
+/// snapshots, the ranges end at the high watermarks. `topics` must be in dependency order.
 [[nodiscard]] port::Task<Result<Ranges>> read_ranges(client::Cluster& cluster,
-                                                     const std::vector<SavedTopic>* topics);
+                                                     const std::vector<SavedTopic>* topics,
+                                                     std::optional<client::Snapshot> snapshot = {});
+
+/// Returns the furthest value that a sequence has had from offset `from` on (sequences.h). Returns
+/// nullopt if there is none, or if the topic is not a sequence.
+[[nodiscard]] port::Task<Result<std::optional<std::int64_t>>> read_later_value(
+    client::Cluster& cluster, const transfer::TopicDefinition* topic, std::int32_t partition,
+    Offset from);
 
 struct IndexPage {
     storage::CommitPage page;

@@ -112,6 +112,11 @@ Offset TopicDefinition::truncated_end(std::int32_t partition) const {
                                                             : Offset{0};
 }
 
+void forget_origin(TopicDefinition& topic) {
+    topic.settings.erase(std::string(metadata::kMirrorOriginSetting));
+    if (topic.catalog) topic.catalog->first_name = topic.name;
+}
+
 void complete_authors(Settings& settings) {
     if (std::string authors = metadata::authors_of_copy(settings); !authors.empty())
         settings[std::string(schema::kAuthorsSetting)] = std::move(authors);

@@ -124,6 +124,9 @@ struct CopyOptions {
                                                         TopicDefinition definition,
                                                         Instant deadline);
 
+/// Makes the topic's copy a log of its own, for a cluster that may also have the original.
+void forget_origin(TopicDefinition& topic);
+
 struct CreatedCopy {
     bool is_new = false;
     /// A `promote` has started but not finished. Nothing was changed, and the copy accepts no

@@ -17,6 +17,7 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/vectors.h"
+#include "schema/sequence_record.h"
 #include "session/conflict_retries.h"
 #include "tables/catalog.h"
 #include "tables/scan_plan.h"
@@ -32,8 +33,6 @@ using duckdb::ClientContext;
 using duckdb::LogicalType;
 using schema::Sequence;
 
-/// Marks a reservation record. Any other record sets the value and invalidates all reserved ranges.
-constexpr std::string_view kReservedHeader = "dlog-reserved";
 /// Each reservation takes 1/16 as many values as were allocated since the sequence was last idle,
 /// up to 4,096. A rarely used sequence therefore has no gaps, and a busy one writes few records.
 constexpr std::int64_t kRangeShare = 16;
@@ -44,8 +43,7 @@ constexpr std::int64_t kPauseMs = 1000;
 constexpr std::size_t kSequencesMax = 10'000;
 
 std::string sequence_json(SequenceValue value) {
-    return R"({"last_value":)" + std::to_string(value.last) + R"(,"log_cnt":0,"is_called":)" +
-           (value.is_called ? "true" : "false") + R"(,"id":1})";
+    return schema::sequence_row_json(value.last, value.is_called);
 }
 
 SequenceValue parse_sequence_value(std::string_view json, const contract::Topic& topic) {
@@ -105,11 +103,11 @@ struct Reservation {
         std::int64_t reservations = 0;
         while (const contract::RecordsPtr records = value_or_raise(cursor.next())) {
             for (const contract::Record& each : records->all()) {
-                if (each.key != ddl::kSequenceKey) continue;
+                if (each.key != schema::kSequenceKey) continue;
                 offset = each.offset;
                 record = each.value;
-                reservations +=
-                    std::ranges::count(each.headers, kReservedHeader, &contract::Header::name);
+                reservations += std::ranges::count(each.headers, schema::kSequenceReservedHeader,
+                                                   &contract::Header::name);
             }
         }
         return reservations;
@@ -124,10 +122,10 @@ struct Reservation {
     /// Returns false on a write conflict.
     bool write(contract::Log& log, const TopicPtr& topic, SequenceValue next, bool is_reservation) {
         contract::NewRecord made{.topic = topic,
-                                 .key = std::string(ddl::kSequenceKey),
+                                 .key = std::string(schema::kSequenceKey),
                                  .value = sequence_json(next),
                                  .expected = offset};
-        if (is_reservation) made.headers.emplace_back(kReservedHeader, "");
+        if (is_reservation) made.headers.emplace_back(schema::kSequenceReservedHeader, "");
         const auto writer = log.write();
         auto written = writer->add({std::move(made)});
         if (written) written = writer->commit();
@@ -170,7 +168,7 @@ struct SessionSequences : duckdb::ClientContextState {
 /// Returns the transaction's own change if it has created or restarted the sequence, else null.
 const RowChange* own_change(ClientContext& context, const TopicPtr& topic) {
     const RowChange* const change =
-        LogTransaction::of(context).changes(topic).find(std::string(ddl::kSequenceKey));
+        LogTransaction::of(context).changes(topic).find(std::string(schema::kSequenceKey));
     return change != nullptr && change->value ? change : nullptr;
 }
 
@@ -413,7 +411,7 @@ void set_sequence_value(ClientContext& context, const TopicPtr& sequence, Sequen
     // The transaction's own nextval calls may have written records after its snapshot.
     if (own_change(context, sequence) == nullptr && !transaction.is_staged(*sequence))
         seen.catch_up(*SessionState::of(context)->log, sequence);
-    transaction.changes(sequence).add({{.key = std::string(ddl::kSequenceKey),
+    transaction.changes(sequence).add({{.key = std::string(schema::kSequenceKey),
                                         .expected = seen.offset,
                                         .value = sequence_json(value)}});
 }

@@ -9,9 +9,6 @@
 
 namespace dlog::ddl {
 
-/// The key of a sequence's row.
-inline constexpr std::string_view kSequenceKey = "1";
-
 /// A run of consecutive sequence values.
 struct SequenceRange {
     std::int64_t next = 0;
@@ -40,8 +37,10 @@ struct SequenceRange {
 [[nodiscard]] Done rename_sequence(Database& database, const contract::TopicPtr& topic,
                                    const std::string& name);
 
-/// Makes the table's defaults and identity columns use the sequence `to` instead of `from`.
-void redirect_sequence(Table& table, const std::string& from, const std::string& to);
+/// Removes the defaults that use the sequence, or fails without CASCADE. It ignores the tables
+/// in `skipped`, which the caller drops or alters.
+[[nodiscard]] Done detach_sequence(Database& database, const contract::TopicPtr& topic,
+                                   bool cascades, const std::vector<std::string>& skipped = {});
 
 /// The sequences that a column of the table owns; without `column`, those of all its columns.
 [[nodiscard]] Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,

@@ -97,6 +97,10 @@ Task<BackupResult> list_one(Destination at, std::string id) {
         {"topic", "partition", "start", "end", "size", "newest record"}};
     std::vector<std::string> values;
     for (const backup::SavedTopic& topic : manifest.topics) {
+        const bool is_dropped =
+            transfer::is_address(topic.definition.name) && !topic.history.versions.empty();
+        const std::string& name =
+            (is_dropped ? topic.history.versions.back() : topic.definition).name;
         for (const backup::SavedPartition& saved : topic.partitions) {
             std::uint64_t size_bytes = 0;
             Timestamp newest = kNoTimestamp;
@@ -106,10 +110,11 @@ Task<BackupResult> list_one(Destination at, std::string id) {
             const std::string start = std::to_string(saved.start.value);
             const std::string end = std::to_string(saved.end.value);
             const bool has_time = newest != kNoTimestamp;
-            rows.push_back({topic.definition.name, number, start, end, size_text(size_bytes),
-                            has_time ? utc_text(newest) : "-"});
+            rows.push_back({is_dropped ? name + " (dropped)" : name, number, start, end,
+                            size_text(size_bytes), has_time ? utc_text(newest) : "-"});
             values.push_back(
                 json_object({{"topic", json_string(topic.definition.name)},
+                             {"dropped_name", is_dropped ? json_string(name) : "null"},
                              {"partition", number},
                              {"start", start},
                              {"end", end},
