@@ -12,6 +12,7 @@
 #include "node/disk_reserve.h"
 #include "node/metric_sums.h"
 #include "partition/hybrid_clock.h"
+#include "partition/partition.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
 
@@ -130,6 +131,16 @@ void CatalogSweeper::measure(node::MetricSums& sums) const {
     const bool counts = core_.id() == node::kControllerCore && core_.view != nullptr;
     sums.gauge("dlog_catalog_pending_changes", "DDL commits that are prepared and not finished.",
                counts ? core_.view->state().pending_changes().size() : 0);
+    std::uint64_t dropped_bytes = 0;
+    for (const auto& partition : core_.shard.partitions()) {
+        const node::TopicView* const topic =
+            core_.view == nullptr ? nullptr : core_.view->find(partition->key().topic_id);
+        if (topic != nullptr &&
+            topic->topic->catalog.current.visibility == metadata::Visibility::kDropped)
+            dropped_bytes += static_cast<std::uint64_t>(partition->status().size_bytes);
+    }
+    sums.gauge("dlog_catalog_dropped_bytes", "Size of this node's replicas of dropped tables.",
+               dropped_bytes);
     sums.counter("dlog_catalog_swept_topics_total",
                  "Dropped and abandoned topics that this node deleted as the controller.",
                  deleted_topics_);

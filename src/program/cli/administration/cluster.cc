@@ -18,8 +18,10 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/admin/admin.h"
+#include "client/admin/dropped_topics.h"
 #include "client/admin/overview.h"
 #include "client/partition_text.h"
+#include "metadata/catalog/hidden_names.h"
 #include "metadata/features.h"
 #include "metadata/loss_report.h"
 #include "metadata/state.h"
@@ -74,6 +76,24 @@ Task<client::Result<MetadataResponse>> ask_metadata(Session& session) {
     DLOG_CO_TRY_ASSIGN(auto answer,
                        co_await session.cluster.call_any(std::move(request), session.deadline()));
     co_return std::move(answer.message);
+}
+
+/// Adds the dropped tables, which no listing has, but whose replicas move like any others.
+Task<client::Result<MetadataResponse>> read_all_replicas(Session& session) {
+    DLOG_CO_TRY_ASSIGN(MetadataResponse metadata, co_await ask_metadata(session));
+    const auto dropped = co_await client::list_dropped_topics(session.cluster, session.deadline());
+    if (!dropped && dropped.error().is_retriable()) co_return std::unexpected(dropped.error());
+    // A node of an earlier version rejects the request, and has no dropped tables.
+    if (!dropped || dropped->empty()) co_return metadata;
+    protocol::MetadataRequest request;
+    request.allow_auto_topic_creation = false;
+    request.topics.emplace();
+    for (const client::DroppedTopic& topic : *dropped)
+        request.topics->emplace_back().name = topic.reserved_name;
+    DLOG_CO_TRY_ASSIGN(const auto response,
+                       co_await session.cluster.call_any(std::move(request), session.deadline()));
+    metadata.topics.insert(metadata.topics.end(), response->topics.begin(), response->topics.end());
+    co_return metadata;
 }
 
 std::size_t count_up(const Nodes& nodes, std::int32_t except) {
@@ -316,14 +336,17 @@ std::string fault_of_draining(const MetadataResponse& metadata, const Nodes& nod
             return "node " + std::to_string(node) +
                    " cannot be drained: " + topic.name.value_or("") + " has " +
                    std::to_string(replicas.size()) + " replicas, and only " +
-                   std::to_string(others) + " other nodes are up; add one first";
+                   std::to_string(others) + " other nodes are up; add one first" +
+                   (metadata::is_hidden_name(topic.name.value_or(""))
+                        ? ", or delete this dropped table with `dlog topic delete`"
+                        : "");
         }
     }
     return {};
 }
 
 Task<int> drain(Session& session, std::int32_t node, bool waits) {
-    const auto before = co_await ask_metadata(session);
+    const auto before = co_await read_all_replicas(session);
     if (!before) co_return tell(before.error());
     const auto nodes = co_await describe_nodes(session);
     if (!nodes) co_return tell(nodes.error());
@@ -333,7 +356,7 @@ Task<int> drain(Session& session, std::int32_t node, bool waits) {
     if (!set) co_return tell(set.error());
     std::size_t told = SIZE_MAX;
     while (waits) {
-        const auto metadata = co_await ask_metadata(session);
+        const auto metadata = co_await read_all_replicas(session);
         if (!metadata) co_return tell(metadata.error());
         if (tell_replicas(*metadata, node, told) == 0) break;
         co_await port::sleep_for(session.ports.clock, kLookAgain);
@@ -358,7 +381,7 @@ Task<int> remove_node(Session& session, std::int32_t node) {
     if (response.error_code != ErrorCode::kNone) {
         std::string text = response.error_message.value_or("the node was not removed");
         // Replicas without a leader cannot move, so draining would never end.
-        const auto metadata = co_await ask_metadata(session);
+        const auto metadata = co_await read_all_replicas(session);
         if (metadata && overview_of(*metadata, {}).without_leader > 0) {
             text +=
                 "\n  some partitions have no leader; if the node is lost, run `dlog cluster "
