@@ -81,6 +81,24 @@ void apply_start_offsets(std::span<const contract::TopicPtr> topics, contract::T
     }
 }
 
+/// Like `Log::first_at`, but reads the records from the start offset of this definition on.
+contract::Result<std::int64_t> scan_for_time(contract::Log& log, contract::Topic definition,
+                                             std::int32_t partition, std::int64_t timestamp_ms) {
+    definition.version = contract::kAnyVersion;
+    const auto topic = std::make_shared<const contract::Topic>(std::move(definition));
+    DLOG_TRY_ASSIGN(contract::OffsetRange range, log.range_of(topic, partition));
+    range.first = std::min(topic->start_offsets.at(static_cast<std::size_t>(partition)), range.end);
+    range.record_count.reset();
+    const auto cursor = log.read({.topic = topic, .partition = partition, .range = range});
+    for (;;) {
+        DLOG_TRY_ASSIGN(const contract::RecordsPtr records, cursor->next());
+        if (!records) return range.end;
+        for (const contract::Record& record : records->all()) {
+            if (record.timestamp_ms >= timestamp_ms) return record.offset;
+        }
+    }
+}
+
 contract::Result<void> ask_drop(NodeLink& link, std::int64_t session, const contract::Topic& topic,
                                 bool is_check) {
     ipc::DropTopic question;
@@ -285,8 +303,16 @@ contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::
     question.topic_id = topic->id;
     question.timestamp_ms = timestamp_ms;
     DLOG_TRY_ASSIGN(auto told, ask<ipc::OffsetList>(link_, session_, question));
-    told.message.offsets.resize(static_cast<std::size_t>(topic->partition_count));
-    return std::move(told.message.offsets);
+    std::vector<std::int64_t> offsets = std::move(told.message.offsets);
+    offsets.resize(static_cast<std::size_t>(topic->partition_count));
+    // The leader also searches truncated records, because a reader's definition may precede a
+    // TRUNCATE. If it has found one that this definition hides too, the search continues here.
+    for (std::size_t i = 0; i < std::min(offsets.size(), topic->start_offsets.size()); ++i) {
+        if (offsets[i] >= topic->start_offsets[i]) continue;
+        DLOG_TRY_ASSIGN(offsets[i],
+                        scan_for_time(*this, *topic, static_cast<std::int32_t>(i), timestamp_ms));
+    }
+    return offsets;
 }
 
 std::unique_ptr<contract::Cursor> RemoteLog::read(contract::Scan scan) {

@@ -85,7 +85,8 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
     answer.error_code = check_known_epoch(part->asked->current_leader_epoch, epoch);
     if (answer.error_code != ErrorCode::kNone) co_return;
     const partition::Isolation isolation = isolation_of(request->isolation_level);
-    const Offset start = node::visible_start(*owner, *partition);
+    const Offset start =
+        node::fetch_start(*owner, *partition, fetch_isolation_of(request->isolation_level));
     partition::Result<partition::TimestampOffset> found;
     switch (timestamp) {
         case kLatest:
