@@ -170,8 +170,10 @@ def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
 
 def test_a_definition_that_a_tenant_writes_again_has_no_privilege_until_it_is_adopted(users):
     with users.connect("root") as root, users.connect("eve") as eve:
-        root.execute("CREATE SEQUENCE eve_numbers; CREATE TABLE eve_new (n INT DEFAULT nextval('eve_numbers'), m INT PRIMARY KEY)")
-        eventually(lambda: not error_of(eve, "ALTER TABLE eve_new DROP CONSTRAINT eve_new_pkey"), "its topic is recreated")
+        root.execute("CREATE SEQUENCE eve_numbers")
+        root.execute("CREATE TABLE eve_new (n INT DEFAULT nextval('eve_numbers'), m INT PRIMARY KEY)")
+        drop_key = "ALTER TABLE eve_new DROP CONSTRAINT eve_new_pkey"
+        eventually(lambda: not error_of(eve, drop_key), "its topic is recreated")
         insert = "INSERT INTO eve_new (m) VALUES (1)"
         with pytest.raises(psycopg.errors.InsufficientPrivilege, match="is unknown") as denied:
             eve.execute(insert)
@@ -196,3 +198,15 @@ def test_a_restore_does_not_omit_authors_that_are_too_many_to_record(users, tmp_
     assert dlog(users.node, "topic", "delete", "eve_wide").returncode == 0
     restore = dlog(users.node, "backup", "restore", str(tmp_path), "eve_wide")
     assert restore.returncode == 1 and "sql.authors would exceed" in restore.stderr
+
+
+def test_a_tenant_cannot_give_a_table_away_or_rename_rows_into_a_name_without_write(users):
+    users.rule("add", "eve", "--operation", "create", "--topic", "ann_inbox")
+    with users.connect("eve") as eve:
+        eve.execute("CREATE TABLE eve_gift (n INT); INSERT INTO eve_gift VALUES (1)")
+        assert "must be member of role" in error_of(eve, "ALTER TABLE eve_gift OWNER TO ann")
+        assert "permission denied" in error_of(eve, "ALTER TABLE eve_gift RENAME TO ann_inbox")
+        eve.execute("ALTER TABLE eve_gift OWNER TO eve; ALTER TABLE eve_gift RENAME TO eve_kept")
+        eve.execute("DROP TABLE eve_kept")
+        eve.execute("UNDROP TABLE eve_kept; TRUNCATE eve_kept")
+        assert eve.execute("FROM eve_kept").fetchall() == []

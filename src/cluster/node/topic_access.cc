@@ -4,14 +4,19 @@
 #include <functional>
 #include <utility>
 
-#include "access/caller_text.h"
-#include "metadata/authors.h"
 #include "metadata/catalog/hidden_names.h"
 
 namespace dlog::node {
 
 using access::Operation;
 using access::ResourceType;
+
+bool acts_as(const metadata::State& state, const access::Caller& caller,
+             std::string_view principal) {
+    const auto parsed = access::parse_principal(principal);
+    if (!parsed || parsed->type != access::kRoleType) return parsed == caller.principal;
+    return std::ranges::count(state.rules().roles_of(caller), parsed->name) > 0;
+}
 
 bool may_use_topic(const metadata::State& state, const access::Policy& policy,
                    const access::Caller& caller, Operation operation, std::string_view name) {
@@ -26,8 +31,7 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
                   access::kClusterName)) {
         return true;
     }
-    return !definition.owner.empty() &&
-           definition.owner == metadata::Author{.user = access::caller_text(caller)}.principal() &&
+    return acts_as(state, caller, definition.owner) &&
            rules.may(policy, caller, operation, ResourceType::kTopic, definition.name);
 }
 

@@ -10,6 +10,10 @@
 
 namespace dlog::node {
 
+/// True if `principal` is the caller, or one of its roles.
+[[nodiscard]] bool acts_as(const metadata::State& state, const access::Caller& caller,
+                           std::string_view principal);
+
 /// Like `Rules::may`, except for a reserved name (metadata/catalog/hidden_names.h), to which ACLs
 /// do not apply. A hidden topic is open to cluster administrators (Alter on the cluster), and to
 /// its owner as far as the ACLs on its last name allow. Those ACLs alone are not enough, because

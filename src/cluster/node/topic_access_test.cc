@@ -36,6 +36,8 @@ TEST_CASE("only its owner and administrators reach a dropped topic") {
     CHECK_FALSE(may("User:ann", Operation::kDelete));
     CHECK_FALSE(may("User:bob", Operation::kRead));
     CHECK(may("User:root", Operation::kDelete));
+    CHECK_FALSE(acts_as(state, caller("User:ann"), ""));
+    CHECK_FALSE(acts_as(state, caller("User:ann"), "Role:ann"));
     CHECK(list_dropped_topics(state, {}, caller("User:ann")).size() == 1);
     CHECK(list_dropped_topics(state, {}, caller("User:bob")).empty());
 }

@@ -16,6 +16,7 @@
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_session.h"
 #include "supervisor/privileges.h"
+#include "supervisor/requests/topic_identity.h"
 #include "supervisor/shared_services.h"
 
 namespace dlog::supervisor {
@@ -148,7 +149,8 @@ bool EngineLane::receive_question(FromEngine frame) {
         return records_.give_back(free->slot);
     }
     if (const auto* const read = std::get_if<ipc::ReadNext>(&frame.message)) {
-        note_secret(read->topic);
+        // A read goes by id, whatever name the engine has sent.
+        note_secret(present_name(core_, read->topic, read->topic_id).value_or(read->topic));
     }
     if (is_keeper) return keeper_.ask(std::move(frame));
     if (const auto found = sessions_.find(number); found != sessions_.end()) {

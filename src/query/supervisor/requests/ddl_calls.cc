@@ -2,14 +2,18 @@
 
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "client/admin/admin.h"
 #include "contract/log.h"
 #include "control/catalog_calls.h"
 #include "grants/roles.h"
+#include "node/topic_access.h"
 #include "node/topic_authors.h"
+#include "schema/live.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
@@ -62,6 +66,39 @@ contract::Result<void> check_start_offsets(const node::TopicView& topic, std::si
     }
     if (count == topic.topic->partitions.size()) return {};
     return std::unexpected(contract::outdated_definition(name));
+}
+
+/// A start offset never decreases, so one beyond the log's end would hide future records, even
+/// after the user has lost all privileges.
+port::Task<contract::Result<void>> check_log_ends(NodeLog* log,
+                                                  const metadata::TopicChange* change) {
+    const metadata::TopicPtr topic = log->core().view->state().topic(change->id);
+    std::vector<std::int32_t> raised;
+    for (std::int32_t i = 0; topic != nullptr && i < std::ssize(change->start_offsets); ++i) {
+        const Offset start = change->start_offsets[static_cast<std::size_t>(i)];
+        if (start > topic->catalog.current.start_offset(i)) raised.push_back(i);
+    }
+    if (raised.empty()) co_return {};
+    InternalClient& client = log->client();
+    const port::Gate::Hold hold = client.users().enter();
+    const EndAtInterrupt watch(client);
+    // The name may have belonged to another topic when the client last used it.
+    client.cluster().forget_topic(topic->name);
+    const auto ends =
+        co_await client::list_offsets(client.cluster(), topic->name, std::move(raised),
+                                      client::kLatestOffset, client.cluster().default_deadline());
+    if (!is_there(log->core(), topic->name, id_text(topic->id))) {
+        co_return std::unexpected(contract::outdated_definition(topic->catalog.current.name));
+    }
+    if (!ends) co_return std::unexpected(client.error_of(ends.error()));
+    for (const client::ListedOffset& end : *ends) {
+        if (change->start_offsets.at(static_cast<std::size_t>(end.partition)) <= end.offset)
+            continue;
+        co_return contract::fail(sqlstate::kSerializationFailure,
+                                 "\"" + topic->catalog.current.name +
+                                     "\" does not have all the records that are to be deleted");
+    }
+    co_return {};
 }
 
 }  // namespace
@@ -140,6 +177,12 @@ port::Task<contract::Result<DdlCalls::Plan>> DdlCalls::plan(const ipc::WriteReco
     Plan plan;
     plan.change.author = node::author_of(log_.core(), log_.privileges().caller());
     for (const Change& change : request->changes) {
+        // The table does not exist before its COMMIT, but its owner must.
+        if (request->is_check && change.name.empty() && change.owner) {
+            DLOG_CO_TRY(grants::principal_named(AccessCalls(log_, access_).present_access(),
+                                                *change.owner));
+            continue;
+        }
         const contract::Result<void> added = add_change(change, plan);
         if (added) continue;
         if (added.error().sqlstate == sqlstate::kInsufficientPrivilege) {
@@ -147,7 +190,11 @@ port::Task<contract::Result<DdlCalls::Plan>> DdlCalls::plan(const ipc::WriteReco
         }
         co_return std::unexpected(added.error());
     }
-    if (!request->is_check) DLOG_CO_TRY(co_await admit(plan.deleted_partitions));
+    if (request->is_check) co_return plan;
+    for (const metadata::TopicChange& change : plan.change.topics) {
+        DLOG_CO_TRY(co_await check_log_ends(&log_, &change));
+    }
+    DLOG_CO_TRY(co_await admit(plan.deleted_partitions));
     co_return plan;
 }
 
@@ -176,6 +223,12 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
         return {};
     }
     next.name = change.new_name.value_or("");
+    // It would keep running with its owner's privileges, under ACLs that its owner did not choose.
+    if (!next.name.empty() && next.name != current.name && !is_uncommitted(*topic) &&
+        topic->topic->configs.contains(schema::kLiveQuerySetting)) {
+        return contract::fail(sqlstate::kFeatureNotSupported,
+                              "a materialized view or continuous query cannot be renamed");
+    }
     if (change.owner) {
         DLOG_TRY_ASSIGN(next.owner, authorize_owner(*topic, *change.owner));
     }
@@ -199,15 +252,16 @@ contract::Result<void> DdlCalls::authorize(const Change& change, const node::Top
     const std::string new_name = change.new_name.value_or("").empty() ? name : *change.new_name;
     const bool is_removal = static_cast<Removal>(change.removal) != Removal::kNone;
     if (topic.is_internal) return std::unexpected(not_allowed("change", name));
+    const bool is_renamed = !is_removal && new_name != name;
     if (is_uncommitted(topic)) {
         // CREATE could have chosen any of the settings.
         if (!created_.contains(topic.topic->id))
             return std::unexpected(not_allowed("change", name));
         if (is_removal) return {};
         actions[kCreateAction].insert(new_name);
-        return log_.check_create(new_name);
+        DLOG_TRY(log_.check_create(new_name));
+        return is_renamed ? log_.check_write(new_name) : contract::Result<void>();
     }
-    const bool is_renamed = new_name != name;
     if (is_removal || (is_renamed && !topic.is_hidden())) {
         actions[kDeleteAction].insert(name);
         DLOG_TRY(is_removal ? log_.check_drop(change.name) : log_.check_delete(change.name));
@@ -219,6 +273,7 @@ contract::Result<void> DdlCalls::authorize(const Change& change, const node::Top
         DLOG_TRY(log_.check_create(new_name));
         DLOG_TRY(log_.check(is_renamed ? Operation::kRead : Operation::kDescribe,
                             is_renamed ? "read" : "restore", change.name));
+        if (is_renamed) DLOG_TRY(log_.check_write(new_name));
     }
     const bool is_truncated = !change.start_offsets.empty();
     if (is_truncated) {
@@ -234,13 +289,20 @@ contract::Result<std::string> DdlCalls::authorize_owner(const node::TopicView& t
                                                         const std::string& role) const {
     const grants::Access access = AccessCalls(log_, access_).present_access();
     const metadata::Definition& current = topic.topic->catalog.current;
-    const bool is_owner = current.owner.empty() || current.owner == access.caller.principal.text();
-    if (!is_owner && !(grants::is_administrator(access, access.caller) &&
-                       log_.privileges().may_at_cluster(Operation::kAlter))) {
+    contract::Result<std::string> next = grants::principal_named(access, role);
+    if (grants::is_administrator(access, access.caller) &&
+        log_.privileges().may_at_cluster(Operation::kAlter)) {
+        return next;
+    }
+    const metadata::State& state = log_.core().view->state();
+    if (!current.owner.empty() && !node::acts_as(state, access.caller, current.owner)) {
         return contract::fail(sqlstate::kInsufficientPrivilege,
                               "must be owner of table " + current.name);
     }
-    return grants::principal_named(access, role);
+    // A gift of tables would displace the recipient's dropped ones (metadata/catalog/sweep.h).
+    if (!next || node::acts_as(state, access.caller, *next)) return next;
+    return contract::fail(sqlstate::kInsufficientPrivilege,
+                          "must be member of role \"" + role + "\"");
 }
 
 port::Task<contract::Result<void>> DdlCalls::admit(std::size_t partitions) {

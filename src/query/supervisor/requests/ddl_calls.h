@@ -16,9 +16,9 @@
 namespace dlog::supervisor {
 
 /// A change needs the privileges of the equivalent Kafka requests, and is audited under their
-/// names. A rename is a deletion and a creation. It also needs Read on the old name, because the
-/// records come under the ACLs of the new one. Belongs to its core. Call `co_await close()` before
-/// destroying it.
+/// names. A rename is a deletion and a creation. It also needs Read on the old name and Write on
+/// the new one, because it moves records between their ACLs. Belongs to its core. Call `co_await
+/// close()` before destroying it.
 class DdlCalls {
   public:
     /// The topics that each equivalent request names.

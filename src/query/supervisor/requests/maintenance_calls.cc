@@ -10,6 +10,7 @@
 #include "metadata/topic_name.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
 #include "supervisor/shared_services.h"
 
 namespace dlog::supervisor {
@@ -67,8 +68,10 @@ std::optional<contract::Error> MaintenanceCalls::rejection_of(const ipc::ToNode&
     const auto* const read = std::get_if<ipc::ReadNext>(&message);
     if (read == nullptr) return std::nullopt;
     // On a node without ACLs, the owner shares its engine with users who may not read the audit
-    // log.
-    if (metadata::is_for_super_users(read->topic)) return not_allowed("read", read->topic);
+    // log. A read goes by id, whatever name the engine has sent.
+    const std::string topic =
+        present_name(lane_.core(), read->topic, read->topic_id).value_or(read->topic);
+    if (metadata::is_for_super_users(topic)) return not_allowed("read", topic);
     last_cursor_ = std::max(last_cursor_, read->cursor);
     if (read->cursor > last_lost_cursor_) return std::nullopt;
     // Reject the read, because reopening a cursor of the previous user would restart it and return

@@ -541,6 +541,11 @@ port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
 port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) {
     const std::string action = "delete records of";
     DLOG_CO_TRY(check(Operation::kDelete, action, wanted.name));
+    // DeleteRecords does not reach a table that the transaction restores, so COMMIT checks the
+    // rest.
+    if (metadata::is_hidden_name(wanted.name) && wanted.ends == std::vector<std::int64_t>{0}) {
+        co_return {};
+    }
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     for (std::size_t i = 0; i < wanted.ends.size(); ++i) {
