@@ -56,6 +56,23 @@ def test_a_later_statement_on_another_node_sees_the_change(cluster):
         assert other.execute("SELECT id FROM seen_5").fetchall() == [(1,)]
 
 
+def test_a_transaction_truncates_the_table_that_it_restores(cluster):
+    with connect(cluster.nodes[1]) as sql:
+        sql.execute("CREATE TABLE refilled AS SELECT 1 AS n")
+        sql.execute("DROP TABLE refilled")
+        sql.execute("UNDROP TABLE refilled; TRUNCATE refilled; INSERT INTO refilled VALUES (2)")
+        assert sql.execute("SELECT n FROM refilled").fetchall() == [(2,)]
+
+
+def test_an_unknown_owner_is_a_notice_also_for_a_new_table(cluster):
+    with connect(cluster.nodes[1]) as sql:
+        notices = []
+        sql.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        sql.execute("CREATE TABLE dumped (id SERIAL PRIMARY KEY); ALTER TABLE dumped OWNER TO postgres")
+        sql.execute("ALTER TABLE dumped OWNER TO dlog")
+        assert notices == [f'OWNER TO is ignored: role "{role}" does not exist' for role in ("postgres", "dlog")]
+
+
 def migrate_until_killed(node: Node, table: str, numbers: itertools.count, acknowledged: list[int]) -> None:
     with connect(node) as sql:
         while not sql.closed:

@@ -30,6 +30,7 @@
 #include "tables/table_expressions.h"
 #include "tables/written_rows.h"
 #include "translate/dependencies.h"
+#include "types/notice_receiver.h"
 
 namespace dlog::duck {
 namespace {
@@ -254,10 +255,15 @@ class SessionDatabase : public ddl::Database {
             partitions += static_cast<std::size_t>(topic->partition_count);
         has_reported_drop_ = dropped.size() > schema::kDroppedTopicsMax ||
                              partitions > schema::kDroppedPartitionsMax;
-        if (has_reported_drop_ && value_or_raise(has_catalog()))
-            notice("this transaction drops more than " + std::to_string(schema::kDroppedTopicsMax) +
-                   " topics or " + std::to_string(schema::kDroppedPartitionsMax) +
-                   " partitions: UNDROP can restore them only until the next DROP in the cluster");
+        // Unlike `notice`, this also reaches the clients of the native protocol.
+        contract::Client* const client = NoticeReceiver::of(context_).client;
+        if (!has_reported_drop_ || client == nullptr || !value_or_raise(has_catalog())) return;
+        client->notice(
+            {.sqlstate = sqlstate::kWarning,
+             .message = "this transaction drops more than " +
+                        std::to_string(schema::kDroppedTopicsMax) + " topics or " +
+                        std::to_string(schema::kDroppedPartitionsMax) + " partitions",
+             .hint = "UNDROP can restore them only until the next DROP in the cluster."});
     }
 
     void expect_not_builtin(const std::string& name) {

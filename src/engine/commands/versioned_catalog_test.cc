@@ -34,7 +34,7 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: concurrent ALTER statements both su
     CHECK(ann("SELECT * FROM t WHERE id = 1") == "1|10|NULL|7\n");
 }
 
-TEST_CASE_FIXTURE(CatalogSessions, "catalog: a DROP beyond the limits of UNDROP gives a notice") {
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: a DROP beyond the limits of UNDROP gives a warning") {
     log->add_topic({.name = "wide", .partition_count = 1000});
     NoticeCollector client;
     ann.session().set_client(&client);

@@ -382,6 +382,8 @@ duckdb::unique_ptr<DataChunk> EntityStatement::run(ClientContext& context,
     auto& transaction = LogTransaction::of(context, from->ParentCatalog());
     // The indexes lack the transaction's own writes. Time travel does not see them anyway.
     if (at ? !time : !transaction.changes(from->topic()).all().empty()) return nullptr;
+    // The name may have belonged to another table at that time.
+    if (time && transaction.find_at(table, *time) != from->topic()) return nullptr;
     DataChunk found;
     found.Initialize(duckdb::Allocator::DefaultAllocator(), column_types);
     const std::string parameter = parameters.empty() ? "" : duckdb::StringValue::Get(parameters[0]);

@@ -142,18 +142,12 @@ bool TransactionBlock::is_read_only_by_default() const {
 }
 
 bool TransactionBlock::is_serializable() const {
-    // Also check the setting, because set_config() can change the isolation level without a SET
-    // statement.
-    return (is_open_ && isolation_ == contract::kSerializable) ||
-           shown_isolation() == contract::kSerializable;
+    return (is_open_ ? isolation_ : shown_isolation()) == contract::kSerializable;
 }
 
 bool TransactionBlock::is_read_committed() const {
-    const auto has_lasting_snapshot = [](std::string_view level) {
-        return level == contract::kRepeatableRead || level == contract::kSerializable;
-    };
-    return is_open_ && !has_lasting_snapshot(isolation_) &&
-           !has_lasting_snapshot(shown_isolation());
+    return is_open_ && isolation_ != contract::kRepeatableRead &&
+           isolation_ != contract::kSerializable;
 }
 
 void TransactionBlock::expect_writable(const std::string& command) const {
@@ -346,8 +340,10 @@ void TransactionBlock::run_statement(const std::function<void()>& body) {
             if (session_.interrupt_count() != interrupts) throw duckdb::InterruptException();
             if (can_restart) transaction.renew_snapshot();
             expire_definitions();
+            transaction.expect_no_erasure();
             try {
                 body();
+                transaction.check_feature_level();
                 state.locks.acquire(transaction);
                 break;
             } catch (const std::exception& thrown) {

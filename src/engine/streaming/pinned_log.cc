@@ -197,6 +197,25 @@ Result<TopicPtr> PinnedLog::find(std::string_view name) {
     return topic;
 }
 
+Result<TopicPtr> PinnedLog::find_at(std::string_view name, std::int64_t time_ns) {
+    DLOG_TRY_ASSIGN(TopicPtr now, find(name));
+    if (!now || parts_.contains(name)) return now;
+    DLOG_TRY_ASSIGN(const TopicPtr then, log_->find_at(name, time_ns));
+    if (!then) return nullptr;
+    const auto has_same_type = [&](const contract::Field& field) {
+        const contract::Field* const was = then->find_member(field.member());
+        return was == nullptr || was->type == field.type;
+    };
+    if (now->id == then->id && now->is_keyed() == then->is_keyed() && now->view == then->view &&
+        now->start_offsets == then->start_offsets &&
+        std::ranges::all_of(now->fields, has_same_type))
+        return now;
+    return contract::fail(sqlstate::kFeatureNotSupported,
+                          "a live query cannot read \"" + now->name +
+                              "\" as it was before it was replaced, truncated or rewritten",
+                          "Use a later time in AT, or an ordinary query.");
+}
+
 Result<std::vector<PinnedLog::Ranges>> PinnedLog::ranges(std::span<const TopicPtr> topics) {
     std::vector<Ranges> all;
     for (const TopicPtr& topic : topics) {

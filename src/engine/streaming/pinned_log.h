@@ -54,6 +54,9 @@ class PinnedLog final : public contract::Log {
 
     contract::Result<std::vector<contract::TopicPtr>> topics() override;
     contract::Result<contract::TopicPtr> find(std::string_view name) override;
+    /// A plan has one definition of each topic, so this fails if that would misread earlier rows.
+    contract::Result<contract::TopicPtr> find_at(std::string_view name,
+                                                 std::int64_t time_ns) override;
     contract::Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
     contract::Result<bool> is_granted(std::string_view user, contract::Privilege privilege,
                                       std::string_view topic) override {

@@ -11,6 +11,7 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
+#include "syscatalog/node_calls.h"
 #include "syscatalog/session_catalog.h"
 #include "types/type_names.h"
 
@@ -63,6 +64,8 @@ struct ObjectCast : duckdb::BoundCastData {
 std::vector<pgcatalog::Role> roles_for(const ObjectCast& cast) {
     if (cast.kind != ObjectKind::kRole) return {};
     std::vector<pgcatalog::Role> roles{{pgcatalog::kOwnerOid, std::string(pgcatalog::kOwner)}};
+    for (contract::Role& role : listed_roles(cast.context))
+        roles.push_back({role.oid, std::move(role.name)});
     return roles;
 }
 

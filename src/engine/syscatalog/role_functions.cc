@@ -228,30 +228,20 @@ Value has_role(ClientContext& context, NodeArguments all) {
                           !std::ranges::all_of(privileges, &ListedPrivilege::is_to_pass_on));
 }
 
-/// Adds the owners of the visible tables, which may be deleted users, or users that the session
-/// may not list. pg_dump fails if a table's owner is not a role.
-std::vector<Role> with_owners(ClientContext& context, std::vector<Role> roles) {
-    for (const contract::TopicPtr& topic : value_or_raise(SessionState::of(context)->log->topics()))
-        if (!topic->owner.empty() && std::ranges::count(roles, topic->owner, &Role::name) == 0)
-            roles.push_back({.name = topic->owner, .oid = contract::role_oid(topic->owner)});
-    return roles;
-}
-
 Value name_of_role(ClientContext& context, NodeArguments arguments) {
     if (arguments[0].GetValue<std::int64_t>() == contract::kOwnerOid)
         return valid_text_value(contract::kOwnerName);
     const std::optional<Role> role = find_role(context, arguments[0]);
     if (role) return valid_text_value(role->name);
-    for (const Role& owner : with_owners(context, {}))
+    for (const Role& owner : listed_roles(context))
         if (owner.oid == arguments[0].GetValue<std::int64_t>()) return valid_text_value(owner.name);
     return valid_text_value("unknown (OID=" + arguments[0].ToString() + ")");
 }
 
 NodeRows role_rows(duckdb::ClientContext& context) {
-    contract::Node& node = node_of(context);
     const Value no = Value::BOOLEAN(false);
     NodeRows rows;
-    for (const Role& role : with_owners(context, value_or_raise(node.roles()))) {
+    for (const Role& role : listed_roles(context)) {
         const Value is_super = Value::BOOLEAN(role.is_super);
         rows.push_back({valid_text_value(role.name), is_super, Value::BOOLEAN(true), is_super, no,
                         Value::BOOLEAN(role.can_login), no, Value::INTEGER(-1), "********", Value(),
@@ -329,6 +319,16 @@ std::vector<duckdb::vector<LogicalType>> forms_with(std::size_t object_count) {
 }
 
 }  // namespace
+
+/// Includes the owners of the visible tables, which may be deleted users, or users that the session
+/// may not list. pg_dump fails if a table's owner is not a role.
+std::vector<Role> listed_roles(ClientContext& context) {
+    std::vector<Role> roles = *PrivilegeCache::of(context)->roles(context);
+    for (const contract::TopicPtr& topic : value_or_raise(SessionState::of(context)->log->topics()))
+        if (!topic->owner.empty() && std::ranges::count(roles, topic->owner, &Role::name) == 0)
+            roles.push_back({.name = topic->owner, .oid = contract::role_oid(topic->owner)});
+    return roles;
+}
 
 void add_role_functions(duckdb::DatabaseInstance& database) {
     add_role_tables(database);

@@ -18,6 +18,11 @@ constexpr std::size_t kKeysMax = 10'000;
 /// The header in which the log keeps `NewRecord::expected`.
 constexpr std::string_view kExpectHeader = "dlog-expect";
 
+/// Sequences are not transactional, and the rows of an earlier definition cannot change.
+bool is_validated(const contract::Topic& topic) {
+    return topic.sequence.empty() && !contract::is_past(topic);
+}
+
 [[noreturn]] void raise_changed_row(const contract::Topic& topic) {
     raise({.sqlstate = sqlstate::kSerializationFailure,
            .message = "could not serialize access due to concurrent update",
@@ -84,14 +89,13 @@ ReadValidation::Use& ReadValidation::use_of(const TopicPtr& topic) {
 }
 
 void ReadValidation::note_read(const TopicPtr& topic) {
-    // Sequences are not transactional.
-    if (!topic->sequence.empty()) return;
+    if (!is_validated(*topic)) return;
     const std::lock_guard lock(mutex_);
     use_of(topic).is_read = true;
 }
 
 void ReadValidation::note_key_read(const TopicPtr& topic, const std::string& key) {
-    if (!topic->sequence.empty()) return;
+    if (!is_validated(*topic)) return;
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
     if (!use.is_read) use.keys.insert(key);
@@ -152,6 +156,14 @@ std::vector<contract::TopicEnds> ReadValidation::locked_tables() const {
     std::vector<contract::TopicEnds> tables;
     for (const auto& [id, use] : topics_)
         if (use.table_lock) tables.push_back({.topic = use.topic, .ends = use.locked_ends});
+    return tables;
+}
+
+std::vector<TopicPtr> ReadValidation::rewritten_tables() const {
+    const auto is_shared = [](const auto& lock) { return lock.second.is_shared(); };
+    std::vector<TopicPtr> tables;
+    for (const auto& [id, use] : topics_)
+        if (!std::ranges::all_of(use.row_locks, is_shared)) tables.push_back(use.topic);
     return tables;
 }
 
@@ -232,13 +244,13 @@ void ReadValidation::check_shared_rows(contract::StagedLog& log, contract::Log& 
 }
 
 void ReadValidation::check_reader(contract::StagedLog& log, contract::Log& present,
-                                  bool is_serializable) const {
+                                  bool checks_reads) const {
     for (const bool is_shared : {false, true}) check_locked_rows(log, present, is_shared);
     std::int64_t partition_count = 0;
     for (const auto& [id, use] : topics_) partition_count += use.topic->partition_count;
     contract::CommitRequest request{.unchanged_since = locked_tables()};
     std::vector<TopicPtr> read;
-    if (is_serializable) read = read_topics([](const auto&, const auto&) { return std::nullopt; });
+    if (checks_reads) read = read_topics([](const auto&, const auto&) { return std::nullopt; });
     // A snapshot follows the order of commits, which can differ from the serial order if a commit
     // was between its validation and its decision. Such a commit is a Kafka transaction, so a
     // reader of one partition tolerates other writes. It is either still open, or visible by now.

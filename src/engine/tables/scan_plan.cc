@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "tables/transaction.h"
 
@@ -238,6 +239,17 @@ void check_retained(contract::Log& log, const contract::TopicPtr& topic,
         "and retention.bytes control how long history is kept.");
 }
 
+/// Throws if compaction may have removed `past` rows, as it does after ADD PRIMARY KEY.
+void check_not_compacted(const contract::Topic& topic,
+                         const std::vector<contract::OffsetRange>& ranges,
+                         const std::vector<contract::OffsetRange>& past) {
+    for (std::size_t i = 0; i < past.size(); ++i)
+        if (past[i].first < std::min(past[i].end, ranges.at(i).compacted_end))
+            raise(sqlstate::kSnapshotTooOld,
+                  "compaction has removed rows that \"" + topic.name + "\" had at that time",
+                  "Use a time after the table's last change of definition.");
+}
+
 }  // namespace
 
 bool ScanData::Equals(const duckdb::FunctionData& other) const {
@@ -296,6 +308,7 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
     std::vector<contract::OffsetRange> past;
     if (data.at) past = transaction.ranges_at(topic, *data.at);
     if (data.at && !data.at->is_offset) check_retained(transaction.log(), topic, present, past);
+    if (contract::is_past(*topic)) check_not_compacted(*topic, present, past);
 
     std::vector<Piece> partitions;
     const auto& ranges = data.at ? past : present;

@@ -34,6 +34,13 @@ bool lists_topic(const std::vector<TopicPtr>& topics, const contract::Topic& top
     return std::ranges::any_of(topics, [&](const TopicPtr& one) { return one->id == topic.id; });
 }
 
+/// `Topic::secrecy` ends with the number of erasures on this node, unless that has no keyring yet.
+/// The rest of it also changes when a keyring is created or merged.
+std::string_view erasure_count(const contract::Topic& topic) {
+    const std::size_t dash = topic.secrecy.rfind('-');
+    return dash == std::string::npos ? "0" : std::string_view(topic.secrecy).substr(dash + 1);
+}
+
 bool reads_alike(const contract::Topic& one, const contract::Topic& other) {
     const auto parts = [](const contract::Topic& topic) {
         return std::tie(topic.id, topic.name, topic.fields, topic.model, topic.view,
@@ -68,14 +75,14 @@ struct LogTransaction::State {
           snapshot(shared_log),
           log(session->log, contract::StagedLog::kHeldBytesMax,
               [this](std::span<const TopicPtr> topics) {
-                  return restart_if_stale(snapshot.cut(topics, snapshot_kind()));
+                  return restart_if_stale(snapshot.cut(topics, snapshot_kind(topics)));
               }) {}
 
     bool is_read_committed() const {
         return session->block != nullptr && session->block->is_read_committed();
     }
 
-    contract::SnapshotKind snapshot_kind() const {
+    contract::SnapshotKind snapshot_kind(std::span<const TopicPtr> topics) const {
         using enum contract::SnapshotKind;
         const auto client = owner.context.lock();
         if (client && !client->transaction.IsAutoCommit() && !owner.can_renew_snapshot())
@@ -83,7 +90,12 @@ struct LogTransaction::State {
         if (reads_latest) return kLatest;
         if (session->statement.needs_timestamp) return kLasting;
         // A statement that is only being prepared cannot be restarted, and returns no rows.
-        return session->statement.is_running ? kStatement : kLatest;
+        if (!session->statement.is_running) return kLatest;
+        // The shared page orders the commits of different partitions by their replication instead.
+        const bool has_order = topics.size() > 1 || topics.front()->partition_count > 1;
+        const bool is_serializable =
+            has_order && session->block != nullptr && session->block->is_serializable();
+        return is_serializable && shared_log.has_catalog().value_or(true) ? kLasting : kStatement;
     }
 
     template <class T>
@@ -106,8 +118,8 @@ struct LogTransaction::State {
     std::vector<TopicPtr> unread;
     std::atomic<bool> reads_latest = false;
     bool has_pinned = false;
-    /// The results of `cut_by_commit_time`, keyed by topic id and microseconds.
-    std::map<std::pair<std::string, std::int64_t>,
+    /// The results of `cut_by_commit_time`, keyed by topic id, `defined_ns` and microseconds.
+    std::map<std::tuple<std::string, std::int64_t, std::int64_t>,
              std::optional<std::vector<contract::OffsetRange>>>
         past_cuts;
     /// The results of `Log::find_at`, keyed by name and microseconds.
@@ -181,10 +193,12 @@ TopicPtr LogTransaction::find(const std::string& name) {
 TopicPtr LogTransaction::find_at(const std::string& name, const PointInTime& at) {
     TopicPtr now = find(name);
     if (!state_ || at.is_offset || travels_by_record_time(*context.lock())) return now;
+    const std::int64_t time_ns = state_->snapshot.limit(commit_time_of(at));
+    if (now && 0 < now->defined_ns && now->defined_ns <= time_ns && staged().committed(now) == now)
+        return now;
     const std::lock_guard lock(state_->mutex);
     auto known = state_->past_topics.find({name, at.value});
     if (known == state_->past_topics.end()) {
-        const std::int64_t time_ns = state_->snapshot.limit(commit_time_of(at));
         TopicPtr then = value_or_raise(state_->shared_log.find_at(name, time_ns));
         if (then) {
             auto past = std::make_shared<contract::Topic>(*then);
@@ -234,18 +248,18 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
     const auto client = context.lock();
     if (!at.is_offset && !is_staged(*topic) && !travels_by_record_time(*client)) {
         const std::lock_guard lock(state_->mutex);
-        auto past = state_->past_cuts.find({topic->id, at.value});
+        const bool existed =
+            contract::is_past(*topic) || !state_->unnamed.contains({topic->id, at.value});
+        const std::tuple key(topic->id, topic->defined_ns, at.value);
+        auto past = state_->past_cuts.find(key);
         if (past == state_->past_cuts.end()) {
             value_or_raise(state_->restart_if_stale(state_->snapshot.fix()));
-            auto found =
-                cut_by_commit_time(*client, state_->shared_log, state_->snapshot, topic, at);
-            past =
-                state_->past_cuts.emplace(std::pair(topic->id, at.value), std::move(found)).first;
+            auto found = cut_by_commit_time(*client, state_->shared_log, state_->snapshot, topic,
+                                            at, existed);
+            past = state_->past_cuts.emplace(key, std::move(found)).first;
         }
         // A table is empty before its creation. One that had rows has been renamed since.
-        if (past->second && !contract::is_past(*topic) &&
-            state_->unnamed.contains({topic->id, at.value}) &&
-            contract::sum_of_ends(*past->second) > 0)
+        if (past->second && !existed && contract::sum_of_ends(*past->second) > 0)
             raise(sqlstate::kUndefinedTable,
                   "table \"" + topic->name + "\" did not exist under this name at that time",
                   "Use the name that it had then.");
@@ -255,6 +269,11 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
     if (!at.is_offset) ends = first_at(topic, milliseconds_before(at.value) + 1);
     for (std::size_t i = 0; i < cuts.size(); ++i) {
         contract::OffsetRange& cut = cuts[i];
+        // An earlier definition still shows the records that a later TRUNCATE has removed.
+        if (contract::is_past(*topic) && first_at(topic, 0).at(i) < cut.first) {
+            cut.first = first_at(topic, 0).at(i);
+            cut.record_count.reset();
+        }
         const std::int64_t end =
             at.is_offset ? at.offset_in(*topic, static_cast<std::int32_t>(i)) : ends.at(i);
         cut = cut.part(cut.first, std::max(cut.first, std::min(end, cut.end)));
@@ -266,6 +285,23 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
 
 void LogTransaction::fix_snapshot() {
     value_or_raise(state_->snapshot.fix());
+}
+
+void LogTransaction::expect_no_erasure() {
+    std::vector<TopicPtr> topics = staged().kept_topics();
+    for (const auto& [name, past] : state_->past_topics)
+        if (past) topics.push_back(past);
+    for (const TopicPtr& topic : topics) {
+        if (topic->secrecy.empty()) continue;
+        const TopicPtr now = value_or_raise(state_->shared_log.find(topic->address()));
+        if (now && now->id == topic->id && erasure_count(*now) == erasure_count(*topic)) continue;
+        // Time travel also reads dropped tables, which `find` does not return.
+        if (!now && contract::is_past(*topic)) continue;
+        raise(sqlstate::kSerializationFailure,
+              "could not serialize access: the encrypted table \"" + topic->name +
+                  "\" was renamed or dropped, or dlog forget has erased some of its values",
+              "Run the transaction again.");
+    }
 }
 
 bool LogTransaction::has_read() const {
@@ -296,6 +332,13 @@ void LogTransaction::read_latest() {
 
 const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr& topic) {
     const std::vector<contract::OffsetRange>& found = snapshot(topic);
+    // Once a table has a primary key, compaction removes its earlier records, which have no key.
+    if (!topic->is_keyed() && !contract::is_past(*topic) && !is_staged(*topic) &&
+        session().block != nullptr && session().block->is_open() && !state_->is_read_committed()) {
+        const TopicPtr now = value_or_raise(state_->shared_log.find(topic->address()));
+        if (now && now->id == topic->id && now->is_keyed())
+            raise(contract::outdated_definition(topic->name));
+    }
     state_->checks.note_read(topic);
     return found;
 }
@@ -358,7 +401,8 @@ void LogTransaction::change_rows(const TopicPtr& topic, std::vector<RowChange> r
     // No other transaction can write a misplaced record's key in that partition.
     for (const RowChange& row : rows)
         if (!row.misplaced && all.find(row.key) == nullptr)
-            locks().request_row(topic, {}, row.key, {row.expected, is_insert});
+            locks().request_row(topic, {locking::kNoKeyExclusive}, row.key,
+                                {row.expected, is_insert});
     all.add(std::move(rows));
 }
 
@@ -384,6 +428,17 @@ void LogTransaction::release_savepoints() {
     for (auto& [id, changed] : state_->changes) changed.second.set_step(0);
 }
 
+void LogTransaction::check_feature_level() {
+    if (!state_ || !state_->log.changes_existing()) return;
+    const auto has_record = [](const RowChange& change) {
+        return change.value || change.expected != contract::kNoRecord;
+    };
+    std::vector<TopicPtr> written = state_->checks.rewritten_tables();
+    for (const auto& [id, changed] : state_->changes)
+        if (std::ranges::any_of(changed.second.all(), has_record)) written.push_back(changed.first);
+    value_or_raise(state_->log.check_feature_level(written));
+}
+
 void LogTransaction::commit() {
     if (!state_ || std::exchange(state_->has_committed, true)) return;
     const auto client = context.lock();
@@ -396,7 +451,10 @@ void LogTransaction::commit() {
         write_changes(*client);
     } else if (const TransactionControl* const block = SessionState::of(*client)->block;
                block != nullptr && block->is_open()) {
-        state_->checks.check_reader(state_->log, state_->shared_log, block->is_serializable());
+        // From feature level 15 on, the order of commit timestamps is a serial order.
+        const bool checks_reads =
+            block->is_serializable() && !value_or_raise(state_->shared_log.has_catalog());
+        state_->checks.check_reader(state_->log, state_->shared_log, checks_reads);
     }
     try {
         discard_stores();

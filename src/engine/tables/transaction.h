@@ -198,6 +198,9 @@ class LogTransaction : public duckdb::Transaction {
                                                  const PointInTime& at);
     /// Takes a lasting snapshot now, unless there is one.
     void fix_snapshot();
+    /// Throws 40001 if `dlog forget` has erased values of a table that the transaction uses. Its
+    /// row store snapshots and write sets could still have them.
+    void expect_no_erasure();
     /// Whether any statement has read a topic.
     bool has_read() const;
     /// Drops the snapshot, so that the next read takes a new one. No query may be running.
@@ -230,6 +233,8 @@ class LogTransaction : public duckdb::Transaction {
 
     /// Stages records, which later statements can read. Unlike `commit`, it is thread-safe.
     void write(std::vector<contract::NewRecord> records);
+    /// Throws 0A000 if the cluster's feature level would make COMMIT reject the changes so far.
+    void check_feature_level();
     /// Does nothing if it was already called.
     void commit();
     void roll_back();

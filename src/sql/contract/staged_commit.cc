@@ -45,6 +45,15 @@ std::vector<NewRecord> with_deletions(std::vector<NewRecord> records) {
     return all;
 }
 
+/// Replaces the topic's reserved name, which means nothing to the user.
+void show_name(const Topic& topic, Error& error) {
+    if (topic.log_name.empty()) return;
+    for (std::string* const text : {&error.message, &error.detail, &error.hint})
+        for (auto at = text->find(topic.log_name); at != std::string::npos;
+             at = text->find(topic.log_name, at + topic.name.size()))
+            text->replace(at, topic.log_name.size(), topic.name);
+}
+
 }  // namespace
 
 bool outdates_rows(const Topic& before, const Topic& after) {
@@ -165,7 +174,8 @@ class StagedLog::Commit {
     /// Returns the snapshot end offsets of topics that must have no concurrent writes, which Kafka
     /// producers can make despite any lock. If the transaction has read a topic and then drops it,
     /// such rows would be lost. Any snapshot may be the source of what it writes, so the first one
-    /// counts. An alteration has checked the rows that it found after taking its lock.
+    /// counts. An alteration has checked the rows that it found after taking its lock, or those of
+    /// the snapshot that an earlier truncation has fixed.
     std::vector<TopicEnds> unchanged() const {
         std::map<std::string, TopicEnds> topics;
         const auto since_first = [&](const TopicPtr& topic) {
@@ -182,6 +192,8 @@ class StagedLog::Commit {
                 since_first(topic.committed);
             else if (!locked->second.ends.empty())
                 topics.emplace(topic.now->id, TopicEnds{topic.committed, locked->second.ends});
+            else if (topic.is_truncated)
+                topics.emplace(topic.now->id, staged_.ends_of(topic.committed));
         }
         for (const TopicEnds& since : request_.unchanged_since)
             if (!StagedTopic::is_new(*since.topic)) topics.emplace(since.topic->id, since);
@@ -210,7 +222,10 @@ class StagedLog::Commit {
 Result<void> StagedLog::commit(const CommitRequest& request) {
     // Runs without the mutex, because the request's callbacks may read from this log.
     Result<void> committed = Commit(*this, request).run();
-    if (committed || committed.error().sqlstate != sqlstate::kDuplicateTable) return committed;
+    if (committed) return {};
+    // A failed commit deletes its hidden topics, so the log can no longer translate their names.
+    for (const auto& [id, topic] : made_) show_name(*topic, committed.error());
+    if (committed.error().sqlstate != sqlstate::kDuplicateTable) return committed;
     // The name was free for the statement. Its next run decides, which IF NOT EXISTS relies on.
     return fail(sqlstate::kSerializationFailure,
                 "could not serialize access: " + committed.error().message,

@@ -40,7 +40,7 @@ Error unreadable(const Topic& topic) {
 auto definition_of(const Topic& topic) {
     return std::tie(topic.version, topic.fields, topic.dropped, topic.partition_count,
                     topic.constraints, topic.indexes, topic.view, topic.sequence, topic.secrecy,
-                    topic.live.error);
+                    topic.comments, topic.live.error);
 }
 
 /// An earlier definition has its own cuts, because they start at its own offsets.
@@ -136,6 +136,17 @@ void StagedLog::expire_topics() {
     for (auto& [name, known] : found_) known.has_expired = true;
 }
 
+std::vector<TopicPtr> StagedLog::kept_topics() {
+    const std::lock_guard lock(mutex_);
+    std::vector<TopicPtr> topics;
+    for (const auto& [name, known] : found_) {
+        const std::string& id = known.topic->id;
+        if (!known.has_expired || writable_.contains(id) || staged_.find(id) != nullptr)
+            topics.push_back(known.topic);
+    }
+    return topics;
+}
+
 bool StagedLog::is_definition_fixed(const Topic& topic) {
     const std::lock_guard lock(mutex_);
     const auto written = writable_.find(topic.id);
@@ -187,14 +198,6 @@ bool StagedLog::occupies(std::string_view name) const {
         const TopicPtr there = in_log(topic);
         return there && there->address() == name;
     });
-}
-
-Result<void> StagedLog::expect_catalog(const std::string& change) {
-    DLOG_TRY_ASSIGN(const bool is_possible, log_->has_catalog());
-    if (is_possible) return {};
-    return fail(sqlstate::kFeatureNotSupported,
-                "cannot " + change + " at the cluster's present feature level",
-                "Run dlog cluster upgrade when all nodes have this release.");
 }
 
 Result<void> StagedLog::check_new(const StagedTopic& topic) {
@@ -265,8 +268,8 @@ Result<void> StagedLog::stage_name(StagedTopic topic, const std::string& name) {
 
 Result<void> StagedLog::rename(const TopicPtr& topic, const std::string& name) {
     const std::lock_guard lock(mutex_);
-    DLOG_TRY(expect_catalog("rename \"" + topic->name + '"'));
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    if (in_log(staged)) DLOG_TRY(expect_catalog("rename \"" + topic->name + '"'));
     return stage_name(std::move(staged), name);
 }
 
@@ -287,7 +290,9 @@ Result<void> StagedLog::set_owner(const TopicPtr& topic, const std::string& owne
     const std::lock_guard lock(mutex_);
     DLOG_TRY(expect_catalog("change the owner of \"" + topic->name + '"'));
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
-    if (staged.committed) DLOG_TRY(log_->check_change({.topic = staged.committed, .owner = owner}));
+    // A new topic is not in the log yet, so only the role is checked, under an empty name.
+    const TopicPtr checked = staged.committed ? staged.committed : std::make_shared<Topic>();
+    DLOG_TRY(log_->check_change({.topic = checked, .owner = owner}));
     auto owned = std::make_shared<Topic>(*staged.now);
     owned->owner = owner;
     staged.now = std::move(owned);
@@ -332,7 +337,9 @@ Result<void> StagedLog::truncate(const TopicPtr& topic) {
     if (const auto own = own_.find(topic->id); own != own_.end() && own->second.has_sent)
         return std::unexpected(too_many_rows("truncate \"" + topic->name + '"', "COMMIT first."));
     // No record precedes offset 0, so this only checks privileges and the topic's settings.
-    if (staged.committed) DLOG_TRY(log_->delete_before({.topic = topic, .ends = {0}}));
+    // For a topic that is still hidden, COMMIT does that.
+    if (staged.committed && staged.committed->log_name.empty())
+        DLOG_TRY(log_->delete_before({.topic = topic, .ends = {0}}));
     DLOG_TRY(fix_ranges({&topic, 1}));
     DLOG_TRY(check_truncation(*log_, topic, snapshots_.at(topic->id).committed));
     staged.is_truncated = true;
@@ -344,6 +351,11 @@ Result<void> StagedLog::truncate(const TopicPtr& topic) {
 Result<void> StagedLog::delete_before(const TopicEnds& /*ends*/) {
     return fail(sqlstate::kFeatureNotSupported,
                 "cannot delete records up to an offset in a transaction");
+}
+
+bool StagedLog::changes_existing() {
+    const std::lock_guard lock(mutex_);
+    return std::ranges::any_of(staged_.all(), &StagedTopic::is_existing);
 }
 
 std::vector<TopicPtr> StagedLog::dropped() {

@@ -107,7 +107,7 @@ class StagedLog final : public Log {
 
     /// Like `drop`, but the topic cannot be restored.
     [[nodiscard]] Result<void> purge(const TopicPtr& topic);
-    // These fail with 0A000 without `has_catalog`.
+    // These fail with 0A000 without `has_catalog`, except for the rename of a new topic.
     [[nodiscard]] Result<void> rename(const TopicPtr& topic, const std::string& name);
     /// `topic` is one of `dropped_topics`.
     [[nodiscard]] Result<void> restore(const TopicPtr& topic, const std::string& name);
@@ -121,6 +121,8 @@ class StagedLog final : public Log {
     /// Lets `find` return newer definitions of the topics that the transaction has not written. It
     /// fails with 40001 if a written topic has changed.
     void expire_topics();
+    /// Returns the definitions that `find` keeps even if the log has newer ones.
+    [[nodiscard]] std::vector<TopicPtr> kept_topics();
     /// Whether `find` would keep the topic's definition even if the current step were undone.
     [[nodiscard]] bool is_definition_fixed(const Topic& topic);
     /// The topic without this transaction's changes; null if the transaction creates it.
@@ -162,6 +164,11 @@ class StagedLog final : public Log {
 
     /// Whether any records or topic changes are staged for `commit`.
     [[nodiscard]] bool has_changes();
+    /// Whether `commit` will change or drop an existing topic.
+    [[nodiscard]] bool changes_existing();
+    /// Returns the error 0A000 that `commit` would return without `has_catalog`. `written` has the
+    /// topics for which `CommitRequest::more` will return records.
+    [[nodiscard]] Result<void> check_feature_level(std::span<const TopicPtr> written);
     /// Returns the existing topics that `commit` will drop.
     [[nodiscard]] std::vector<TopicPtr> dropped();
     /// See `staged_commit.cc` for the algorithm. After an error, the caller must call `roll_back`.
@@ -240,6 +247,7 @@ class StagedLog final : public Log {
     void take_back();
     /// The steps of `commit` that differ below the catalog's feature level (unversioned_commit.cc).
     [[nodiscard]] Result<void> check_unversioned();
+    [[nodiscard]] Result<void> check_unmixed(const Topic& written) const;
     [[nodiscard]] Result<void> check_unversioned_write(const Topic& topic, bool checks_constraints);
     [[nodiscard]] Result<void> apply_unversioned();
 

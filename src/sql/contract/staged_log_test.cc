@@ -121,6 +121,22 @@ TEST_CASE_FIXTURE(Logs, "a commit applies all of its changes, or none") {
     }
 }
 
+TEST_CASE("the error of a commit names a new table, and not its hidden topic") {
+    struct LosingLog : TestingLog {
+        struct Rejecting : Writer {
+            Result<void> add(std::vector<NewRecord> records) override {
+                return fail("57P03", records.at(0).topic->address() + " has no leader");
+            }
+            Result<void> commit() override { return {}; }
+        };
+        std::unique_ptr<Writer> write() override { return std::make_unique<Rejecting>(); }
+    };
+    StagedLog staged(std::make_shared<LosingLog>());
+    REQUIRE(staged.create({.name = "c", .fields = {}, .settings = {}}));
+    add(staged, "c", "n");
+    CHECK(staged.commit({}).error().message == "c has no leader");
+}
+
 TEST_CASE_FIXTURE(Logs, "below the catalog's level, a commit needs no undo but a deletion") {
     log->disable_catalog();
     CHECK(staged.rename(*staged.find("a"), "c").error().sqlstate == "0A000");

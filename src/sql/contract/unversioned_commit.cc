@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "contract/staged_log.h"
 
 namespace dlog::contract {
@@ -24,11 +25,53 @@ TopicChange with_authors(const Topic& seen, TopicChange change) {
     return change;
 }
 
+std::unexpected<Error> needs_upgrade(const std::string& change) {
+    return fail(sqlstate::kFeatureNotSupported,
+                "cannot " + change + " at the cluster's present feature level",
+                "Run dlog cluster upgrade when all nodes have this release.");
+}
+
 }  // namespace
+
+Result<void> StagedLog::expect_catalog(const std::string& change) {
+    DLOG_TRY_ASSIGN(const bool is_possible, log_->has_catalog());
+    return is_possible ? Result<void>() : needs_upgrade(change);
+}
+
+Result<void> StagedLog::check_unmixed(const Topic& written) const {
+    const auto changed = std::ranges::find_if(staged_.all(), &StagedTopic::is_existing);
+    if (changed == staged_.all().end() || StagedTopic::is_new(written)) return {};
+    return needs_upgrade("change \"" + changed->now->name + "\" and write rows to \"" +
+                         written.name + "\" in one transaction");
+}
+
+Result<void> StagedLog::check_feature_level(std::span<const TopicPtr> written) {
+    DLOG_TRY_ASSIGN(const bool is_versioned, log_->has_catalog());
+    if (is_versioned) return {};
+    const std::lock_guard lock(mutex_);
+    const auto is_kept = [&](const Topic& topic) {
+        const StagedTopic* const staged = staged_.find(topic.id);
+        return staged == nullptr || !staged->is_dropped;
+    };
+    for (const TopicPtr& topic : written)
+        if (is_kept(*topic)) DLOG_TRY(check_unmixed(*topic));
+    for (const auto& [id, own] : own_) {
+        const Topic& topic = *own.topic;
+        if (StagedTopic::is_new(topic)) continue;
+        const auto counts =
+            own.held.count(first_batch(topic), static_cast<std::size_t>(topic.partition_count));
+        if (own.has_sent || (is_kept(topic) && std::ranges::max(counts) > 0))
+            DLOG_TRY(check_unmixed(topic));
+    }
+    return {};
+}
 
 Result<void> StagedLog::check_unversioned() {
     if (!staged_.all().empty()) log_->forget_topics();
     for (const StagedTopic& topic : staged_.all()) {
+        // A rollback to a savepoint can undo the name under which a new topic was created early.
+        if (const TopicPtr there = in_log(topic); there && there->name != topic.now->name)
+            return needs_upgrade("rename \"" + there->name + '"');
         if (!topic.committed) continue;
         DLOG_TRY_ASSIGN(const TopicPtr now, log_->find(topic.committed->name));
         if (!now || sql_settings_of(*now) != sql_settings_of(*topic.committed))
@@ -38,13 +81,8 @@ Result<void> StagedLog::check_unversioned() {
 }
 
 Result<void> StagedLog::check_unversioned_write(const Topic& topic, bool checks_constraints) {
-    if (StagedTopic::is_new(topic)) return {};
-    const auto is_existing = [](const StagedTopic& one) { return one.committed != nullptr; };
-    if (const auto changed = std::ranges::find_if(staged_.all(), is_existing);
-        changed != staged_.all().end())
-        return expect_catalog("change \"" + changed->now->name + "\" and write rows to \"" +
-                              topic.name + "\" in one transaction");
-    if (!checks_constraints) return {};
+    DLOG_TRY(check_unmixed(topic));
+    if (!checks_constraints || StagedTopic::is_new(topic)) return {};
     DLOG_TRY_ASSIGN(const TopicPtr now, log_->find(topic.name));
     if (now && now->id == topic.id && outdates_rows(topic, *now))
         return std::unexpected(outdated_definition(topic.name));

@@ -38,12 +38,14 @@ class Alteration {
 
   private:
     Done run_action() {
+        // pg_dump writes ALTER TABLE for the owner of a materialized view too.
+        if (reader_.take({"owner", "to"})) return change_owner();
+        DLOG_TRY(check_not_live(*table_.topic));
         if (reader_.take({"add"})) return is_at_constraint(reader_) ? add_rule() : add_field();
         if (reader_.take({"drop", "constraint"})) return drop_rule();
         if (reader_.take({"drop"})) return drop_field();
         if (reader_.take({"validate", "constraint"})) return validate_rule();
         if (reader_.take({"rename"})) return rename();
-        if (reader_.take({"owner", "to"})) return change_owner();
         if (SqlReader ahead = reader_; ahead.take({"set"}) && ahead.peek().is_sign('(')) {
             reader_ = ahead;
             DLOG_TRY_ASSIGN(Settings settings, read_settings(database_, reader_));
@@ -145,12 +147,15 @@ class Alteration {
                    });
         });
         table_.set_comment("column", column, "");
-        return drop_sequences_of(column);
+        return drop_sequences_of(column, cascades);
     }
 
-    Done drop_sequences_of(const std::string& column) {
+    Done drop_sequences_of(const std::string& column, bool cascades = false) {
         DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database_, table_.name, column));
-        for (const contract::TopicPtr& sequence : sequences) DLOG_TRY(database_.drop(sequence));
+        for (const contract::TopicPtr& sequence : sequences) {
+            DLOG_TRY(detach_sequence(database_, sequence, cascades, {table_.name}));
+            DLOG_TRY(database_.drop(sequence));
+        }
         return {};
     }
 
@@ -352,8 +357,6 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     }
     // pg_dump and Rails write ALTER TABLE for sequences too.
     if (!topic->sequence.empty()) return alter_sequence(database, sequence);
-    // pg_dump does the same for the owner of a materialized view.
-    if (!reader.peek().is("owner")) DLOG_TRY(check_not_live(*topic));
     return Alteration(database, reader, table_of(topic)).run();
 }
 

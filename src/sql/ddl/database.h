@@ -31,6 +31,9 @@ class Database {
     [[nodiscard]] virtual Result<std::vector<contract::TopicPtr>> topics() = 0;
     /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<contract::TopicPtr> find(const std::string& name) = 0;
+    /// See `Log::find_at`.
+    [[nodiscard]] virtual Result<contract::TopicPtr> find_at(const std::string& name,
+                                                             std::int64_t time_ns) = 0;
     /// Like `find`, but takes an exclusive lock on the table first, which waits for its writers.
     /// Under READ COMMITTED, the result and later reads show all that those have committed.
     [[nodiscard]] virtual Result<contract::TopicPtr> lock(const std::string& name) = 0;

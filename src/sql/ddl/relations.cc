@@ -1,6 +1,7 @@
 #include "ddl/relations.h"
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
@@ -21,6 +22,10 @@ Done rename_in_foreign_keys(Database& database, Table& table, const std::string&
     }));
     for (const Constraint& key : std::vector(table.constraints)) {
         if (key.kind != ConstraintKind::kForeignKey || key.table == name) continue;
+        // A stale back-reference would stop the checks of deletes in a table that is invisible.
+        if (const auto other = read_table(database, key.table);
+            !other && other.error().sqlstate != sqlstate::kUndefinedTable)
+            return Failure(other.error());
         DLOG_TRY(change_referenced(database, table, key,
                                    [&](Table&, Constraint& line) { line.table = name; }));
     }
@@ -68,7 +73,8 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
 Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& reader) {
     DLOG_TRY_ASSIGN(const std::string owner, read_owner(database, reader));
     DLOG_TRY_ASSIGN(const bool has_owners, database.has_catalog());
-    // pg_dump emits OWNER TO for every table, so an error would make dumps unusable.
+    // Dumps and generated migrations have OWNER TO for every table, often with a role that only
+    // their source has. An error would make them unusable.
     if (!has_owners) {
         database.notice("OWNER TO is ignored: tables have owners after dlog cluster upgrade");
         return {};
@@ -78,7 +84,13 @@ Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& r
                     database.find(conflict_table_name(topic->name)));
     if (conflicts) owned.push_back(conflicts);
     owned.push_back(topic);
-    for (const contract::TopicPtr& one : owned) DLOG_TRY(database.set_owner(one, owner));
+    for (const contract::TopicPtr& one : owned) {
+        const Done changed = database.set_owner(one, owner);
+        if (changed) continue;
+        if (changed.error().sqlstate != sqlstate::kUndefinedObject) return changed;
+        database.notice("OWNER TO is ignored: " + changed.error().message);
+        break;
+    }
     return {};
 }
 

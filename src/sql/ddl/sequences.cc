@@ -71,7 +71,8 @@ Done resolve_owner(Database& database, Sequence& sequence) {
 
 /// Calls `change` for each column whose default is the sequence's next value, and saves its table.
 Done change_users(Database& database, const std::string& sequence,
-                  const std::function<Done(Table&, contract::Field&)>& change) {
+                  const std::function<Done(Table&, contract::Field&)>& change,
+                  const std::vector<std::string>& skipped = {}) {
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
         const auto uses = [&](const contract::Field& field) {
@@ -80,30 +81,15 @@ Done change_users(Database& database, const std::string& sequence,
             const Done checked_use = database.check_default(topic, field);
             return checked_use || checked_use.error().sqlstate != sqlstate::kInsufficientPrivilege;
         };
-        if (std::ranges::none_of(topic->fields, uses)) continue;
+        if (std::ranges::count(skipped, topic->name) > 0 ||
+            std::ranges::none_of(topic->fields, uses))
+            continue;
         DLOG_TRY_ASSIGN(Table table, load_table(database, topic->name));
         for (contract::Field& field : table.fields)
             if (uses(field)) DLOG_TRY(change(table, field));
         DLOG_TRY(save_table(database, table));
     }
     return {};
-}
-
-Done drop_sequence(Database& database, const contract::TopicPtr& topic, bool cascades) {
-    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field& field) -> Done {
-        const bool is_identity = std::ranges::any_of(table.constraints, [&](const auto& line) {
-            return line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name;
-        });
-        if (is_identity || !cascades)
-            return fail(sqlstate::kDependentObjectsStillExist,
-                        "cannot drop sequence " + topic->name + " because column " + field.name +
-                            " of table " + table.name + " requires it",
-                        is_identity ? "Use ALTER COLUMN ... DROP IDENTITY."
-                                    : "Use DROP ... CASCADE to drop the column's default too.");
-        field.default_value.clear();
-        return {};
-    }));
-    return database.drop(topic);
 }
 
 /// Topic names allow fewer characters than column names.
@@ -174,6 +160,24 @@ Done alter_sequence(Database& database, SqlReader& reader) {
     return change_sequence(database, topic, options);
 }
 
+Done detach_sequence(Database& database, const contract::TopicPtr& topic, bool cascades,
+                     const std::vector<std::string>& skipped) {
+    const auto detach = [&](Table& table, contract::Field& field) -> Done {
+        const bool is_identity = std::ranges::any_of(table.constraints, [&](const auto& line) {
+            return line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name;
+        });
+        if (is_identity || !cascades)
+            return fail(sqlstate::kDependentObjectsStillExist,
+                        "cannot drop sequence " + topic->name + " because column " + field.name +
+                            " of table " + table.name + " requires it",
+                        is_identity ? "Use ALTER COLUMN ... DROP IDENTITY."
+                                    : "Use DROP ... CASCADE to drop the column's default too.");
+        field.default_value.clear();
+        return {};
+    };
+    return change_users(database, topic->name, detach, skipped);
+}
+
 Done drop_sequences(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "exists"});
     DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
@@ -185,7 +189,9 @@ Done drop_sequences(Database& database, SqlReader& reader) {
             continue;
         }
         DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
-        if (topic != nullptr) DLOG_TRY(drop_sequence(database, topic, cascades));
+        if (topic == nullptr) continue;
+        DLOG_TRY(detach_sequence(database, topic, cascades));
+        DLOG_TRY(database.drop(topic));
     }
     return {};
 }
@@ -237,18 +243,14 @@ Done change_sequence(Database& database, const contract::TopicPtr& topic,
 
 Done rename_sequence(Database& database, const contract::TopicPtr& topic, const std::string& name) {
     DLOG_TRY(check_free(database, name));
-    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field&) {
-        redirect_sequence(table, topic->name, name);
+    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field& field) {
+        field.default_value = next_value_of(name);
+        for (schema::Constraint& line : table.constraints)
+            if (line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name)
+                line.name = name;
         return Done();
     }));
     return database.rename(topic, name);
-}
-
-void redirect_sequence(Table& table, const std::string& from, const std::string& to) {
-    for (contract::Field& field : table.fields)
-        if (sequence_in(field.default_value) == from) field.default_value = next_value_of(to);
-    for (schema::Constraint& line : table.constraints)
-        if (line.kind == schema::ConstraintKind::kIdentity && line.name == from) line.name = to;
 }
 
 Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,

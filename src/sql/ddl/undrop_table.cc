@@ -4,20 +4,29 @@
 /// 1. Restore the topic that was last dropped under the name.
 /// 2. Restore the sequences that were dropped with it. Rename those, and the indexes, whose names
 ///    have been reused.
-/// 3. Remove all foreign keys and back-references, because DROP has removed their other halves.
-/// 4. Add each of the table's own foreign keys again, or report why it no longer holds.
+/// 3. Remove each default whose sequence is gone.
+/// 4. Remove all foreign keys and back-references, because DROP has removed their other halves.
+/// 5. Add each of the table's own foreign keys again, or report why it no longer holds.
+///
+/// A definition refers to other tables by the names that they had at the time of the drop. These
+/// may since belong to unrelated tables, so steps 3 and 5 follow ids.
 #include <algorithm>
 #include <array>
+#include <map>
+#include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
@@ -27,13 +36,51 @@ using schema::ConstraintKind;
 
 namespace {
 
+/// Maps the last names of the restored sequences to their present ones.
+using RestoredNames = std::map<std::string, std::string>;
+
+/// Prefers the exact spelling, as the lookup of a table does.
 TopicPtr last_dropped(const std::vector<TopicPtr>& dropped, const std::string& name) {
+    const auto rank = [&](const contract::Topic& topic) {
+        return std::tuple(check_is_table(topic).has_value(), topic.name == name, topic.defined_ns);
+    };
     TopicPtr last;
     for (const TopicPtr& topic : dropped)
         if (equal_ignoring_case(topic->name, name) && topic->sequence.empty() &&
-            (!last || topic->defined_ns > last->defined_ns))
+            (!last || rank(*topic) > rank(*last)))
             last = topic;
     return last;
+}
+
+/// A topic as it was just before a drop, and as it is now.
+struct Survivor {
+    TopicPtr then;
+    TopicPtr now;
+};
+
+/// Returns nothing if the topic is gone or invisible, or if its history no longer identifies it.
+Result<std::optional<Survivor>> find_survivor(Database& database, const std::string& name,
+                                              const contract::Topic& dropped) {
+    const Result<TopicPtr> then = database.find_at(name, dropped.defined_ns - 1);
+    if (!then && then.error().sqlstate != sqlstate::kSnapshotTooOld) return Failure(then.error());
+    if (!then || !*then) return std::nullopt;
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    const auto now = std::ranges::find(topics, (*then)->id, &contract::Topic::id);
+    if (now == topics.end()) return std::nullopt;
+    return Survivor{.then = *then, .now = *now};
+}
+
+/// Returns the names in all calls of `nextval` with a literal.
+std::vector<std::string> sequences_named_in(std::string_view sql) {
+    std::vector<std::string> names;
+    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip()) {
+        SqlReader call = reader;
+        if (!call.take({"nextval"}) || !call.take_sign('(')) continue;
+        const std::string text = schema::take_string(call).value_or("");
+        SqlReader argument(text);
+        if (auto name = schema::take_relation(argument)) names.push_back(*std::move(name));
+    }
+    return names;
 }
 
 /// Returns `name`, or if that is in `taken`, a free name for a part of the table.
@@ -48,8 +95,11 @@ Result<std::string> unused_name(Database& database, const Table& table, const st
     return chosen;
 }
 
-Done restore_sequences(Database& database, Table& table, const contract::Topic& old,
-                       const std::vector<TopicPtr>& dropped, const std::set<std::string>& taken) {
+Result<RestoredNames> restore_sequences(Database& database, const Table& table,
+                                        const contract::Topic& old,
+                                        const std::vector<TopicPtr>& dropped,
+                                        const std::set<std::string>& taken) {
+    RestoredNames names;
     for (const TopicPtr& topic : dropped) {
         if (topic->sequence.empty() || topic->defined_ns != old.defined_ns) continue;
         const auto sequence = schema::parse_sequence(topic->sequence);
@@ -58,44 +108,88 @@ Done restore_sequences(Database& database, Table& table, const contract::Topic& 
         DLOG_TRY(database.restore(topic, name));
         DLOG_TRY_ASSIGN(const Table restored, read_table(database, name));
         DLOG_TRY(change_owner(database, {restored.topic}, table.name, {}));
-        if (name != topic->name) redirect_sequence(table, topic->name, name);
+        names.emplace(topic->name, name);
     }
-    for (const contract::Field& field : table.fields) {
-        const auto name = sequence_in(field.default_value);
-        if (name && !read_table(database, *name))
-            database.notice("the default of column " + quoted(field.name) + " needs the sequence " +
-                            quoted(*name) + ", which no longer exists");
+    return names;
+}
+
+/// Only a sequence that was restored with the table is followed to a new name. For any other, this
+/// user would become the default's author, and lend it privileges that it never had.
+Done restore_default(Database& database, Table& table, contract::Field& field,
+                     const contract::Topic& old, const RestoredNames& restored) {
+    Constraint* const identity = find_identity(table, field.name);
+    if (const auto own = restored.find(sequence_in(field.default_value).value_or(""));
+        own != restored.end()) {
+        if (own->second != own->first) field.default_value = next_value_of(own->second);
+        if (identity != nullptr) identity->name = own->second;
+        return {};
+    }
+    for (const std::string& name : sequences_named_in(field.default_value)) {
+        DLOG_TRY_ASSIGN(const auto sequence, find_survivor(database, name, old));
+        if (sequence && equal_ignoring_case(sequence->now->name, name)) continue;
+        database.notice("the default of column " + quoted(field.name) +
+                        " is dropped: its sequence " + quoted(name) +
+                        " has been dropped or renamed");
+        field.default_value.clear();
+        if (identity != nullptr) std::erase(table.constraints, Constraint(*identity));
+        break;
     }
     return {};
 }
 
-Done restore_foreign_key(Database& database, Table& table, const Constraint& key) {
+/// Makes the key name the table and the columns that it referenced at the time of the drop.
+Done follow_referenced(Database& database, Constraint& key, const contract::Topic& old) {
+    DLOG_TRY_ASSIGN(const auto referenced, find_survivor(database, key.table, old));
+    // Without a back-reference, the key was never granted (see `add_reference`).
+    const Constraint line{
+        .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = old.name};
+    if (!referenced || std::ranges::count(table_of(referenced->then).constraints, line) == 0)
+        return fail(sqlstate::kUndefinedTable,
+                    "the table " + quoted(key.table) + " that it referenced no longer exists");
+    for (std::string& column : key.table_columns) {
+        const contract::Field* const was = referenced->then->find_field(column);
+        const contract::Field* const now =
+            was == nullptr ? nullptr : referenced->now->find_member(was->member());
+        if (now == nullptr)
+            return fail(sqlstate::kUndefinedColumn,
+                        "the column " + quoted(column) + " that it referenced no longer exists");
+        column = now->name;
+    }
+    key.table = referenced->now->name;
+    return {};
+}
+
+Done restore_foreign_key(Database& database, Table& table, Constraint key,
+                         const contract::Topic& old) {
     constexpr std::array<std::string_view, 6> kInvalid = {
         sqlstate::kForeignKeyViolation, sqlstate::kUndefinedTable,    sqlstate::kUndefinedColumn,
         sqlstate::kUndefinedObject,     sqlstate::kInvalidForeignKey, sqlstate::kDatatypeMismatch};
-    const Done added = add_constraint(database, table, key);
+    const bool is_own = key.table == old.name;
+    if (is_own) key.table = table.name;
+    const Done followed = is_own ? Done() : follow_referenced(database, key, old);
+    const Done added = followed ? add_constraint(database, table, key) : followed;
     if (added || std::ranges::count(kInvalid, added.error().sqlstate) == 0) return added;
     database.notice("foreign key " + quoted(key.name) + " is dropped: " + added.error().message);
     table.set_comment("constraint", key.name, "");
+    if (!followed) return {};
     return change_referenced(database, table, key, [](Table& referenced, Constraint& line) {
         std::erase(referenced.constraints, Constraint(line));
     });
 }
 
-Done restore_foreign_keys(Database& database, Table& table, const std::string& old_name) {
+Done restore_foreign_keys(Database& database, Table& table, const contract::Topic& old) {
     std::vector<Constraint> keys;
     for (Constraint& line : std::exchange(table.constraints, {})) {
-        if (line.table == old_name) line.table = table.name;
         if (line.kind == ConstraintKind::kForeignKey)
             keys.push_back(std::move(line));
         else if (line.kind != ConstraintKind::kReferencedBy)
             table.constraints.push_back(std::move(line));
-        else if (line.table != table.name)
+        else if (line.table != old.name)
             database.notice("foreign key " + quoted(line.name) + " of table " + quoted(line.table) +
                             " is not restored with the table that it references");
     }
     DLOG_TRY(save_table(database, table));
-    for (const Constraint& key : keys) DLOG_TRY(restore_foreign_key(database, table, key));
+    for (const Constraint& key : keys) DLOG_TRY(restore_foreign_key(database, table, key, old));
     return save_table(database, table);
 }
 
@@ -123,14 +217,17 @@ Done undrop_table(Database& database, SqlReader& reader) {
                     "Use UNDROP TABLE ... AS another name.");
     DLOG_TRY(database.restore(old, name));
     DLOG_TRY_ASSIGN(Table table, read_table(database, name));
-    DLOG_TRY(restore_sequences(database, table, *old, dropped, taken));
+    DLOG_TRY_ASSIGN(const RestoredNames sequences,
+                    restore_sequences(database, table, *old, dropped, taken));
+    for (contract::Field& field : table.fields)
+        DLOG_TRY(restore_default(database, table, field, *old, sequences));
     for (const std::string& index : table.index_names()) {
         // A UNIQUE constraint and its index are listed under one name, and renamed together.
         if (std::ranges::count(table.index_names(), index) == 0) continue;
         DLOG_TRY_ASSIGN(const std::string to, unused_name(database, table, index, taken));
         if (to != index) DLOG_TRY(rename_constraint(database, table, index, to));
     }
-    return restore_foreign_keys(database, table, old->name);
+    return restore_foreign_keys(database, table, *old);
 }
 
 }  // namespace dlog::ddl

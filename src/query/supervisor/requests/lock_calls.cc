@@ -70,6 +70,7 @@ port::Task<void> LockCalls::serve_request(LockCalls* self, FromEngine request) {
         response = co_await self->undo(std::get<ipc::UndoLocks>(request.message));
     }
     self->link_.release(size);
+    if (!response) response.error() = self->log_.with_table_names(response.error());
     (void)self->link_.send(request.address,
                            response ? *std::move(response) : ipc::to_message(response.error()));
 }
@@ -86,7 +87,12 @@ contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks
     const bool may_change = request.is_table && log_.core().view != nullptr &&
                             (log_.may(access::Operation::kAlterConfigs, request.topic) ||
                              log_.check_delete(request.topic));
-    if (!may_change) DLOG_TRY(log_.check_write(request.topic));
+    if (!request.is_table && mode == locking::kKeyShare) {
+        // A foreign key needs only the privilege to read the referenced table.
+        DLOG_TRY(log_.check_read(request.topic));
+    } else if (!may_change) {
+        DLOG_TRY(log_.check_write(request.topic));
+    }
     DLOG_TRY(check_key_sizes(request));
     DLOG_TRY_ASSIGN(const node::TopicView* const topic,
                     find_expected(log_.core(), request.topic, request.topic_id, request.version));

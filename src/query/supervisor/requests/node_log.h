@@ -20,6 +20,7 @@
 #include "port/task.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/privileges.h"
+#include "supervisor/requests/mirror_cuts.h"
 
 namespace dlog::supervisor {
 
@@ -66,6 +67,9 @@ class NodeLog {
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     [[nodiscard]] const Privileges& privileges() const { return privileges_; }
 
+    /// Replaces each reserved name by its topic's last name, if the user may know that.
+    [[nodiscard]] contract::Error with_table_names(contract::Error error) const;
+
     // These fail if the user lacks the privilege.
 
     [[nodiscard]] contract::Result<void> check_read(std::string_view topic) const;
@@ -99,6 +103,7 @@ class NodeLog {
     /// Returns a new client for `writing_caller`.
     [[nodiscard]] std::unique_ptr<InternalClient> make_writing_client();
     [[nodiscard]] node::Core& core() const { return core_; }
+    [[nodiscard]] MirrorCuts& mirror_cuts() { return mirror_cuts_; }
 
     /// While set, a statement that waits for the log fails promptly.
     void set_interrupted(bool is_interrupted) { *is_interrupted_ = is_interrupted; }
@@ -132,6 +137,7 @@ class NodeLog {
     const Privileges privileges_;
     const std::shared_ptr<std::atomic<bool>> is_interrupted_ =
         std::make_shared<std::atomic<bool>>(false);
+    MirrorCuts mirror_cuts_;
     std::unique_ptr<InternalClient> client_;  ///< created lazily
     /// Clients shut down by an interrupt. Cursors may still refer to them.
     std::vector<std::unique_ptr<InternalClient>> ended_clients_;
