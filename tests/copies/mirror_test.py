@@ -160,6 +160,8 @@ def test_a_mirror_without_privileges_on_its_journal_names_the_acl_to_add(east, w
     allow("--cluster", "--topic", "t", "--group", "*")
     said = mirror("", east, west, "--once", code=1).stderr
     assert "`dlog acl add --allow USER --operation all --topic '__mirror.*'`, or use --no-snapshots" in said
+    journal = ["__mirror.a.1", "--config", "mirror.source=journal:a"]
+    dlog("topic", "create", *journal, "--bootstrap", west.bootstrap, code=1)
     allow("--topic", "__mirror.*")
     produce(east, "t", '{"n":2}\n')
     mirror("", east, west, "--once")

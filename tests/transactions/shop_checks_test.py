@@ -94,6 +94,7 @@ PLANTED = {
     ],
     "a_restore_shows_whole_transactions": [read("books", TORN, Source.RESTORE), read("orders", ORPHAN, Source.RESTORE)],
     "a_restore_to_any_time_shows_a_state_that_existed": [read(*bad, Source.POINT_IN_TIME) for bad in COPY_VIOLATIONS],
+    "a_mirror_shows_only_states_that_existed": [read(*bad, Source.MIRROR) for bad in COPY_VIOLATIONS[:3]],
     "a_forced_failover_shows_a_state_that_existed": [read(*bad, Source.FAILOVER) for bad in COPY_VIOLATIONS],
     "renaming_a_column_is_atomic": [read("prices", dict.fromkeys(PRICES))],
     "concurrent_alters_take_effect_exactly_if_they_succeed": [

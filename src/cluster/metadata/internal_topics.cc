@@ -1,6 +1,7 @@
 #include "metadata/internal_topics.h"
 
 #include "metadata/compaction_settings.h"
+#include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -15,6 +16,9 @@ std::expected<void, std::string> check_internal_topic(std::string_view name, con
         return std::unexpected(
             "The topic " + std::string(name) +
             " needs compaction.strategy=offset: names that begin with __ are for internal topics.");
+    }
+    if (is_mirror_journal(name) && !mirror_source_of(topic).starts_with("journal:")) {
+        return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
     }
     if (!must_be_compacted(name) || effective_topic_config(topic, broker).cleanup_compact) {
         return {};

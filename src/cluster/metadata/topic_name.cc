@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/mirror_source.h"
 
 namespace dlog::metadata {
 
@@ -44,6 +45,10 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
 }
 
 std::expected<void, std::string> check_name_for_new_topic(std::string_view name) {
+    // Such a topic could prevent a mirror from creating its journal.
+    if (!is_mirror_journal(name) && collision_key(name).starts_with("__mirror_")) {
+        return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
+    }
     if (!is_hidden_name(name)) return check_topic_name(name);
     return std::unexpected("The name " + std::string(name) + " is reserved for a hidden topic.");
 }

@@ -7,6 +7,7 @@
 #include "access/rules.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "schema/live.h"
 
@@ -47,6 +48,11 @@ metadata::Author author_of(const Core& core, const access::Caller& caller) {
 }
 
 bool authorize_settings(const Core& core, const access::Caller& caller, metadata::NewTopic& topic) {
+    if (metadata::is_mirror_journal(topic.name) &&
+        !core.view->state().rules().may(core.config.access, caller, access::Operation::kWrite,
+                                        access::ResourceType::kTopic, topic.name)) {
+        return false;
+    }
     std::erase_if(topic.configs, [](const auto& config) {
         return config.second && schema::is_empty_live_setting(config.first, *config.second);
     });

@@ -103,6 +103,7 @@ class CoreCutter {
     Task<void> advance(CutSlot* slot);
     void check_definition(CutSlot& slot);
     Task<void> try_cut(CutSlot* slot);
+    Task<void> add_last_batch(CutSlot* slot);
     /// Pushes some of `doubtful_`, and removes them from it.
     Task<void> push_some();
     /// Returns true if no excluded transaction can be visible. Adds those that may be to
@@ -220,7 +221,17 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
     }
     const Offset start = node::visible_start(owner_, log, snapshot_.time);
     *slot->result = describe_cut(log, std::move(cut), start, owner_.config.node_id);
+    if (slot->partition.wants_last_batch) co_await add_last_batch(slot);
     slot->log = nullptr;
+}
+
+Task<void> CoreCutter::add_last_batch(CutSlot* slot) {
+    Cut& cut = **slot->result;
+    if (cut.range.first == cut.range.end) co_return;
+    const auto batch = co_await slot->log->read_records(
+        {.from = cut.range.end - 1, .max_bytes = 1, .at_least_one = true});
+    if (!batch) co_return fail(*slot, batch.error());
+    cut.last_batch = as_text(batch->view());
 }
 
 bool CoreCutter::are_exclusions_final(CutSlot& slot, const storage::PartitionCut& cut) {
@@ -288,6 +299,7 @@ CutsReply::PartitionCutReply encode_cut(const Result<Cut>& cut) {
                                        .epoch = cut->range.epoch.value,
                                        .compacted_end = cut->range.compacted_end.value,
                                        .has_commit_times = cut->has_commit_times};
+    reply.last_batch = as_bytes(cut->last_batch);
     for (const storage::TransactionStart& one : cut->excluded) {
         reply.excluded.push_back({one.first_offset.value, one.producer_id.value});
     }
@@ -304,7 +316,8 @@ Result<Cut> decode_cut(const CutsReply::PartitionCutReply& reply, NodeId leader)
                       .epoch = LeaderEpoch(reply.epoch),
                       .compacted_end = Offset(reply.compacted_end)},
             .has_commit_times = reply.has_commit_times,
-            .leader = leader};
+            .leader = leader,
+            .last_batch = std::string(as_text(reply.last_batch))};
     if (reply.record_count >= 0) cut.range.record_count = reply.record_count;
     for (const auto& one : reply.excluded) {
         cut.excluded.push_back({Offset(one.first_offset), ProducerId(one.producer_id)});
@@ -337,7 +350,8 @@ Task<std::vector<Result<Cut>>> cut_at_leader(node::Core* home, NodeId leader,
     for (const PartitionRef& one : partitions) {
         call.partitions.push_back({.topic_id = one.topic,
                                    .partition = one.partition.value,
-                                   .definition_version = one.definition_version});
+                                   .definition_version = one.definition_version,
+                                   .wants_last_batch = one.wants_last_batch});
     }
     const auto reply =
         co_await call_node<CutsReply>(home, leader, replicas::kCutsCall, std::move(call), deadline);
@@ -360,7 +374,8 @@ Task<std::optional<Buffer>> serve_cuts_call(node::Core& core, Buffer request) {
     std::vector<PartitionRef> partitions;
     for (const auto& one : call->partitions) {
         if (one.partition < 0) co_return std::nullopt;
-        partitions.push_back({one.topic_id, PartitionId(one.partition), one.definition_version});
+        partitions.push_back({one.topic_id, PartitionId(one.partition), one.definition_version,
+                              one.wants_last_batch});
     }
     const Snapshot snapshot{HybridTime(call->time), std::move(call->unpolled_nodes)};
     const auto cuts = co_await cut_on_node(&core, &snapshot, std::move(partitions),

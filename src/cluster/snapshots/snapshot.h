@@ -27,6 +27,7 @@ struct PartitionRef {
     /// Unless it is negative, the cut fails with `node::kOutdatedDefinition` if the topic has a
     /// later version, and waits for a pending change that may commit before the snapshot.
     std::int64_t definition_version = -1;
+    bool wants_last_batch = false;
 };
 
 /// The part of a partition that a snapshot sees: the records in `range`, except those of aborted
@@ -38,6 +39,8 @@ struct Cut {
     /// False if the records at the cut were copied, or written before feature level 14.
     bool has_commit_times = true;
     NodeId leader = {};
+    /// If requested, the batch before `range.end`. Empty if the range is.
+    std::string last_batch = {};
 };
 
 /// A crash has lost a partition's timestamps around the snapshot (SQLSTATE 72000).

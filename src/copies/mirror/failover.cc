@@ -412,8 +412,8 @@ port::Task<Result<std::vector<std::string>>> promote_all(Sites& sites,
     std::vector<transfer::TopicDefinition> definitions;
     for (;;) {
         DLOG_CO_TRY_ASSIGN(definitions, co_await read_promoted_topics(&target, topics));
-        if (!rolls_forward) break;
-        DLOG_CO_TRY_ASSIGN(auto new_names, co_await roll_forward(sites, definitions));
+        DLOG_CO_TRY_ASSIGN(auto new_names,
+                           co_await roll_forward(sites, definitions, rolls_forward));
         if (!new_names) break;
         topics = *std::move(new_names);
     }

@@ -2,19 +2,18 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/key_partition.h"
 #include "base/result.h"
-#include "client/admin/admin.h"
 #include "mirror/clusters.h"
 #include "mirror/origin.h"
+#include "mirror/status.h"
 #include "mirror/topic_pairs.h"
-#include "port/clock.h"
 #include "port/spawn.h"
-#include "record/builder.h"
 #include "transfer/catalog.h"
 #include "transfer/results.h"
 #include "transfer/topics.h"
@@ -26,33 +25,13 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::size_t kJournalBatchBytes = 4 << 20;
-/// Only whole segments are deleted, so these bound the applied records that stay on disk, also
+/// Only whole segments are deleted, so this bounds the applied records that stay on disk, also
 /// after their table has deleted them.
-constexpr std::int64_t kJournalSegmentBytes = 64 << 20;
 constexpr Duration kJournalSegmentAge = seconds(60);
 
 std::string source_cluster_of(std::string_view journal) {
     journal.remove_prefix(transfer::kJournalPrefix.size());
     return std::string(journal.substr(0, journal.rfind('.')));
-}
-
-std::string journal_source(std::string_view source_cluster) {
-    return std::string("journal:").append(source_cluster);
-}
-
-/// The error is retriable.
-std::unexpected<Error> changed_by_other() {
-    return unexpected(
-        client::broker_error(ErrorCode::kOffsetNotAvailable, "another process has written to it"));
-}
-
-/// Reads a page of the journal, whose records a concurrent mirror or failover may delete.
-port::Task<Result<Page>> read_journal(Reader* reader, Place place, Offset from, ReadKind kind) {
-    auto page = co_await reader->read(std::move(place), from, kind);
-    if (page ? page->batches.empty() : page.error().code == ErrorCode::kOffsetOutOfRange) {
-        co_return changed_by_other();
-    }
-    co_return page;
 }
 
 }  // namespace
@@ -89,71 +68,36 @@ Journal::Journal(Reader& reader, Writer& writer, std::string name)
     : reader_(reader),
       writer_(writer),
       source_cluster_(source_cluster_of(name)),
-      place_{.topic = std::move(name), .id = {}} {}
-
-Error Journal::error_of(Error cause) const {
-    cause.detail += " (the journal " + name() + ")";
-    if (cause.code == ErrorCode::kTopicAuthorizationFailed) {
-        cause.detail += "; grant access with `dlog acl add --allow USER --operation all --topic '" +
-                        std::string(transfer::kJournalPrefix) + "*'`, or use --no-snapshots";
-    }
-    return cause;
-}
+      topic_(reader, writer, std::move(name), source_cluster_),
+      served_(reader, writer, source_cluster_) {}
 
 port::Task<Result<void>> Journal::create(std::int16_t replication_factor) {
-    client::Cluster& target = reader_.cluster();
-    std::vector<client::NewTopic> topics(1);
-    topics.front() = {name(), 1, replication_factor, {}};
-    topics.front().configs = {
-        {std::string(client::kMirrorSourceSetting), journal_source(source_cluster_)},
-        {"cleanup.policy", "delete"},
-        {"retention.bytes", "-1"},
-        {"retention.ms", "-1"},
-        {"segment.bytes", std::to_string(kJournalSegmentBytes)},
-        {"segment.ms", std::to_string(kJournalSegmentAge.ms())},
-        {"write.caching", "false"}};
-    DLOG_CO_TRY_ASSIGN(const auto outcomes,
-                       co_await client::create_topics(target, topics, target.default_deadline()));
-    for (const client::TopicOutcome& one : outcomes) {
-        if (one.result || one.result.error().code == ErrorCode::kTopicAlreadyExists) continue;
-        co_return unexpected(error_of(one.result.error()));
-    }
-    co_return Result<void>();
+    return topic_.create(replication_factor, kJournalSegmentAge);
 }
 
 port::Task<Result<Range>> Journal::load() {
-    client::Cluster& target = reader_.cluster();
     is_open_ = false;
-    target.forget_topic(name());
-    const auto info = co_await target.shape_of(name(), target.default_deadline());
-    if (!info) co_return unexpected(error_of(info.error()));
-    place_.id = (*info)->id;
-    DLOG_CO_TRY(co_await append({}));
+    DLOG_CO_TRY(co_await topic_.locate());
+    const Range range = topic_.range();
     last_round_ = {};
     ends_with_round_ = false;
-    if (range_.start < range_.end) {
-        DLOG_CO_TRY_ASSIGN(ends_with_round_, co_await load_round_at(range_.end - 1));
-        if (!ends_with_round_) DLOG_CO_TRY(co_await load_round_at(range_.start));
+    if (range.start < range.end) {
+        DLOG_CO_TRY_ASSIGN(auto round, co_await topic_.read_round(range.end - 1));
+        ends_with_round_ = round.has_value();
+        if (!round) {
+            DLOG_CO_TRY_ASSIGN(round, co_await topic_.read_round(range.start));
+        }
+        if (round) last_round_ = *std::move(round);
     }
     DLOG_CO_TRY(co_await drop_former_mirror_topics());
-    co_return range_;
-}
-
-/// Returns false if the record is a staged append. A `RoundCommit` is alone in its batch.
-port::Task<Result<bool>> Journal::load_round_at(Offset offset) {
-    const auto page = co_await read_journal(&reader_, place_, offset, ReadKind::kProbe);
-    if (!page) co_return unexpected(error_of(page.error()));
-    auto entries = decode_entries(page->batches.front().bytes);
-    if (!entries) co_return unexpected(error_of(entries.error()));
-    auto* const round =
-        entries->size() == 1 ? std::get_if<RoundCommit>(&entries->front()) : nullptr;
-    if (round != nullptr) last_round_ = std::move(*round);
-    co_return round != nullptr;
+    co_return range;
 }
 
 /// A topic that is being promoted stays, because it needs the committed round most of all.
 port::Task<Result<void>> Journal::drop_former_mirror_topics() {
     sources_.clear();
+    former_ids_.clear();
+    lost_tables_.clear();
     if (last_round_.topics.empty() && last_round_.changes.empty()) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(const SiteTopics site, co_await list_target(reader_.cluster(), Selection()));
     std::map<TopicId, TopicId> source_ids;
@@ -166,8 +110,10 @@ port::Task<Result<void>> Journal::drop_former_mirror_topics() {
         error.detail = "the settings of " + name;
         co_return unexpected(std::move(error));
     }
+    std::set<TopicId> present;
     for (const auto* const sides : {&site.hidden, &site.topics}) {
         for (const auto& [name, side] : *sides) {
+            present.insert(side.info->id);
             const auto source_id = source_ids.find(side.info->id);
             std::optional<Origin> origin = side.origin();
             if (!origin || source_id == source_ids.end()) continue;
@@ -175,6 +121,14 @@ port::Task<Result<void>> Journal::drop_former_mirror_topics() {
             if (*origin != Origin::of(source_cluster_, source_id->second)) continue;
             sources_[side.info->id] = side.mirror_source;
         }
+    }
+    for (const DefinitionChange& one : last_round_.changes) {
+        if (one.definition.empty() || present.contains(one.target_id)) continue;
+        const auto definition = transfer::parse_definition(one.definition);
+        if (definition) lost_tables_.push_back(definition->name);
+    }
+    for (const auto& [id, source_id] : source_ids) {
+        if (!sources_.contains(id)) former_ids_.push_back(id);
     }
     const auto is_former = [this](const auto& one) { return !sources_.contains(one.target_id); };
     std::erase_if(last_round_.topics, is_former);
@@ -187,11 +141,11 @@ port::Task<Result<void>> Journal::open(bool displaces) {
     queue_.clear();
     flushed_count_ = queued_count_ = 0;
     flush_error_.reset();
-    is_contended_ = false;
     DLOG_CO_TRY(co_await load());
     if (ends_with_round_) DLOG_CO_TRY(co_await apply_round());
+    DLOG_CO_TRY(co_await serve_round());
     if (!ends_with_round_ || displaces) {
-        DLOG_CO_TRY(co_await write(std::vector(1, encode_entry(last_round_))));
+        DLOG_CO_TRY(co_await topic_.write(std::vector(1, encode_entry(last_round_))));
     }
     co_return co_await trim();
 }
@@ -229,7 +183,7 @@ port::Task<void> Journal::flush() {
         entries.push_back(std::move(queue_.front()));
     }
     const std::size_t count = entries.size();
-    if (const auto written = co_await write(std::move(entries)); written) {
+    if (const auto written = co_await topic_.write(std::move(entries)); written) {
         flushed_count_ += count;
     } else {
         flush_error_ = written.error();
@@ -246,47 +200,19 @@ port::Task<Result<void>> Journal::commit(RoundCommit round) {
     };
     std::ranges::for_each(round.topics, note_source);
     std::ranges::for_each(round.changes, note_source);
-    DLOG_CO_TRY(co_await apply_changes(&round, /*validate_only=*/true));
+    if (auto valid = co_await apply_changes(&round, /*validate_only=*/true); !valid) {
+        co_return unexpected(explain_ddl_error(std::move(valid).error()));
+    }
     is_open_ = false;
-    DLOG_CO_TRY(co_await write(std::vector(1, encode_entry(round))));
+    DLOG_CO_TRY(co_await topic_.write(std::vector(1, encode_entry(round))));
     last_round_ = std::move(round);
     DLOG_CO_TRY(co_await apply_round());
+    DLOG_CO_TRY(co_await serve_round());
     co_return co_await trim();
 }
 
-/// Never retries, because a repeated append cannot tell its own records from another process's.
-port::Task<Result<void>> Journal::append(client::CopyAppend append) {
-    const bool is_query = append.from == kNoOffset;
-    append.source = journal_source(source_cluster_);
-    const auto range = co_await writer_.append(place_, std::move(append));
-    if (!range) co_return unexpected(error_of(range.error()));
-    if (!is_query && !range->is_appended) {
-        is_contended_ = true;
-        co_return unexpected(error_of(changed_by_other().error()));
-    }
-    range_ = {.start = range->start, .end = range->end};
-    co_return Result<void>();
-}
-
-port::Task<Result<void>> Journal::write(std::vector<Buffer> entries) {
-    record::BatchSpec spec;
-    spec.base_offset = range_.end;
-    record::BatchBuilder builder(spec);
-    const Timestamp now = reader_.cluster().ports().clock.wall_now();
-    for (const Buffer& entry : entries) builder.append(now, std::nullopt, entry.view());
-    client::CopyAppend wanted{.from = range_.end, .to = range_.end + std::ssize(entries)};
-    auto batch = builder.build();
-    if (!batch) co_return transfer::refused("a batch is too large for the journal " + name());
-    wanted.batches = *std::move(batch);
-    entries.clear();
-    co_return co_await append(std::move(wanted));
-}
-
 port::Task<Result<void>> Journal::trim() {
-    if (has_staged()) {
-        client::CopyAppend wanted{.from = range_.end, .to = range_.end, .start = range_.end - 1};
-        DLOG_CO_TRY(co_await append(std::move(wanted)));
-    }
+    if (has_staged()) DLOG_CO_TRY(co_await topic_.delete_before(topic_.range().end - 1));
     ++generation_;
     is_open_ = true;
     co_return Result<void>();
@@ -294,13 +220,32 @@ port::Task<Result<void>> Journal::trim() {
 
 /// The journal ends with `last_round_`.
 port::Task<Result<void>> Journal::apply_round() {
-    for (Offset next = range_.start; next < range_.end - 1;) {
-        const auto page = co_await read_journal(&reader_, place_, next, ReadKind::kBulk);
-        if (!page) co_return unexpected(error_of(page.error()));
-        DLOG_CO_TRY(co_await apply_page(&*page));
-        next = page->next;
+    if (!last_round_.changes.empty()) {
+        ServedChange unavailable{.cuts = last_round_.topics, .deletes_history = true};
+        for (TopicCut& cut : unavailable.cuts) {
+            cut.partitions.clear();
+            unavailable.added.push_back(cut.target_id);
+        }
+        DLOG_CO_TRY(co_await served_.update(std::move(unavailable)));
     }
-    co_return co_await apply_changes(&last_round_, /*validate_only=*/false);
+    for (Offset next = topic_.range().start; next < topic_.range().end - 1;) {
+        DLOG_CO_TRY_ASSIGN(const Page page, co_await topic_.read(next, ReadKind::kBulk));
+        DLOG_CO_TRY(co_await apply_page(&page));
+        next = page.next;
+    }
+    auto applied = co_await apply_changes(&last_round_, /*validate_only=*/false);
+    if (!applied) co_return unexpected(explain_ddl_error(std::move(applied).error()));
+    co_return Result<void>();
+}
+
+/// The mirror topics have all of `last_round_`.
+port::Task<Result<void>> Journal::serve_round() {
+    ServedChange change{.cuts = last_round_.topics, .removed = std::exchange(former_ids_, {})};
+    for (const DefinitionChange& one : last_round_.changes) {
+        if (one.definition.empty()) change.removed.push_back(one.target_id);
+    }
+    DLOG_CO_TRY(co_await served_.update(std::move(change)));
+    co_return Result<void>();
 }
 
 port::Task<Result<void>> Journal::apply_changes(const RoundCommit* round, bool validate_only) {
@@ -319,10 +264,10 @@ port::Task<Result<void>> Journal::apply_page(const Page* page) {
     std::map<std::pair<TopicId, std::int32_t>, std::vector<StagedAppend>> by_partition;
     for (const auto& batch : page->batches) {
         auto entries = decode_entries(batch.bytes);
-        if (!entries) co_return unexpected(error_of(entries.error()));
+        if (!entries) co_return unexpected(topic_.error_of(entries.error()));
         for (JournalEntry& entry : *entries) {
             const auto* const staged = std::get_if<StagedAppend>(&entry);
-            if (staged == nullptr || batch.header.base_offset >= range_.end) continue;
+            if (staged == nullptr || batch.header.base_offset >= topic_.range().end) continue;
             // A topic may have left the round after some of its appends were staged.
             const TopicCut* const topic = find_cut(last_round_, staged->target_id);
             const auto index = static_cast<std::size_t>(staged->partition);

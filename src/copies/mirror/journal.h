@@ -7,15 +7,14 @@
 /// 2. `commit` appends the `RoundCommit`. From then on, the round can be completed without the
 ///    source.
 /// 3. It reads the staged appends back, and applies them to the mirror topics. Then it applies the
-///    round's DDL in one catalog change. Both are idempotent.
+///    round's DDL in one catalog change, and serves its cuts (served_cuts.h). All are idempotent.
 /// 4. It deletes the records before the `RoundCommit`.
 ///
 /// `open` recovers from an interruption at any point. If the last record is a `RoundCommit`, it
 /// repeats steps 3 and 4. Otherwise it discards the staged appends: it appends the first record,
 /// the previous `RoundCommit`, again, and continues with step 4.
 ///
-/// Each append names the end offset that it expects. Of two processes, only one can therefore
-/// continue, and the other must open the journal again.
+/// If another process has written to the journal, it must be opened again.
 #pragma once
 
 #include <cstdint>
@@ -30,8 +29,10 @@
 #include "client/cluster.h"
 #include "client/copies.h"
 #include "mirror/journal_entries.h"
+#include "mirror/journal_topic.h"
 #include "mirror/leaders.h"
 #include "mirror/reader.h"
+#include "mirror/served_cuts.h"
 #include "mirror/writer.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -54,7 +55,7 @@ class Journal {
     /// Both `reader` and `writer` are connected to the target. `name` is a `journal_name`.
     Journal(Reader& reader, Writer& writer, std::string name);
 
-    [[nodiscard]] const std::string& name() const { return place_.topic; }
+    [[nodiscard]] const std::string& name() const { return topic_.name(); }
     /// Succeeds if the journal exists already.
     [[nodiscard]] port::Task<Result<void>> create(std::int16_t replication_factor);
     /// Reads `last_round()` and the offset range, and changes nothing.
@@ -72,41 +73,42 @@ class Journal {
     [[nodiscard]] port::Task<Result<void>> commit(RoundCommit round);
 
     [[nodiscard]] bool is_open() const { return is_open_; }
-    /// True if another process has written to the journal since it was last opened.
-    [[nodiscard]] bool is_contended() const { return is_contended_; }
-    [[nodiscard]] bool has_staged() const { return range_.end.since(range_.start) > 1; }
+    /// True if another process has written to the journal since it was last loaded.
+    [[nodiscard]] bool is_contended() const { return topic_.is_contended(); }
+    [[nodiscard]] bool has_staged() const { return topic_.range().start + 1 < topic_.range().end; }
     /// Changes whenever the staged appends have been applied or discarded.
     [[nodiscard]] std::uint64_t generation() const { return generation_; }
     /// The last committed round, without the topics that no longer mirror the source.
     [[nodiscard]] const RoundCommit& last_round() const { return last_round_; }
+    /// The names of the tables whose DDL that round has, and that the target has deleted.
+    [[nodiscard]] const std::vector<std::string>& lost_tables() const { return lost_tables_; }
 
   private:
-    port::Task<Result<bool>> load_round_at(Offset offset);
     port::Task<Result<void>> drop_former_mirror_topics();
-    port::Task<Result<void>> append(client::CopyAppend append);
-    port::Task<Result<void>> write(std::vector<Buffer> entries);
     port::Task<void> flush();
     port::Task<Result<void>> apply_round();
     port::Task<Result<void>> apply_changes(const RoundCommit* round, bool validate_only);
     port::Task<Result<void>> apply_page(const Page* page);
     port::Task<void> apply_appends(std::vector<StagedAppend> appends, const Buffer* frame,
                                    Result<void>* outcome);
+    port::Task<Result<void>> serve_round();
     port::Task<Result<void>> trim();
-    [[nodiscard]] Error error_of(Error cause) const;
 
     Reader& reader_;
     Writer& writer_;
     const std::string source_cluster_;
-    Place place_;
-    Range range_;
+    JournalTopic topic_;
+    ServedCuts served_;
     RoundCommit last_round_;
+    /// The target ids that were removed from `last_round_` when it was loaded.
+    std::vector<TopicId> former_ids_;
+    std::vector<std::string> lost_tables_;
     /// True if the journal ended with `last_round_` when it was loaded.
     bool ends_with_round_ = false;
     /// The `mirror.source` of each topic of `last_round_`, by target id.
     std::map<TopicId, std::string> sources_;
     std::uint64_t generation_ = 0;
     bool is_open_ = false;
-    bool is_contended_ = false;
 
     std::deque<Buffer> queue_;  ///< Encoded appends that `flush` has not taken yet.
     std::uint64_t flushed_count_ = 0;

@@ -21,8 +21,11 @@ bool is_valid(const StagedAppend& staged) {
 
 bool is_valid(const RoundCommit& round) {
     const auto is_valid_topic = [](const TopicCut& topic) {
-        const auto has_end = [](const PartitionCut& cut) { return cut.end >= 0; };
-        return is_hybrid_time(topic.time) && std::ranges::all_of(topic.partitions, has_end);
+        const auto has_offsets = [](const PartitionCut& cut) {
+            const auto is_in_cut = [&](std::int64_t at) { return at >= 0 && at < cut.end; };
+            return cut.end >= 0 && std::ranges::all_of(cut.excluded_offsets, is_in_cut);
+        };
+        return is_hybrid_time(topic.time) && std::ranges::all_of(topic.partitions, has_offsets);
     };
     return std::ranges::all_of(round.topics, is_valid_topic);
 }
@@ -60,6 +63,12 @@ client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
         }
         entries.push_back(*std::move(entry));
     }
+}
+
+client::Result<std::optional<RoundCommit>> decode_round(ByteView batch) {
+    DLOG_TRY_ASSIGN(auto entries, decode_entries(batch));
+    auto* const round = entries.size() == 1 ? std::get_if<RoundCommit>(&entries.front()) : nullptr;
+    return round == nullptr ? std::nullopt : std::optional(std::move(*round));
 }
 
 std::optional<StagedAppend> remainder_of(StagedAppend staged, Offset end) {

@@ -23,6 +23,8 @@ using JournalEntry = std::variant<StagedAppend, RoundCommit>;
 [[nodiscard]] Buffer encode_entry(const JournalEntry& entry);
 /// Decodes the records of one whole batch. The input is untrusted.
 [[nodiscard]] client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch);
+/// Returns nothing if the batch has staged appends. A `RoundCommit` is alone in its batch.
+[[nodiscard]] client::Result<std::optional<RoundCommit>> decode_round(ByteView batch);
 
 /// Returns the part of `staged` that a log that ends at `end` lacks. Returns nothing if there is no
 /// such part, or if the log ends before it.

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
+#include "mirror/served_cuts.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/sequence.h"
@@ -212,6 +213,30 @@ port::Task<Result<void>> Mirror::update_topics() {
     co_await run_together(sites_.ports().spawn, std::move(tasks), kTopicsAtOnce);
     has_set_up_topics_ = true;
     co_await update_source_ends();
+    co_return at_target(co_await remove_served_cuts());
+}
+
+/// Otherwise SQL would keep reading a topic that has left the rounds at its last one.
+port::Task<Result<void>> Mirror::remove_served_cuts() {
+    ServedChange change;
+    for (const auto& [name, topic] : topics_) {
+        if (topic.may_have_served_cut && !topic.is_in_rounds && !topic.partitions.empty()) {
+            change.removed.push_back(topic.copy_id);
+        }
+    }
+    if (change.removed.empty()) co_return Result<void>();
+    client::Cluster& target = sites_.target;
+    // The user of a mirror without rounds needs no privileges on that topic.
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
+    const std::string served_name = served_cuts_topic(source_cluster_);
+    if (std::ranges::any_of(all, [&](const auto& one) { return one->name == served_name; })) {
+        ServedCuts served(link_.target, link_.writer, source_cluster_);
+        const auto updated = co_await served.update(std::move(change));
+        if (!updated && updated.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
+            co_return unexpected(updated.error());
+        }
+    }
+    for (auto& [name, topic] : topics_) topic.may_have_served_cut = topic.partitions.empty();
     co_return Result<void>();
 }
 

@@ -72,6 +72,8 @@ class Mirror {
         std::int64_t failure_count = 0;  ///< Of consecutive updates.
         bool is_initial = false;         ///< The first survey found it.
         bool is_in_rounds = false;
+        /// An earlier mirror may have copied it in rounds.
+        bool may_have_served_cut = true;
         /// The mirror topic was hidden at the last survey, or has been created hidden since.
         bool is_hidden = false;
         /// It was hidden at the last update, and so lacks some settings of `applied`.
@@ -96,6 +98,7 @@ class Mirror {
     [[nodiscard]] std::string address_of(const Topic& topic, TopicId id) const;
     [[nodiscard]] bool needs_rounds(const Topic& topic) const;
     [[nodiscard]] Rounds::Work list_round_work() const;
+    port::Task<Result<void>> remove_served_cuts();
     port::Task<void> update_source_ends();
     port::Task<Result<void>> update_groups();
     port::Task<Result<void>> update_users();

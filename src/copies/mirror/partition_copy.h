@@ -88,9 +88,6 @@ class PartitionCopy {
     [[nodiscard]] port::Task<Result<void>> finish_round(Instant snapshot_at);
     /// True for a while after an error that is not transient.
     [[nodiscard]] bool is_suspended() const;
-    /// Queries the mirror's offset range, and forgets the staged batches. Fails if the mirror topic
-    /// is fenced.
-    [[nodiscard]] port::Task<Result<void>> locate();
 
     [[nodiscard]] PartitionStatus status() const;
     /// Returns the mirror's end offset, if the source is known to have the same records before it.
@@ -123,6 +120,9 @@ class PartitionCopy {
     };
 
     static port::Task<void> run(port::Gate::Hold hold, std::shared_ptr<PartitionCopy> self);
+    /// Queries the mirror's offset range, and forgets the staged batches. Fails if the mirror topic
+    /// is fenced.
+    port::Task<Result<void>> locate();
     /// Returns early, without an error, if another mirror has appended.
     port::Task<Result<void>> follow();
     port::Task<Result<bool>> stage_pages(Range cut);

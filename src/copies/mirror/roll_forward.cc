@@ -17,6 +17,7 @@
 #include "mirror/fence.h"
 #include "mirror/journal.h"
 #include "mirror/rounds.h"
+#include "mirror/served_cuts.h"
 #include "mirror/topic_pairs.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -75,8 +76,12 @@ NewNames names_after_ddl(const std::vector<transfer::TopicDefinition>& topics,
 
 class RollForward {
   public:
-    explicit RollForward(Sites& sites)
-        : sites_(sites), target_(sites.target), reader_(sites.target), writer_(sites.target) {}
+    RollForward(Sites& sites, bool uses_journals)
+        : sites_(sites),
+          target_(sites.target),
+          reader_(sites.target),
+          writer_(sites.target),
+          uses_journals_(uses_journals) {}
 
     port::Task<Result<NewNames>> run(const std::vector<transfer::TopicDefinition>* topics);
     port::Task<void> close() {
@@ -86,6 +91,7 @@ class RollForward {
 
   private:
     port::Task<Result<void>> complete_rounds(std::string source_cluster);
+    port::Task<void> add_served_cuts(std::string source_cluster);
     port::Task<Result<void>> resolve(const Fence* fence, const Side* side);
     port::Task<Result<bool>> try_resolve(const Fence* fence, const TopicCut* topic);
     port::Task<Result<bool>> is_at_cut(Place place, const PartitionCut* cut, Offset end);
@@ -95,6 +101,7 @@ class RollForward {
     client::Cluster& target_;
     Reader reader_;
     Writer writer_;
+    const bool uses_journals_;
     RoundCommit cuts_;
     /// The snapshot of each topic whose partitions all end at their cuts.
     std::map<std::string, std::int64_t> times_;
@@ -118,8 +125,18 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
             co_return opened;
         }
         merge_cuts(cuts_, journal.last_round().topics);
+        if (journal.lost_tables().empty()) continue;
+        sites_.say("warning: the snapshot includes these tables, which the target has deleted: " +
+                   joined(journal.lost_tables(), ", "));
     }
     co_return Result<void>();
+}
+
+/// An error must not stop the failover, which is the remedy for a lost journal.
+port::Task<void> RollForward::add_served_cuts(std::string source_cluster) {
+    ServedCuts served(reader_, writer_, source_cluster);
+    auto round = co_await served.load();
+    if (round && *round) merge_cuts(cuts_, std::move((*round)->topics));
 }
 
 /// An interrupted failover may have appended markers after the cut. So may a mirror without
@@ -216,9 +233,10 @@ port::Task<Result<NewNames>> RollForward::run(
     }
     DLOG_CO_TRY(co_await fence_mirrors(target_, fences));
     for (const std::string& cluster : source_clusters) {
-        DLOG_CO_TRY(co_await complete_rounds(cluster));
+        if (uses_journals_) DLOG_CO_TRY(co_await complete_rounds(cluster));
+        if (!uses_journals_) co_await add_served_cuts(cluster);
     }
-    if (site.has_catalog) {
+    if (site.has_catalog && uses_journals_) {
         DLOG_CO_TRY_ASSIGN(const SiteTopics later, co_await list_site(target_, Selection()));
         if (NewNames names = names_after_ddl(*topics, site, later, source_clusters))
             co_return names;
@@ -228,7 +246,7 @@ port::Task<Result<NewNames>> RollForward::run(
         tasks.push_back(resolve(&fence, &site.topics[fence.topic]));
     }
     DLOG_CO_TRY(co_await try_together(target_.ports().spawn, std::move(tasks)));
-    report(tables);
+    if (uses_journals_) report(tables);
     co_return NewNames();
 }
 
@@ -236,23 +254,32 @@ port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
                                           std::string source_cluster) {
     client::Cluster& target = reader->cluster();
     DLOG_CO_TRY_ASSIGN(const auto names, co_await list_journals(target, source_cluster));
+    std::vector<std::string> unused;
     for (const std::string& name : names) {
         Journal journal(*reader, *writer, name);
         DLOG_CO_TRY(co_await journal.load());
-        if (!journal.last_round().topics.empty()) continue;
-        DLOG_CO_TRY_ASSIGN(const auto outcomes,
-                           co_await client::delete_topics(target, std::vector(1, name),
-                                                          target.default_deadline()));
-        for (const client::TopicOutcome& one : outcomes) DLOG_CO_TRY(Result<void>(one.result));
+        if (journal.last_round().topics.empty()) unused.push_back(name);
     }
+    if (unused.size() == names.size()) {
+        DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
+        for (const client::TopicInfoPtr& topic : all) {
+            if (topic->name == served_cuts_topic(source_cluster)) unused.push_back(topic->name);
+        }
+    }
+    if (unused.empty()) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(
+        const auto outcomes,
+        co_await client::delete_topics(target, std::move(unused), target.default_deadline()));
+    for (const client::TopicOutcome& one : outcomes) DLOG_CO_TRY(Result<void>(one.result));
     co_return Result<void>();
 }
 
 }  // namespace
 
 port::Task<Result<NewNames>> roll_forward(Sites& sites,
-                                          std::vector<transfer::TopicDefinition> topics) {
-    RollForward work(sites);
+                                          std::vector<transfer::TopicDefinition> topics,
+                                          bool uses_journals) {
+    RollForward work(sites, uses_journals);
     auto outcome = at_target(co_await work.run(&topics));
     co_await work.close();
     // The reader or the writer may have resumed this coroutine, and has to return first.

@@ -24,11 +24,13 @@ namespace dlog::mirror {
 using NewNames = std::optional<std::vector<std::string>>;
 
 /// Reports the snapshot, and the tables that are not at it, through `Sites::say`. Safe to retry.
-/// Returns the new names if it stops after step 2.
+/// Returns the new names if it stops after step 2. Without `uses_journals`, it skips step 2 and the
+/// report, and commits the transactions that SQL has shown (served_cuts.h).
 [[nodiscard]] port::Task<Result<NewNames>> roll_forward(
-    Sites& sites, std::vector<transfer::TopicDefinition> topics);
+    Sites& sites, std::vector<transfer::TopicDefinition> topics, bool uses_journals);
 
-/// Deletes the journals of this source that no longer list a mirror topic.
+/// Deletes the journals of this source that no longer list a mirror topic, and with the last one
+/// the served cuts.
 [[nodiscard]] port::Task<Result<void>> delete_unused_journals(client::Cluster& target,
                                                               std::string source_cluster);
 

@@ -8,8 +8,12 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "client/snapshot.h"
+#include "mirror/origin.h"
+#include "mirror/served_cuts.h"
 #include "mirror/topic_pairs.h"
 #include "port/clock.h"
+#include "record/reader.h"
+#include "schema/sequence_record.h"
 #include "transfer/results.h"
 
 namespace dlog::mirror {
@@ -38,16 +42,17 @@ TopicCut cut_of(const Rounds::Table& table, const std::vector<client::RangeRespo
     for (const client::RangeResponse& range : ranges) {
         PartitionCut& cut = topic.partitions.emplace_back();
         cut.end = range.end;
-        for (const auto& one : range.excluded) cut.excluded_producers.push_back(one.producer_id);
+        for (const auto& one : range.excluded) {
+            cut.excluded_producers.push_back(one.producer_id);
+            cut.excluded_offsets.push_back(one.first_offset);
+        }
     }
     return topic;
 }
 
-port::Task<Result<client::Cuts>> list_cuts_of(client::Cluster* source, const Tables* tables,
-                                              bool are_sequences) {
+port::Task<Result<client::Cuts>> list_cuts_of(client::Cluster* source, const Tables* tables) {
     client::TopicSizes sizes;
     for (const Rounds::Table& table : *tables) {
-        if (table.is_sequence != are_sequences) continue;
         sizes[table.source_address] = static_cast<std::int32_t>(table.partitions.size());
     }
     const Instant deadline = source->ports().clock.now() + kSnapshotTimeout;
@@ -56,6 +61,40 @@ port::Task<Result<client::Cuts>> list_cuts_of(client::Cluster* source, const Tab
     // A node may learn of the cluster's upgrade later than another.
     co_return unexpected(
         client::broker_error(ErrorCode::kOffsetNotAvailable, "a node returns no snapshot"));
+}
+
+bool is_reservation(const record::BatchSplitter::Item& batch, record::ReaderScratch& scratch) {
+    if (batch.header.is_transactional() || batch.header.record_count != 1) return false;
+    auto reader = record::BatchReader::open(batch.bytes, scratch);
+    record::Record record;
+    if (!reader || !reader->next(record).value_or(false)) return false;
+    while (record.headers.count() > 0) {
+        if (as_text(record.headers.next().key) == schema::kSequenceReservedHeader) return true;
+    }
+    return false;
+}
+
+/// Moves a sequence's cut past the reservations that follow it. Any other record may move the
+/// sequence back, and must not be copied without the rest of its snapshot.
+port::Task<Result<void>> add_reservations(Reader* source, Place place, PartitionCut* cut) {
+    const auto read = source->begin(std::move(place), Offset(cut->end), ReadKind::kProbe);
+    const Result<Page> page = co_await read->page.get();
+    if (!page) co_return unexpected(page.error());
+    record::ReaderScratch scratch;
+    for (const auto& batch : page->batches) {
+        if (!is_reservation(batch, scratch)) break;
+        cut->end = batch.header.next_offset().value;
+    }
+    co_return Result<void>();
+}
+
+/// True if a table has missed a round. SQL reads tables together only if they have the same time.
+bool have_different_times(const RoundCommit& round, const std::vector<TopicCut>& cuts) {
+    std::set<std::int64_t> times;
+    for (const TopicCut& cut : cuts) {
+        if (const TopicCut* const known = find_cut(round, cut.target_id)) times.insert(known->time);
+    }
+    return times.size() > 1;
 }
 
 /// A snapshot that omits a new partition could divide a transaction.
@@ -148,6 +187,7 @@ port::Task<Result<bool>> Rounds::attempt(Work work) {
     };
     if (work.tables.empty() && work.orphans.empty()) co_return false;
     DLOG_CO_TRY(co_await prepare(&work));
+    if (journal_) DLOG_CO_TRY(at_target(co_await add_served_tables(&work)));
     if (link_.is_once) {
         for (const Table& table : work.tables) static_cast<void>(make_ready(table));
         while (copies_.held() > 0) co_await copies_.left().wait();
@@ -209,14 +249,16 @@ bool Rounds::make_ready(const Table& table) {
     return is_ready;
 }
 
-port::Task<Result<void>> Rounds::open_journal(const Tables* tables) {
+/// For the journal and the served cuts. A failover deletes both, and they must not be created again
+/// for tables that it has promoted, so this fails for those.
+port::Task<Result<std::int16_t>> Rounds::choose_replication_factor(const Work* work) {
     client::Cluster& target = link_.sites.target;
-    const auto opened = co_await journal_->open(false);
-    if (opened || opened.error().code != ErrorCode::kUnknownTopicOrPartition) co_return opened;
-    // A failover deletes the journal. Do not create it again for tables that it has promoted.
     std::size_t replicas = 1;
-    for (const Table& table : *tables) {
-        DLOG_CO_TRY(co_await table.partitions.front()->locate());
+    for (const Table& table : work->tables) {
+        client::CopyAppend query{.source =
+                                     Origin::of(work->source_cluster, table.source_id).text()};
+        const Place place{table.target_address, table.target_id, 0, table.name};
+        DLOG_CO_TRY(co_await link_.writer.append(place, std::move(query)));
         DLOG_CO_TRY_ASSIGN(const auto info, co_await target.shape_of(table.target_address,
                                                                      target.default_deadline()));
         std::size_t least = SIZE_MAX;
@@ -224,8 +266,33 @@ port::Task<Result<void>> Rounds::open_journal(const Tables* tables) {
         for (const auto& one : info->partitions) least = std::min(least, one.replicas.size());
         if (!info->partitions.empty()) replicas = std::max(replicas, least);
     }
-    const auto factor = static_cast<std::int16_t>(replicas);
-    DLOG_CO_TRY(co_await journal_->create(tables->empty() ? std::int16_t{-1} : factor));
+    co_return work->tables.empty() ? std::int16_t{-1} : static_cast<std::int16_t>(replicas);
+}
+
+/// Precedes every append to the tables, or SQL would read them up to their ends.
+port::Task<Result<void>> Rounds::add_served_tables(const Work* work) {
+    ServedCuts served(link_.target, link_.writer, work->source_cluster);
+    ServedChange change;
+    // A cut that somebody has removed would otherwise return only with the next write.
+    if (journal_->is_open()) change.cuts = journal_->last_round().topics;
+    for (const Table& table : work->tables) {
+        if (!has_dropped(table.target_id)) change.added.push_back(table.target_id);
+    }
+    DLOG_CO_TRY_ASSIGN(bool exists, co_await served.update(change));
+    if (exists || change.added.empty()) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const std::int16_t factor, co_await choose_replication_factor(work));
+    DLOG_CO_TRY(co_await served.create(factor));
+    DLOG_CO_TRY_ASSIGN(exists, co_await served.update(std::move(change)));
+    if (exists) co_return Result<void>();
+    co_return unexpected(client::broker_error(ErrorCode::kUnknownTopicOrPartition,
+                                              served_cuts_topic(work->source_cluster)));
+}
+
+port::Task<Result<void>> Rounds::open_journal(const Work* work) {
+    const auto opened = co_await journal_->open(false);
+    if (opened || opened.error().code != ErrorCode::kUnknownTopicOrPartition) co_return opened;
+    DLOG_CO_TRY_ASSIGN(const std::int16_t factor, co_await choose_replication_factor(work));
+    DLOG_CO_TRY(co_await journal_->create(factor));
     co_return co_await journal_->open(false);
 }
 
@@ -289,7 +356,6 @@ Result<void> Rounds::add_changes(const Work& work, const transfer::Catalog& cata
     }
     for (const Table& table : work.tables) {
         if (dropped_.contains(table.source_id)) {
-            snapshot.starts.erase(table.target_id);
             if (table.is_table) add(table.source_id, table.target_id, {});
             continue;
         }
@@ -301,8 +367,6 @@ Result<void> Rounds::add_changes(const Work& work, const transfer::Catalog& cata
         }
         add(table.source_id, table.target_id, transfer::definition_json(topic->versions.back()));
     }
-    std::erase_if(snapshot.cuts,
-                  [&](const TopicCut& cut) { return dropped_.contains(cut.source_id); });
     return {};
 }
 
@@ -313,32 +377,39 @@ port::Task<Result<Rounds::Snapshot>> Rounds::take_snapshot(const Work* work) {
         return dropped_.contains(table.source_id);
     };
     std::erase_if(tables, is_dropped);
-    const auto rows = co_await list_cuts_of(source, &tables, false);
-    Result<client::Cuts> sequences;
-    if (rows && std::ranges::any_of(tables, &Table::is_sequence)) {
-        sequences = co_await list_cuts_of(source, &tables, true);
-    }
-    if (!rows || !sequences) {
+    const auto rows = co_await list_cuts_of(source, &tables);
+    if (!rows) {
         // A dropped table may be deleted, or hidden from this user.
         if (work->selection != nullptr) DLOG_CO_TRY(co_await read_catalog(work, std::nullopt));
         if (std::ranges::any_of(tables, is_dropped))
             co_return changed_at_source("a table was dropped");
-        co_return unexpected(rows ? sequences.error() : rows.error());
+        co_return unexpected(rows.error());
     }
     Snapshot snapshot;
     for (const Table& table : tables) {
-        const auto& ranges =
-            (table.is_sequence ? sequences : rows)->ranges.at(table.source_address);
+        const auto& ranges = rows->ranges.at(table.source_address);
         DLOG_ASSERT(ranges.size() == table.partitions.size(), table.name);
         snapshot.cuts.push_back(cut_of(table, ranges, rows->snapshot.time));
         for (const auto& range : ranges) snapshot.starts[table.target_id].emplace_back(range.first);
     }
+    std::vector<port::Task<Result<void>>> tasks;
+    for (std::size_t i = 0; i < tables.size(); ++i) {
+        const Table& table = tables[i];
+        if (!table.is_sequence) continue;
+        tasks.push_back(add_reservations(&link_.source,
+                                         {table.source_address, table.source_id, 0, table.name},
+                                         &snapshot.cuts[i].partitions.front()));
+    }
+    DLOG_CO_TRY(co_await run_at_once(&source->ports().spawn, std::move(tasks)));
     if (work->selection == nullptr) {
         DLOG_CO_TRY(co_await check_partition_counts(source, &tables));
         co_return snapshot;
     }
     DLOG_CO_TRY_ASSIGN(const transfer::Catalog catalog,
                        co_await read_catalog(work, rows->snapshot.time));
+    // A purged table counts as dropped at any time, so only a later snapshot is sure to follow
+    // that.
+    if (std::ranges::any_of(tables, is_dropped)) co_return changed_at_source("a table was dropped");
     DLOG_CO_TRY(add_changes(*work, catalog, snapshot));
     co_return snapshot;
 }
@@ -348,7 +419,7 @@ port::Task<Result<void>> Rounds::copy_round(const Work* work) {
     if (!journal_->is_open()) {
         // Another process may have applied other definitions.
         applied_.clear();
-        DLOG_CO_TRY(at_target(co_await open_journal(&work->tables)));
+        DLOG_CO_TRY(at_target(co_await open_journal(work)));
     }
     std::map<TopicId, const Table*> tables;
     for (const Table& table : work->tables) tables[table.target_id] = &table;
@@ -372,7 +443,9 @@ port::Task<Result<void>> Rounds::copy_round(const Work* work) {
     round.changes = snapshot.changes;
     std::erase_if(round.topics,
                   [this](const TopicCut& cut) { return dropped_.contains(cut.source_id); });
-    if (merge_cuts(round, snapshot.cuts) || !round.changes.empty() || journal_->has_staged()) {
+    const bool has_late_table = have_different_times(round, snapshot.cuts);
+    if (merge_cuts(round, snapshot.cuts) || has_late_table || !round.changes.empty() ||
+        journal_->has_staged()) {
         DLOG_CO_TRY(at_target(co_await journal_->commit(std::move(round))));
     }
     for (DefinitionChange& change : snapshot.changes)

@@ -3,13 +3,14 @@
 ///
 /// A round has these steps:
 ///
-/// 1. Take a new snapshot of the source. Sequences get a second, later one, because a value is
-///    reserved before its row is written, but has the greater timestamp if another node or a Kafka
-///    producer writes that row.
+/// 1. Take a new snapshot of the source. A sequence's cut also takes the reservations that follow
+///    it, because a value is reserved before its row is written, but can have the greater
+///    timestamp.
 /// 2. Stage each partition's batches up to its cut in the journal (journal.h).
 /// 3. If compaction had removed any of them, the records that superseded them may be beyond the
 ///    cut. They are not beyond that of a later snapshot, so continue with step 1.
-/// 4. Commit the round, which appends the batches to the mirror topics.
+/// 4. Commit the round, which appends the batches to the mirror topics, and then lets SQL on the
+///    target read them (served_cuts.h).
 ///
 /// If both clusters have a catalog, step 1 also reads the definitions as of the snapshot, and step
 /// 4 applies them. A new table is hidden until then. If the snapshot has a table that the mirror
@@ -106,7 +107,9 @@ class Rounds {
     port::Task<Result<bool>> attempt(Work work);
     port::Task<Result<void>> prepare(const Work* work);
     [[nodiscard]] bool make_ready(const Table& table);
-    port::Task<Result<void>> open_journal(const std::vector<Table>* tables);
+    port::Task<Result<std::int16_t>> choose_replication_factor(const Work* work);
+    port::Task<Result<void>> add_served_tables(const Work* work);
+    port::Task<Result<void>> open_journal(const Work* work);
     port::Task<Result<void>> yield_to_other_mirror();
     port::Task<Result<Snapshot>> take_snapshot(const Work* work);
     port::Task<Result<transfer::Catalog>> read_catalog(const Work* work,

@@ -4,12 +4,14 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 
 #include "client/admin/admin.h"
 #include "client/producer/transactions.h"
 #include "mirror/failover.h"
 #include "mirror/fence.h"
+#include "mirror/served_cuts.h"
 #include "mirror/testing_clusters.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -136,6 +138,25 @@ bool has_journal(ClusterPair& two) {
     return std::ranges::any_of(two.run(two.west.client->all_topics(kNever)).value(), is_journal);
 }
 
+/// Returns the served end offset of each topic's first partition, or -1 if it is unavailable.
+std::map<std::string, std::int64_t> served_ends(ClusterPair& two) {
+    std::map<std::string, std::int64_t> ends;
+    two.run_process(two.east, two.west, [&](Sites& sites) -> Task<void> {
+        const Survey found = (co_await survey(sites, Selection())).value();
+        Link link(sites, true);
+        ServedCuts served(link.target, link.writer, found.clusters.source);
+        const RoundCommit round = (co_await served.load()).value().value_or(RoundCommit());
+        for (const TopicPair& pair : found.topics) {
+            const TopicCut* const cut =
+                pair.target.info == nullptr ? nullptr : find_cut(round, pair.target.info->id);
+            if (cut != nullptr)
+                ends[pair.name] = cut->partitions.empty() ? -1 : cut->partitions[0].end;
+        }
+        co_await link.close();
+    });
+    return ends;
+}
+
 Buffer batch_at(std::int64_t offset, ByteView value) {
     record::BatchSpec spec;
     spec.base_offset = Offset(offset);
@@ -211,7 +232,15 @@ TEST_CASE("a forced failover commits a visible transaction whose marker is beyon
     two.run_process(two.east, two.west,
                     [](Sites& sites) { return copy_one_record(&sites, false); });
     CHECK(two.read(two.west, "a").committed.empty());
-    fail_over_by_force(two);
+    CHECK(served_ends(two).at("a") == 1);
+    SUBCASE("with the journal") {
+        fail_over_by_force(two);
+    }
+    SUBCASE("without the journal, because SQL has shown it") {
+        two.run_process(two.east, two.west, [](Sites& sites) -> Task<void> {
+            CHECK((co_await promote_all(sites, Values(1, "a"), false)).has_value());
+        });
+    }
     CHECK(two.read(two.west, "a").committed == Values{"visible"});
 }
 
@@ -227,6 +256,46 @@ TEST_CASE("a round that has reached only one of its tables is completed without 
     fail_over_by_force(two);
     CHECK(two.read(two.west, "b").committed == Values{"1"});
     CHECK_FALSE(two.has_said("warning"));
+}
+
+TEST_CASE("tables are served at a whole round or are unavailable, wherever the mirror is killed") {
+    for (std::uint64_t calls = 1; calls < 400; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
+        CAPTURE(calls);
+        ClusterPair two(calls);
+        for (const char* const topic : {"a", "b"}) two.create(two.east, topic);
+        const auto once = [](Sites& sites) -> Task<void> {
+            MirrorConfig config = config_with_rounds();
+            config.is_once = true;
+            Mirror mirror(sites, config);
+            co_await mirror.run();
+        };
+        for (const std::int64_t count : {1, 2}) {
+            for (const char* const topic : {"a", "b"}) REQUIRE(two.write(two.east, topic, {"1"}));
+            two.run_process(two.east, two.west, once, calls);
+            auto ends = served_ends(two);
+            for (const char* const topic : {"a", "b"}) {
+                const std::int64_t stored = two.read(two.west, topic).range.end.value;
+                CHECK((ends.contains(topic) ? ends.at(topic) <= stored : stored <= 0));
+            }
+            CHECK((ends.size() < 2 || ends.at("a") == ends.at("b")));
+            two.run_process(two.east, two.west, once);
+            CHECK(served_ends(two) == decltype(ends){{"a", count}, {"b", count}});
+        }
+    }
+}
+
+TEST_CASE("a delayed change of the served cuts has no effect") {
+    const TopicId id{1, 2};
+    const TopicCut unavailable{{}, {}, id, 5, {}};
+    const TopicCut served{{}, {}, id, 5, {{.end = 3}}};
+    RoundCommit round;
+    CHECK_FALSE(apply_served_change(round, {.cuts = {served}}));
+    CHECK(apply_served_change(round, {.added = {id}}));
+    CHECK(apply_served_change(round, {.cuts = {unavailable}}));
+    CHECK(apply_served_change(round, {.cuts = {served}}));
+    CHECK_FALSE(apply_served_change(round, {.cuts = {unavailable}, .added = {id}}));
+    CHECK_FALSE(apply_served_change(round, {.cuts = {{{}, {}, id, 4, {{.end = 1}}}}}));
+    CHECK(round.topics == std::vector{served});
 }
 
 TEST_CASE("a round continues to a later snapshot if compaction has overtaken its cut") {
@@ -281,6 +350,7 @@ TEST_CASE("a forced failover names a table that was copied without snapshots") {
     REQUIRE(two.write(two.east, "t", {R"({"n":1})"}));
     CHECK(two.mirror_once(two.east, two.west, {.uses_snapshots = false}).all_problems() ==
           Values());
+    CHECK(served_ends(two).empty());
     fail_over_by_force(two);
     CHECK(two.has_said("not at a snapshot of the source: t"));
 }

@@ -8,9 +8,11 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "client/partition_text.h"
+#include "mirror/partition_copy.h"
 #include "mirror/reader.h"
 #include "mirror/tombstones.h"
 #include "port/clock.h"
+#include "transfer/catalog.h"
 
 namespace dlog::mirror {
 
@@ -83,6 +85,40 @@ port::Task<void> fill(Readers* readers, const TopicPair* pair, std::int32_t part
                       PartitionStatus* status) {
     const auto inspected = co_await inspect_partition(readers, pair, partition, status);
     if (!inspected) status->problem = inspected.error().text();
+}
+
+/// Validates the DDL that the next round would apply, because a rejected change stops all tables.
+port::Task<Result<void>> validate_ddl(Sites* sites, const Survey* found) {
+    transfer::CatalogQuery query;
+    for (const Orphan& orphan : found->orphans) query.probed_ids.push_back(orphan.source_id);
+    DLOG_CO_TRY_ASSIGN(const transfer::Catalog catalog,
+                       at_source(co_await transfer::read_catalog(
+                           sites->source, std::move(query), sites->source.default_deadline())));
+    std::vector<transfer::CopyChange> changes;
+    for (const Orphan& orphan : found->orphans) {
+        const TopicId id = orphan.source_id;
+        if (!catalog.dropped_ids.contains(id) && catalog.find(id) == nullptr) continue;
+        changes.push_back({orphan.target_id, Origin::of(found->clusters.source, id).text()});
+    }
+    for (const TopicPair& pair : found->topics) {
+        if (pair.relation != Relation::kCopied || !(pair.source.is_table || pair.needs_ddl))
+            continue;
+        const transfer::TopicHistory* const topic = catalog.find(pair.source.info->id);
+        if (topic == nullptr) continue;
+        changes.push_back(
+            {pair.target.info->id, pair.target.mirror_source, topic->versions.back()});
+    }
+    co_return at_target(co_await transfer::alter_copies(sites->target, std::move(changes), true,
+                                                        sites->target.default_deadline()));
+}
+
+/// A monitoring user may lack privileges that the mirror's user has, so a denial is reported only
+/// if a DROP or a RENAME is still waiting.
+bool stops_rounds(const Error& error, const Survey& found) {
+    if (error.code != protocol::ErrorCode::kTopicAuthorizationFailed) {
+        return !is_transient_copy_error(error);
+    }
+    return !found.orphans.empty() || std::ranges::any_of(found.topics, &TopicPair::needs_ddl);
 }
 
 std::string offset_json(Offset offset) {
@@ -179,6 +215,15 @@ std::string divergence_text(const Comparison& comparison, Range copy, Range sour
            "failback --save` saves them and copies the topic again";
 }
 
+Error explain_ddl_error(Error error) {
+    if (is_transient_copy_error(error)) return error;
+    error.detail +=
+        " (no table advances until the target accepts the source's DDL: remove the cause there, "
+        "or detach that table with `dlog mirror failover --force --topics TABLE`, and --exclude "
+        "it)";
+    return error;
+}
+
 port::Task<Result<Status>> read_status(Sites& sites, Selection selection) {
     DLOG_CO_TRY_ASSIGN(const Survey found, co_await survey(sites, selection));
     Status status{.problems = found.problems};
@@ -198,6 +243,11 @@ port::Task<Result<Status>> read_status(Sites& sites, Selection selection) {
     co_await run_together(sites.ports().spawn, std::move(tasks), kPartitionsAtOnce);
     co_await readers.source.close();
     co_await readers.target.close();
+    if (!found.is_by_id) co_return status;
+    const Result<void> valid = co_await validate_ddl(&sites, &found);
+    if (!valid && stops_rounds(valid.error(), found)) {
+        status.problems.push_back(explain_ddl_error(valid.error()).text());
+    }
     co_return status;
 }
 

@@ -64,6 +64,10 @@ struct Status {
 /// Builds the message for a mirror that has diverged from its source, including what to do.
 [[nodiscard]] std::string divergence_text(const Comparison& comparison, Range copy, Range source);
 
+/// Adds the consequence and the remedies to an error of `transfer::alter_copies`, unless it is
+/// transient.
+[[nodiscard]] Error explain_ddl_error(Error error);
+
 [[nodiscard]] std::string status_json(const Status& status);
 /// Formats the status in the Prometheus text format.
 [[nodiscard]] std::string status_metrics(const Status& status);

@@ -140,11 +140,17 @@ void pair_by_id(const SiteTopics& source, const SiteTopics& target, std::vector<
     for (const auto& [name, side] : source.topics) {
         if (side.info != nullptr) found.source_ids.insert(side.info->id);
     }
+    std::map<TopicId, std::int32_t> partition_counts;
+    for (const auto& [name, side] : source.topics) {
+        if (side.info != nullptr) partition_counts[side.info->id] = side.partition_count();
+    }
     std::map<TopicId, Side> copies;
     for (const auto* const sides : {&target.topics, &target.hidden}) {
         for (const auto& [name, side] : *sides) {
             const std::optional<TopicId> id = followed_id(side, source.cluster);
-            if (!id) continue;
+            // A hidden topic cannot get more partitions, so it is copied again.
+            if (!id || (side.is_hidden && side.partition_count() != partition_counts[*id]))
+                continue;
             copies.try_emplace(*id, side);
             if (side.is_table && !side.is_hidden && !found.source_ids.contains(*id)) {
                 found.orphans.push_back({*id, side.info->id});
@@ -163,8 +169,6 @@ void pair_by_id(const SiteTopics& source, const SiteTopics& target, std::vector<
             occupant && (pair.target.is_table || found.source_ids.contains(*occupant));
         if (pair.target.info != nullptr && !is_leaving) continue;
         Side own = copies[pair.source.info->id];
-        // A hidden topic cannot get more partitions, so it is copied again.
-        if (own.is_hidden && own.partition_count() != pair.source.partition_count()) own = {};
         if (own.info != nullptr) moved.insert(own.info->id);
         pair.needs_ddl = is_leaving || own.info != nullptr;
         pair.target = std::move(own);

@@ -31,6 +31,10 @@ std::optional<std::vector<std::int64_t>> history_starts(contract::Log& log,
                                                         const contract::TopicPtr& topic,
                                                         std::int64_t time_ms) {
     const auto cuts = cuts_at_time(log, topic, time_ms);
+    // A mirror has cuts only for its recent rounds.
+    if (!cuts && topic->live.is_copy) {
+        if (auto firsts = log.first_at(topic, time_ms)) return *std::move(firsts);
+    }
     if (!cuts) return std::nullopt;
     std::vector<std::int64_t> starts;
     for (const contract::OffsetRange& cut : *cuts) starts.push_back(cut.stable_end());

@@ -14,7 +14,9 @@
 #include "node/partition_watch.h"
 #include "partition/partition.h"
 #include "port/clock.h"
+#include "snapshots/cuts.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/mirror_cuts.h"
 
 namespace dlog::supervisor {
 
@@ -127,6 +129,17 @@ port::Task<contract::Result<std::vector<std::int64_t>>> list_watched(NodeLog* lo
     co_return offsets;
 }
 
+/// A mirror's table changes when its round is served, after its offsets have moved.
+port::Task<void> add_served_end(node::Core* core, TopicId id, WatchedTopic* topic) {
+    const std::optional<TopicId> served = find_served_cuts(*core->view, id);
+    if (!served) co_return;
+    const Instant now = core->ports.clock.now();
+    snapshots::CutsRequest request{.partitions = {{*served, PartitionId(0)}},
+                                   .deadline = now + milliseconds(contract::kPauseIdleMs)};
+    const auto found = co_await snapshots::find_cuts(core, std::move(request));
+    topic->firsts.push_back(found && !found->cuts.empty() ? found->cuts[0].range.end.value : -1);
+}
+
 port::Task<bool> have_grown(NodeLog* log, const contract::Pause* pause) {
     for (const WatchedTopic& topic : pause->watched) {
         const auto ends =
@@ -176,13 +189,14 @@ port::Task<contract::Result<std::vector<WatchedTopic>>> find_watched(
                 topic.ends.push_back(one.readable_to.value);
                 topic.firsts.push_back(one.log_start_offset.value);
             }
-            continue;
+        } else {
+            const std::size_t count = partitions.size();
+            DLOG_CO_TRY_ASSIGN(topic.ends,
+                               co_await list_watched(log, name, count, client::kLatestOffset));
+            DLOG_CO_TRY_ASSIGN(topic.firsts,
+                               co_await list_watched(log, name, count, client::kEarliestOffset));
         }
-        const std::size_t count = partitions.size();
-        DLOG_CO_TRY_ASSIGN(topic.ends,
-                           co_await list_watched(log, name, count, client::kLatestOffset));
-        DLOG_CO_TRY_ASSIGN(topic.firsts,
-                           co_await list_watched(log, name, count, client::kEarliestOffset));
+        co_await add_served_end(&log->core(), partitions.front().topic, &topic);
     }
     co_return all;
 }

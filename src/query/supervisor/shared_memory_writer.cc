@@ -7,6 +7,7 @@
 #include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
+#include "storage/log_config.h"
 
 namespace dlog::supervisor {
 
@@ -43,10 +44,11 @@ void SharedMemoryWriter::Follower::write() {
         writer_.core_.part<definitions::LeaderChecks>().is_caught_up(*partition)) {
         caught_up_ = partition->leader_epoch();
     }
-    if (until == Instant{} || partition->leader_epoch() != caught_up_) {
-        // This node has no leader lease, or may lack a change of the catalog. The engine now
-        // requests the range from the node instead, and such a request republishes it if this node
-        // becomes leader again.
+    if (until == Instant{} || partition->leader_epoch() != caught_up_ ||
+        partition->config().is_copy) {
+        // This node has no leader lease, or may lack a change of the catalog, or the log's end is
+        // not its cut (requests/mirror_cuts.h). The engine now requests the range from the node
+        // instead, and such a request republishes it if this node becomes leader again.
         stop_listening();
         return writer_.page_.write(unknown_);
     }

@@ -17,6 +17,7 @@ class Source(enum.Enum):
     TIME_TRAVEL = "time travel query"
     RESTORE = "restore"
     POINT_IN_TIME = "point-in-time restore"
+    MIRROR = "read on a mirror's target"
     FAILOVER = "forced failover"
 
 

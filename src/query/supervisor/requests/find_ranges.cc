@@ -89,6 +89,27 @@ contract::Error cuts_error(const NodeLog& log, snapshots::Error error) {
                     "Other partitions may have lost a longer period. For an approximate state "
                     "at that time, SET time_travel_by = record_time."};
     }
+    if (error.code == kMirrorTooOld) {
+        return {.sqlstate = sqlstate::kSnapshotTooOld,
+                .message = "snapshot too old: " + error.message,
+                .hint =
+                    "A mirror's history ends at its last DDL or restart. Run the transaction "
+                    "again. For an approximate earlier state, SET time_travel_by = record_time."};
+    }
+    if (error.code == kMirrorUnavailable) {
+        return {.sqlstate = sqlstate::kCannotConnectNow,
+                .message = std::move(error.message),
+                .hint =
+                    "The mirror is copying it for the first time, or has stopped during DDL. Run "
+                    "dlog mirror until it has caught up, or fail over."};
+    }
+    if (error.code == kMirrorsDiffer) {
+        return {.sqlstate = sqlstate::kObjectNotInPrerequisiteState,
+                .message = std::move(error.message),
+                .hint =
+                    "Different mirrors copy them, or one of them has stopped: see dlog mirror "
+                    "status. Each can be read in a transaction of its own."};
+    }
     if (error.code == snapshots::kNotCovered) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "could not serialize access: " + error.message,
@@ -137,7 +158,8 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
             .unpolled_nodes = request->unpolled_nodes};
     }
     const std::size_t count = wanted.partitions.size();
-    auto found = co_await snapshots::find_cuts(&core, std::move(wanted));
+    auto found =
+        co_await log->mirror_cuts().find(&core, std::move(wanted), request->needs_snapshot);
     if (!found) {
         const bool is_outdated = found.error().code == node::kOutdatedDefinition;
         if (is_outdated) co_await log->await_definitions(request->topics);

@@ -1,0 +1,183 @@
+#include "supervisor/requests/mirror_cuts.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "metadata/features.h"
+#include "metadata/mirror_source.h"
+#include "mirror/journal_entries.h"
+#include "mirror/origin.h"
+#include "mirror/served_cuts.h"
+#include "node/core.h"
+#include "record/batch.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// A running mirror applies DDL in far less time.
+constexpr Duration kMirrorWaitMax = seconds(3);
+constexpr Duration kMirrorRetryPause = milliseconds(20);
+constexpr std::size_t kMirrorReadsKept = 256;
+
+std::unexpected<snapshots::Error> mirror_error(protocol::ErrorCode code, const std::string& table,
+                                               std::string_view problem) {
+    return std::unexpected(
+        snapshots::Error{code, "the mirror table \"" + table + "\" " + std::string(problem)});
+}
+
+/// Returns the served cuts at the snapshot. `table` is for errors.
+port::Task<snapshots::Result<mirror::RoundCommit>> read_served_cuts(node::Core* core,
+                                                                    snapshots::CutsRequest request,
+                                                                    std::string table) {
+    const HybridTime time = request.snapshot->time;
+    const auto found = co_await snapshots::find_cuts(core, std::move(request));
+    if (!found && found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) {
+        co_return mirror_error(kMirrorUnavailable, table, "is being failed over");
+    }
+    if (!found) co_return std::unexpected(found.error());
+    if (found->snapshot.time != time) {
+        co_return mirror_error(snapshots::kNotCovered, table, "depends on a node that has failed");
+    }
+    const snapshots::Cut& cut = found->cuts.at(0);
+    if (cut.range.end == Offset{0}) co_return mirror::RoundCommit();
+    if (cut.last_batch.empty()) {
+        co_return mirror_error(kMirrorTooOld, table, "no longer has its state of that time");
+    }
+    const auto batch = record::BatchSplitter(as_bytes(cut.last_batch)).next();
+    if (batch && *batch) {
+        if (auto round = mirror::decode_round((*batch)->bytes); round && *round) {
+            co_return **std::move(round);
+        }
+    }
+    co_return mirror_error(kMirrorUnavailable, table, "has cuts that this node cannot decode");
+}
+
+void replace_with_served(snapshots::Cut& cut, const mirror::TopicCut& topic, PartitionId number) {
+    const auto index = static_cast<std::size_t>(number.value);
+    // A partition that was added after the round is empty.
+    const mirror::PartitionCut served =
+        index < topic.partitions.size() ? topic.partitions[index] : mirror::PartitionCut();
+    std::vector<storage::TransactionStart> excluded;
+    const std::size_t count =
+        std::min(served.excluded_offsets.size(), served.excluded_producers.size());
+    for (std::size_t i = 0; i < count; ++i) {
+        excluded.push_back(
+            {Offset(served.excluded_offsets[i]), ProducerId(served.excluded_producers[i])});
+    }
+    std::ranges::sort(excluded);
+    if (cut.range.end.value != served.end || !excluded.empty()) cut.range.record_count.reset();
+    cut.range.end = Offset(served.end);
+    cut.range.first = std::min(cut.range.first, cut.range.end);
+    cut.excluded = std::move(excluded);
+    cut.has_commit_times = true;
+}
+
+}  // namespace
+
+std::optional<TopicId> find_served_cuts(const node::MetadataSnapshot& view, TopicId id) {
+    const node::TopicView* const topic = view.find(id);
+    if (topic == nullptr || !topic->config.is_copy ||
+        view.state().feature_level() < metadata::kCatalogLevel) {
+        return std::nullopt;
+    }
+    const auto origin = mirror::Origin::parse(metadata::mirror_source_of(topic->topic->configs));
+    if (!origin || origin->stage != mirror::Origin::Stage::kFollows) return std::nullopt;
+    const std::string name = mirror::served_cuts_topic(origin->cluster);
+    const node::TopicView* const served = view.find(std::string_view(name));
+    if (served == nullptr || !served->config.is_copy) return std::nullopt;
+    return served->topic->id;
+}
+
+port::Task<snapshots::Result<snapshots::Cuts>> MirrorCuts::find(node::Core* core,
+                                                                snapshots::CutsRequest request,
+                                                                bool is_lasting) {
+    port::Clock& clock = core->ports.clock;
+    const Instant deadline = std::min(request.deadline, clock.now() + kMirrorWaitMax);
+    for (;;) {
+        node::MetadataPtr view = core->view;
+        DLOG_CO_TRY_ASSIGN(snapshots::Cuts found, co_await snapshots::find_cuts(core, request));
+        // A new snapshot is unrelated to earlier reads, even if an idle cluster gives it their
+        // time.
+        TableReads fresh;
+        auto replaced =
+            co_await replace_cuts(core, &request, &found, request.snapshot ? &reads_ : &fresh);
+        if (replaced && is_lasting && !request.snapshot) {
+            reads_ = std::move(fresh);
+            lasting_time_ = found.snapshot.time;
+            lasting_view_ = std::move(view);
+        }
+        if (replaced) co_return found;
+        snapshots::Error& error = replaced.error();
+        if (request.snapshot && error.code == kMirrorUnavailable) error.code = kMirrorTooOld;
+        const bool is_final = request.snapshot || error.code == kMirrorsDiffer ||
+                              clock.now() >= deadline ||
+                              (request.is_cancelled && request.is_cancelled());
+        if (is_final || !co_await core->stopping.pause_for(clock, kMirrorRetryPause)) {
+            co_return std::unexpected(std::move(error));
+        }
+    }
+}
+
+port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
+                                                             const snapshots::CutsRequest* request,
+                                                             snapshots::Cuts* found,
+                                                             TableReads* reads) {
+    const node::MetadataPtr view = core->view;
+    const HybridTime time = found->snapshot.time;
+    const node::MetadataPtr earlier =
+        request->snapshot && time == lasting_time_ ? lasting_view_ : nullptr;
+    std::map<TopicId, mirror::RoundCommit> rounds;
+    for (std::size_t i = 0, next = 0; i < found->cuts.size(); i = next) {
+        const TopicId id = request->partitions[i].topic;
+        while (next < found->cuts.size() && request->partitions[next].topic == id) ++next;
+        const node::TopicView* const topic = view->find(id);
+        if (topic == nullptr) continue;
+        const std::string& name = topic->topic->catalog.current.name;
+        const std::optional<TopicId> served = find_served_cuts(*view, id);
+        if (earlier != nullptr && !served && find_served_cuts(*earlier, id)) {
+            co_return mirror_error(snapshots::kNotCovered, name, "has been failed over");
+        }
+        if (!served) continue;
+        if (!rounds.contains(*served)) {
+            snapshots::CutsRequest wanted{.partitions = {{*served, PartitionId(0), -1, true}},
+                                          .snapshot = found->snapshot,
+                                          .deadline = request->deadline,
+                                          .is_cancelled = request->is_cancelled};
+            DLOG_CO_TRY_ASSIGN(auto round,
+                               co_await read_served_cuts(core, std::move(wanted), name));
+            rounds.emplace(*served, std::move(round));
+        }
+        const mirror::TopicCut* const cut = mirror::find_cut(rounds.at(*served), id);
+        if (cut == nullptr) continue;
+        if (cut->partitions.empty()) {
+            co_return mirror_error(kMirrorUnavailable, name, "is not at a snapshot of its source");
+        }
+        DLOG_CO_TRY(check_same_state(*reads, {time, *served, cut->time, name}));
+        for (; i < next; ++i) {
+            replace_with_served(found->cuts[i], *cut, request->partitions[i].partition);
+        }
+    }
+    co_return snapshots::Result<void>();
+}
+
+snapshots::Result<void> MirrorCuts::check_same_state(TableReads& reads, TableRead read) {
+    const auto first = std::ranges::find_if(reads, [&](const TableRead& one) {
+        return one.snapshot == read.snapshot && one.served_cuts == read.served_cuts;
+    });
+    if (first == reads.end()) {
+        if (reads.size() == kMirrorReadsKept) reads.pop_front();
+        reads.push_back(std::move(read));
+    } else if (first->source_time != read.source_time) {
+        return mirror_error(kMirrorsDiffer, read.name,
+                            "is at another snapshot of its source than \"" + first->name + '"');
+    }
+    return {};
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,76 @@
+"""SQL on a mirror's target sees only states of the source."""
+
+import psycopg
+import pytest
+from mirrors import dlog, mirror
+from node import Node
+from waiting import eventually
+
+pytestmark = pytest.mark.full
+
+TOTAL = "SELECT (SELECT sum(n) FROM a) + (SELECT sum(n) FROM b)"
+TRANSFER = "BEGIN; UPDATE a SET n = n - 10; INSERT INTO b VALUES (10); COMMIT"
+
+
+def connect(node: Node) -> psycopg.Connection:
+    return psycopg.connect(host=node.host, port=node.postgres_port, user="ann", dbname="dlog", autocommit=True)
+
+
+def value(sql: psycopg.Connection, query: str):
+    return sql.execute(query).fetchone()[0]
+
+
+@pytest.fixture
+def sites():
+    with Node() as east, Node() as west, connect(east) as source, connect(west) as target:
+        source.execute("CREATE TABLE a (id INT PRIMARY KEY, n INT); CREATE TABLE b (n INT) WITH (partitions = 1);"
+                       "INSERT INTO a VALUES (1, 100); INSERT INTO b VALUES (0)")
+        mirror("", east, west, "--once")
+        yield east, west, source, target
+
+
+def test_a_transaction_fails_once_its_state_is_gone(sites):
+    east, west, source, target = sites
+    target.execute("CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM b")
+    target.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM a")
+    source.execute("BEGIN; UPDATE a SET n = 90; TRUNCATE b; INSERT INTO b VALUES (10); COMMIT")
+    mirror("", east, west, "--once")
+    with pytest.raises(psycopg.errors.SnapshotTooOld, match='the mirror table "b"'):
+        target.execute("SELECT * FROM b")
+    target.execute("ROLLBACK")
+    assert value(target, TOTAL) == 100
+    eventually(lambda: value(target, "SELECT n FROM total") == 10, "the view follows the mirror")
+    target.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM a")
+    dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes")
+    with pytest.raises(psycopg.errors.SerializationFailure, match="has been failed over"):
+        target.execute("SELECT * FROM b")
+    target.execute("ROLLBACK")
+    assert value(target, TOTAL) == 100
+
+
+def test_tables_at_different_snapshots_are_read_only_apart(sites):
+    east, west, source, target = sites
+    source.execute(TRANSFER)
+    mirror("", east, west, "--once", "--topics", "a")
+    assert (value(target, "SELECT n FROM a"), value(target, "SELECT sum(n) FROM b")) == (90, 0)
+    for statements in (TOTAL, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM a; SELECT * FROM b"):
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="at another snapshot of its source"):
+            target.execute(statements)
+        target.execute("ROLLBACK")
+    mirror("", east, west, "--once")
+    assert value(target, TOTAL) == 100
+    source.execute(TRANSFER)
+    mirror("", east, west, "--once", "--no-snapshots")
+    assert value(target, "SELECT n FROM a") == 80
+
+
+def test_rejected_ddl_is_in_the_status():
+    with Node() as east, Node(settings={"delete-topic-enable": "false"}) as west, connect(east) as source:
+        source.execute("CREATE TABLE a (n INT); CREATE TABLE b (n INT)")
+        mirror("", east, west, "--once")
+        source.execute("DROP TABLE a")
+        for ran in (mirror("", east, west, "--once", code=1), mirror("status", east, west, code=1)):
+            assert "delete.topic.enable" in ran.stdout + ran.stderr
+            assert "no table advances until" in ran.stdout + ran.stderr
+        dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes", "--topics", "a")
+        mirror("", east, west, "--once", "--exclude", "a")
