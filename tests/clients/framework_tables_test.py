@@ -110,9 +110,10 @@ def test_a_row_that_is_written_during_a_migration_loses_no_value(node, is_altere
         connection.execute(f"CREATE TABLE {table} (id int PRIMARY KEY, x int)")
         connection.execute(f"INSERT INTO {table} VALUES (1, 1)")
     statements = [f"INSERT INTO {table} VALUES (2, 2)", f"ALTER TABLE {table} ALTER x TYPE text"]
-    assert race(node, *(statements[::-1] if is_altered_first else statements)) == ["COMMIT", "ERROR 40001"]
+    response = overlap(node, *(statements[::-1] if is_altered_first else statements))
+    assert response == ["INSERT 0" if is_altered_first else "ALTER TABLE"]
     with connect(node) as connection:
-        assert answer(connection, f"SELECT * FROM {table} ORDER BY 1") == ["1|1", "2|2"][: 2 - is_altered_first]
+        assert answer(connection, f"SELECT * FROM {table} ORDER BY 1") == ["1|1", "2|2"]
 
 
 def test_what_kafka_clients_write_counts_for_unique_and_is_not_held_to_it(node):
