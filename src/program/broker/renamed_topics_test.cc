@@ -473,8 +473,9 @@ TEST_CASE("TRUNCATE moves the log start, except for earlier cuts until the histo
     const auto current = cut_of_t(cluster, 0).topics.at(0).partitions.at(0);
     CHECK((current.first == 1 && current.record_count == 1));
     // The power failure may have lost the timestamps around that cut.
-    const auto earlier = cut_of_t(cluster, before).topics.at(0).partitions.at(0);
-    CHECK((earlier.first == 0 || earlier.error_code == ErrorCode::kSnapshotNotFound));
+    const auto earlier = cut_of_t(cluster, before);
+    CHECK((earlier.error_code == ErrorCode::kSnapshotNotFound ||
+           earlier.topics.at(0).partitions.at(0).first == 0));
 
     cluster.world.run_for(seconds(400));
     CHECK(fetched_from(cluster, "t", 0, kCutLevel) == "OFFSET_OUT_OF_RANGE");
