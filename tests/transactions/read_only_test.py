@@ -2,7 +2,8 @@
 
 import psycopg
 import pytest
-from confluent_kafka import Producer
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
 from node import Node
 from sql_clients import connect
 from waiting import PATIENCE_S
@@ -14,7 +15,7 @@ def node():
         yield running
 
 
-def test_a_serializable_reader_of_one_partition_fails_only_for_a_transaction_that_commits(node):
+def test_a_serializable_reader_neither_waits_nor_fails_for_a_kafka_transaction(node):
     with connect(node) as sql, connect(node) as reader:
         sql.execute("CREATE TABLE seats (id INT PRIMARY KEY, n INT)")
         producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "slow"})
@@ -29,8 +30,8 @@ def test_a_serializable_reader_of_one_partition_fails_only_for_a_transaction_tha
         reader.execute("COMMIT")
         reader.execute(begin)
         producer.commit_transaction(PATIENCE_S)
-        with pytest.raises(psycopg.errors.SerializationFailure):
-            reader.execute("COMMIT")
+        assert reader.execute("SELECT sum(n) FROM seats").fetchone() == (5,)
+        reader.execute("COMMIT")
 
 
 def test_a_scan_fails_if_its_records_are_deleted(node):
@@ -39,7 +40,12 @@ def test_a_scan_fails_if_its_records_are_deleted(node):
         reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
         assert reader.execute("SELECT sum(n) FROM events").fetchone() == (3,)
         sql.execute("TRUNCATE events")
+        assert reader.execute("SELECT sum(n) FROM events").fetchone() == (3,)
+        sql.execute("INSERT INTO events VALUES (4)")
+        admin = AdminClient({"bootstrap.servers": node.bootstrap})
+        for deleted in admin.delete_records([TopicPartition("events", 0, 3)]).values():
+            deleted.result(PATIENCE_S)
         with pytest.raises(psycopg.Error) as failure:
             reader.execute("SELECT sum(n) FROM events")
         assert failure.value.sqlstate == "72000"
-        assert sql.execute("SELECT sum(n) FROM events").fetchone() == (None,)
+        assert sql.execute("SELECT sum(n) FROM events").fetchone() == (4,)

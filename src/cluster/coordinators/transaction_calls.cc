@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "coordinators/messages/transaction_calls.h"
+#include "coordinators/transactions.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "replicas/call_body.h"
@@ -17,6 +19,7 @@ using port::Task;
 using protocol::ErrorCode;
 using replicas::decode_body;
 using replicas::encode_body;
+namespace transaction = coordination::transaction;
 
 namespace {
 
@@ -25,6 +28,23 @@ constexpr Duration kWaitMax = seconds(60);
 
 peers::Links& links_of(node::Core* core) {
     return core->shared.cluster->at(core->id()).links();
+}
+
+Task<JoinReply> stage_here(node::Core* core, JoinCall call) {
+    const TransactionResult result = co_await call_transaction(
+        core, call.transactional_id,
+        transaction::End{
+            .transactional_id = call.transactional_id,
+            .producer = {ProducerId(call.producer_id), ProducerEpoch(call.producer_epoch)},
+            .is_commit = true,
+            .client_version = transaction::kEpochBumpVersion,
+            .only_stages = true});
+    const transaction::Outcome outcome = result ? std::get<transaction::Outcome>(result->message)
+                                                : transaction::Outcome{result.error()};
+    JoinReply reply;
+    reply.error_code = outcome.error;
+    reply.commit_time = outcome.commit_time.value;
+    co_return reply;
 }
 
 }  // namespace
@@ -102,11 +122,30 @@ Task<ErrorCode> send_join_call(node::Core* core, NodeId node, JoinRequest reques
     co_return answer ? answer->error_code : ErrorCode::kUnknownServerError;
 }
 
+Task<transaction::Outcome> send_stage_call(node::Core* core, NodeId node, transaction::End end,
+                                           Instant deadline) {
+    JoinCall call;
+    call.transactional_id = end.transactional_id;
+    call.producer_id = end.producer.id.value;
+    call.producer_epoch = end.producer.epoch.value;
+    call.stages = true;
+    const auto body = co_await links_of(core).call(node, replicas::kJoinCall,
+                                                   encode_body(std::move(call)), deadline);
+    if (!body) co_return transaction::Outcome{ErrorCode::kNetworkException};
+    const auto reply = decode_body<JoinReply>(body->view());
+    if (!reply || !is_hybrid_time(reply->commit_time)) {
+        co_return transaction::Outcome{ErrorCode::kUnknownServerError};
+    }
+    co_return transaction::Outcome{.error = reply->error_code,
+                                   .commit_time = HybridTime(reply->commit_time)};
+}
+
 // RPC handlers. Requests can arrive during startup, while the metadata snapshot is still null.
 
 Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question) {
     auto call = decode_body<JoinCall>(question.view());
     if (!call || core.view == nullptr) co_return std::nullopt;
+    if (call->stages) co_return encode_body(co_await stage_here(&core, *std::move(call)));
     JoinReply answer;
     answer.error_code =
         co_await join_here(&core, {.transactional_id = std::move(call->transactional_id),

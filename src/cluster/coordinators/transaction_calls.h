@@ -42,10 +42,14 @@ struct LogPlace {
 [[nodiscard]] port::Task<protocol::ErrorCode> send_join_call(node::Core* core, NodeId node,
                                                              JoinRequest request, Instant deadline);
 
+/// Stages a transaction (`End::only_stages`) at the coordinator on another node.
+[[nodiscard]] port::Task<coordination::transaction::Outcome> send_stage_call(
+    node::Core* core, NodeId node, coordination::transaction::End end, Instant deadline);
+
 /// The RPC handler for `send_markers_call`. Returns nullopt to reject the request.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_markers_call(node::Core& core,
                                                                     Buffer question);
-/// The RPC handler for `send_join_call`. Returns nullopt to reject the request.
+/// The RPC handler for `send_join_call` and `send_stage_call`. Nullopt rejects the request.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question);
 
 }  // namespace dlog::coordinators

@@ -36,7 +36,8 @@ std::optional<PushedCoordinator> describe_unfinished(node::Core& owner,
     for (const std::int64_t producer : call.producer_ids) {
         const auto* const found = coordinator->find_unfinished(ProducerId(producer));
         if (found == nullptr) continue;
-        const bool is_commit = found->state == coordination::transaction::State::kPrepareCommit;
+        const bool is_commit =
+            found->state == coordination::transaction::State::kPrepareCommit || found->is_staged();
         result.transactions.push_back(
             {.producer_id = producer,
              .commit_time = is_commit ? found->commit_time.value : kNotCommitted});

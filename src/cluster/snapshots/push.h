@@ -24,7 +24,7 @@ namespace dlog::snapshots {
 enum class Fate : std::uint8_t {
     /// The transactions without a marker cannot commit at or before the snapshot.
     kSettled,
-    /// One has committed up to the snapshot, and its markers are being written.
+    /// One has committed or is staged up to the snapshot. Its markers will have the outcome.
     kCommitted,
     /// A commit after the snapshot's time may have been acknowledged before its poll.
     kNotCovered,

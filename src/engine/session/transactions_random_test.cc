@@ -216,12 +216,13 @@ class World {
         const int seen = identity_in(client.snapshot, name);
         const int own = identity_in(client.work.tables, name);
         if (seen == 0) return own != 0 && tables_.contains(name);
+        const bool checks_reads = client.is_serializable && client.work.has_changes;
         if (is_redefined(client, name))
-            return client.is_serializable || client.work.staged.contains(name) ||
+            return checks_reads || client.work.staged.contains(name) ||
                    !touched_rows(client, name).empty();
         const ModelTable& before = client.snapshot.at(name);
         const ModelTable& now = tables_.at(name);
-        if (client.is_serializable || own != seen) return before.stamp != now.stamp;
+        if (checks_reads || own != seen) return before.stamp != now.stamp;
         return before.is_keyed && std::ranges::any_of(touched_rows(client, name), [&](int id) {
                    return before.stamp_of(id) != now.stamp_of(id);
                });

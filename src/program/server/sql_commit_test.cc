@@ -24,6 +24,7 @@
 #include "partition/hybrid_clock.h"
 #include "protocol/messages/list_transactions.h"
 #include "sim/run_task.h"
+#include "snapshots/cuts.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/requests/writer.h"
 
@@ -283,6 +284,69 @@ TEST_CASE("a commit is observed although its coordinator is on another node") {
         CHECK(cluster.observed.latest() > ahead);
         return;
     }
+}
+
+/// Sets `*shown` to the names of the topics that have a record in a new snapshot.
+port::Task<void> find_nonempty(node::Core* core, std::optional<std::string>* shown) {
+    snapshots::CutsRequest request{.deadline = core->ports.clock.now() + seconds(30)};
+    const std::string names = "xy";
+    for (const char& name : names) {
+        request.partitions.push_back(
+            {core->view->find(std::string_view(&name, 1))->topic->id, PartitionId(0)});
+    }
+    const auto found = co_await snapshots::find_cuts(core, std::move(request));
+    *shown = found ? "" : found.error().message;
+    for (std::size_t i = 0; found && i < names.size(); ++i) {
+        const snapshots::Cut& cut = found->cuts[i];
+        if (cut.range.end > Offset(0) && cut.excluded.empty()) **shown += names[i];
+    }
+}
+
+/// Counts the snapshots that have a write, but lack an earlier commit that had read its topic.
+std::ptrdiff_t count_unserializable_snapshots(std::int16_t feature_level) {
+    std::ptrdiff_t count = 0;
+    int validated = 0;
+    for (std::int64_t round = 0; round < 16; ++round) {
+        CAPTURE(round);
+        // With one coordinator, it is on another node in most rounds.
+        CommitterCluster cluster(static_cast<std::uint64_t>(round + 1),
+                                 {{"transaction.state.log.num.partitions", "1"},
+                                  {"transaction.state.log.replication.factor", "3"}},
+                                 feature_level);
+        cluster.create("x", 1);
+        cluster.create("y", 1);
+        sim::World& world = cluster.nodes.world;
+        node::Core& core = cluster.core();
+        // The first commit reads x and writes y, so it precedes any write to x that it survives.
+        RowCommit& first = cluster.prepare("a", {{"y", 0}});
+        const TopicId x = core.view->find(std::string_view("x"))->topic->id;
+        first.message.unchanged.push_back({.name = "x", .id = node::id_text(x), .ends = {0}});
+        core.ports.spawn.spawn(cluster.run(&first));
+        const node::TopicView& y = *core.view->find(std::string_view("y"));
+        const auto log = core.other(y.owner(0)).shard.find(y.topic->id, PartitionId(0));
+        REQUIRE(world.run_until([&] { return log->log_end_offset() > Offset(0); }, seconds(5)));
+        world.run_for(milliseconds(1) * round);
+        const RowCommit& second = cluster.start("b", {{"x", 0}});
+        std::deque<std::optional<std::string>> snapshots;
+        while (first.outcome.empty() || second.outcome.empty()) {
+            core.ports.spawn.spawn(find_nonempty(&core, &snapshots.emplace_back()));
+            world.run_for(microseconds(200));
+        }
+        world.run_for(seconds(1));
+        CHECK(second.outcome == "done");
+        if (first.outcome == "40001") continue;
+        CHECK(first.outcome == "done");
+        ++validated;
+        for (const auto& shown : snapshots) REQUIRE(shown.value().size() <= 2);
+        count += std::ranges::count(snapshots, std::optional<std::string>("x"));
+    }
+    CHECK(validated > 0);
+    return count;
+}
+
+TEST_CASE("from feature level 15 on, every snapshot is a state of the serial order") {
+    CHECK(count_unserializable_snapshots(metadata::kCatalogLevel) == 0);
+    CHECK(count_unserializable_snapshots(metadata::kCatalogLevel - 1) > 0);
 }
 
 port::Task<void> stream_rows(TopicWriter* writer, RowCommit* commit) {

@@ -133,3 +133,9 @@ B: BEGIN; UPDATE test SET value = 21 WHERE id = 2
 B: COMMIT -> COMMIT
 A: UPDATE test SET value = 11 WHERE id = 1
 A: COMMIT -> COMMIT [dlog ser: error 40001]
+
+== a reader never fails beside transactions that only write @ ser
+A: BEGIN; SELECT count(*) FROM test, parent -> 2
+B: BEGIN; UPDATE test SET value = 11 WHERE id = 1; INSERT INTO parent VALUES (2, 'bob'); COMMIT
+A: SELECT count(*) FROM test, parent -> 2
+A: COMMIT -> COMMIT

@@ -42,6 +42,31 @@ TEST_CASE("a transaction is committed once all of its partitions have the marker
     CHECK(world.coordinator->counts().committed == 1);
 }
 
+TEST_CASE("a staged transaction keeps its commit timestamp, also after a failover") {
+    for (const bool commits : {true, false}) {
+        World world;
+        const Producer producer = world.start("t").producer;
+        REQUIRE(world.add("t", producer, kOrders) == ErrorCode::kNone);
+        const End stage{.transactional_id = "t",
+                        .producer = producer,
+                        .is_commit = true,
+                        .client_version = kEpochBumpVersion,
+                        .batches_until = HybridTime(5),
+                        .only_stages = true};
+        world.hybrid = HybridTime(10);
+        CHECK(world.ask<Outcome>(stage).commit_time == HybridTime(10));
+        world.restart();
+        world.hybrid = HybridTime(20);
+        CHECK(world.ask<Outcome>(stage).commit_time == HybridTime(10));
+        CHECK(world.state("t") == "Ongoing");
+        CHECK(world.coordinator->find_unfinished(producer.id)->is_staged());
+        // A new epoch aborts the transaction.
+        (void)(commits ? world.end("t", producer, true) : world.start("t"));
+        REQUIRE(world.ended.size() == 1);
+        CHECK(world.ended[0].commit_time == HybridTime(commits ? 10 : 0));
+    }
+}
+
 TEST_CASE("a request that comes too early is answered as soon as the markers are written") {
     World world;
     const Producer producer = world.start("t").producer;

@@ -80,6 +80,9 @@ struct End {
     /// No batch of the transaction has a later timestamp. It must come from a node's clock. If a
     /// commit needs it and has none, the reply is WantsBatchTimes and nothing changes.
     std::optional<HybridTime> batches_until = {};
+    /// Only fixes the commit timestamp, and leaves the transaction open and *staged*. Its producer
+    /// can then validate its reads up to that timestamp. Readers cannot push it, and wait instead.
+    bool only_stages = false;
 };
 /// Requests the final outcome of the transaction that `producer` has begun, and aborts it if it is
 /// still open. A commit is remembered only until the id is used again or deleted.
@@ -129,7 +132,7 @@ struct Outcome {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     /// The id and epoch that the producer must use from now on.
     Producer producer = {};
-    /// Set by the End that commits the transaction, and by a Resolve of a committed one.
+    /// Set by an End that stages or commits, and by a Resolve of a committed transaction.
     HybridTime commit_time = {};
 };
 struct WantsProducerId {};

@@ -145,10 +145,17 @@ void Coordinator::handle(Step& step, const End& end) {
     }
     if (verdict.error != ErrorCode::kNone) return reply(Outcome{verdict.error});
     if (!verdict.is_to_end) return reply(Outcome{.producer = state.producer});
-    const HybridTime commit_time = end.is_commit ? step.now.hybrid : HybridTime{};
-    if (commit_time > HybridTime{}) {
+    HybridTime commit_time;
+    if (end.is_commit) commit_time = state.is_staged() ? state.commit_time : step.now.hybrid;
+    if (commit_time > HybridTime{} && !state.is_staged()) {
         if (!end.batches_until) return reply(WantsBatchTimes{.partitions = state.partitions});
         DLOG_ASSERT(commit_time > *end.batches_until, commit_time, *end.batches_until);
+    }
+    if (end.only_stages) {
+        DLOG_ASSERT(end.is_commit);
+        state.commit_time = commit_time;
+        write(step, *entry);
+        return reply(Outcome{.producer = state.producer, .commit_time = commit_time});
     }
     ProducerId next = kNoProducer;
     if (is_raising && is_exhausted(state.producer.epoch)) {

@@ -76,6 +76,7 @@ void Transaction::prepare(bool is_commit, std::int16_t version, ProducerId next,
 void Transaction::fence(Timestamp now) {
     DLOG_ASSERT(state == State::kOngoing, static_cast<int>(state));
     producer.epoch = raised(producer.epoch);
+    commit_time = {};
     prepare(false, kEpochBumpVersion, kNoProducer, now);
 }
 

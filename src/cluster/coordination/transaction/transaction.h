@@ -50,11 +50,15 @@ struct Transaction {
     /// Until then, a suspicion of its owner does not abort it. It is not stored in the log.
     Instant grace_until = {};
     /// Set in kPrepareCommit, so that a new coordinator writes the same one into the markers, and
-    /// kept in kCompleteCommit for Resolve.
+    /// kept in kCompleteCommit for Resolve. A staged transaction has it in kOngoing.
     HybridTime commit_time = {};
 
     [[nodiscard]] bool is_ending() const {
         return state == State::kPrepareCommit || state == State::kPrepareAbort;
+    }
+    /// See `End::only_stages`.
+    [[nodiscard]] bool is_staged() const {
+        return state == State::kOngoing && commit_time > HybridTime{};
     }
     [[nodiscard]] bool is_timed_out(Timestamp now) const {
         return state == State::kOngoing && started.ms + timeout_ms < now.ms;

@@ -13,6 +13,7 @@
 #include "supervisor/commits/markers.h"
 #include "supervisor/commits/stable_wait.h"
 #include "supervisor/commits/unchanged_topics.h"
+#include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
 
@@ -20,6 +21,8 @@ namespace {
 
 /// Markers that take longer are left to the readers, which wait for them anyway.
 constexpr Duration kCommitMarkersWait = seconds(1);
+/// Covers an election. Readers of the written partitions wait for a staged transaction.
+constexpr Duration kStagedValidationTimeout = seconds(5);
 
 CommitFailure lost_records(const WrittenSpan& span) {
     return {{.sqlstate = sqlstate::kSerializationFailure,
@@ -114,12 +117,27 @@ port::Task<CommitAttempt> KafkaTransaction::write(CommitContext* context,
 
 port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
                                                    const ipc::WriteRecords* message) {
-    DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
-    auto is_unchanged = co_await check_unchanged(context, message, &written_);
-    if (!is_unchanged) co_return std::unexpected(CommitFailure{std::move(is_unchanged).error()});
+    DLOG_CO_TRY(co_await validate(context, message));
     if (producer_ == nullptr) co_return {};
     DLOG_CO_TRY(co_await decide(context));
     co_return co_await complete(context);
+}
+
+port::Task<CommitAttempt> KafkaTransaction::validate(CommitContext* context,
+                                                     const ipc::WriteRecords* message) {
+    DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
+    if (message->unchanged.empty()) co_return {};
+    contract::Result<void> checked;
+    Instant deadline = context->now() + kCommitStepTimeout;
+    if (producer_ != nullptr && has_catalog(context->core())) {
+        DLOG_CO_TRY_ASSIGN(const HybridTime commit_time,
+                           co_await producer_->stage(context, batches_until(written_)));
+        deadline = context->now() + kStagedValidationTimeout;
+        checked = co_await close_reads(context, message, commit_time, deadline);
+    }
+    if (checked) checked = co_await check_unchanged(context, message, &written_, deadline);
+    if (!checked) co_return std::unexpected(CommitFailure{std::move(checked).error()});
+    co_return {};
 }
 
 port::Task<CommitAttempt> KafkaTransaction::decide(CommitContext* context) {

@@ -37,8 +37,10 @@ class KafkaTransaction {
     /// Validates the topics in `message->unchanged`, commits, and waits for the markers.
     [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context,
                                                    const ipc::WriteRecords* message);
-    /// The last two steps of `commit`, for DDL. The producer is not reused before `complete`, so
+    /// The three steps of `commit`, for DDL. The producer is not reused before `complete`, so
     /// the coordinator keeps the outcome.
+    [[nodiscard]] port::Task<CommitAttempt> validate(CommitContext* context,
+                                                     const ipc::WriteRecords* message);
     [[nodiscard]] port::Task<CommitAttempt> decide(CommitContext* context);
     [[nodiscard]] port::Task<CommitAttempt> complete(CommitContext* context);
     /// Makes the remaining batches the rows of a pending change. Call it after the last `prepare`.
