@@ -119,8 +119,17 @@ bool has_primary_key(const ConfigMap& topic) {
     return schema::has_key(columns_of(topic));
 }
 
+/// Whether the topic is a table that relies on the default cleanup policy. A node can restart with
+/// another default, under which retention would delete the table's rows.
+bool inherits_compaction(const ConfigMap& topic) {
+    return !topic.contains("cleanup.policy") &&
+           (topic.contains(schema::kLiveQuerySetting) || has_primary_key(topic));
+}
+
 /// Returns an error message if the settings conflict with the topic's SQL data model.
-std::expected<void, std::string> check_model(const ConfigMap& topic, const TopicConfig& config) {
+std::expected<void, std::string> check_model(const ConfigMap& topic, const ConfigMap& broker) {
+    const std::string policy = Values(topic, broker).text("cleanup.policy");
+    const bool only_compacts = list_has(policy, "compact") && !list_has(policy, "delete");
     const auto columns = columns_of(topic);
     const bool has_key = schema::has_key(columns);
     if (model_of(topic) == "document" &&
@@ -141,11 +150,10 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
     if (columns.empty() && indexes != topic.end() && !trim(indexes->second).empty()) {
         return std::unexpected("Configuration indexes needs a schema that declares columns.");
     }
-    if (topic.contains(schema::kLiveQuerySetting) &&
-        (!config.cleanup_compact || config.cleanup_delete)) {
+    if (topic.contains(schema::kLiveQuerySetting) && !only_compacts) {
         return std::unexpected("Configuration live.query needs cleanup.policy=compact.");
     }
-    if (has_key && (!config.cleanup_compact || config.cleanup_delete)) {
+    if (has_key && !only_compacts) {
         return std::unexpected(
             "Configuration schema has a PRIMARY KEY: it needs cleanup.policy=compact.");
     }
@@ -246,7 +254,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                ") > max.compaction.lag.ms (" +
                                std::to_string(config.max_compaction_lag_ms) + ")");
     }
-    if (auto check = check_model(topic, config); !check) return check;
+    if (auto check = check_model(topic, broker); !check) return check;
     if (auto check = check_strategy(topic); !check) return check;
     if (auto check = check_unclean_election(topic); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
@@ -354,7 +362,8 @@ std::size_t group_quorum_of(const TopicConfig& config, std::size_t replicas) {
 TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& broker) {
     const Values values(topic, broker);
     TopicConfig config;
-    const std::string policy = values.text("cleanup.policy");
+    const std::string policy =
+        inherits_compaction(topic) ? "compact" : values.text("cleanup.policy");
     config.cleanup_compact = list_has(policy, "compact");
     config.cleanup_delete = list_has(policy, "delete");
     config.compression_type = compression_type_of(trim(values.text("compression.type")));
@@ -405,6 +414,9 @@ DescribedConfig describe_topic_config(const TopicConfigDefinition& definition,
     described.definition = &definition;
     described.value = value_of(definition, topic, broker.effective());
     if (definition.definition.name == kModel) described.value = model_of(topic);
+    if (definition.definition.name == "cleanup.policy" && inherits_compaction(topic)) {
+        described.value = "compact";
+    }
     if (const auto own = topic.find(definition.definition.name); own != topic.end()) {
         described.synonyms.push_back({own->first, own->second, ConfigSource::kTopic});
     }

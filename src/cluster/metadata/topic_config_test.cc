@@ -202,6 +202,18 @@ TEST_CASE("indexes need columns, but may name a column that is gone") {
           "Configuration indexes needs a schema that declares columns.");
 }
 
+TEST_CASE("retention never applies to a table with a primary key") {
+    ConfigMap table{{"schema", "id INT PRIMARY KEY"}};
+    const ConfigMap deleting{{"log.cleanup.policy", "compact,delete"}};
+    CHECK(check_topic_configs(table, {{"log.cleanup.policy", "compact"}}));
+    CHECK_FALSE(check_topic_configs(table, deleting));
+    // No request is validated if a node restarts with another default.
+    CHECK_FALSE(effective_topic_config(table, deleting).cleanup_delete);
+    CHECK(effective_topic_config(table, {}).cleanup_compact);
+    table["cleanup.policy"] = "compact,delete";
+    CHECK_FALSE(check_topic_configs(table, {}));
+}
+
 TEST_CASE("a compaction strategy needs compaction alone and its own settings, and stays") {
     const auto fits = [](ConfigMap topic) {
         topic.emplace("cleanup.policy", "compact");
