@@ -101,6 +101,17 @@ def test_a_forged_input_does_not_refresh_a_view_that_the_user_may_not_read(users
         root.execute("DROP TABLE notes, eve_few CASCADE")
 
 
+def test_a_reference_locks_a_row_that_its_writer_may_only_read(users):
+    with users.connect("root") as root:
+        root.execute("""CREATE TABLE kinds (id INT PRIMARY KEY); INSERT INTO kinds VALUES (1);
+                        CREATE TABLE ann_pets (kind INT REFERENCES kinds)""")
+        users.rule("add", "ann", "--operation", "read", "--topic", "kinds")
+    with users.connect("root") as root, users.connect("ann") as ann:
+        ann.execute("BEGIN; INSERT INTO ann_pets VALUES (1)")
+        assert root.execute("SELECT id FROM kinds FOR UPDATE SKIP LOCKED").fetchall() == []
+        assert "permission denied" in error_of(ann, "SELECT id FROM kinds FOR KEY SHARE")
+
+
 def test_the_snapshot_that_a_statement_supplies_is_bounded(users):
     with users.connect("eve") as eve:
         eve.execute("CREATE TABLE eve_base (n INT)")

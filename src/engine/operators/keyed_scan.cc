@@ -114,21 +114,6 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
 
 // ---- The rows that a statement sees
 
-/// Returns the record key of the row with these primary key values.
-std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
-    const auto columns = table.key_columns();
-    DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
-    if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
-        return duckdb::StringValue::Get(key[0]);
-    if (key.size() == 1 && key[0].type().IsIntegral())
-        return std::to_string(key[0].GetValue<std::int64_t>());
-    duckdb::DataChunk row;
-    row.InitializeEmpty(table.GetTypes());
-    for (std::size_t i = 0; i < columns.size(); ++i) row.data[columns[i]].Reference(key[i]);
-    row.SetCardinality(1);
-    return RowKeys(table).read(row).at(0).value();
-}
-
 /// Returns the partitions that can have rows passing the filter. Empty means all partitions.
 std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::LogicalGet& get,
                                          const duckdb::LogicalFilter* filter) {
@@ -447,6 +432,20 @@ RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckd
 }
 
 }  // namespace
+
+std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
+    const auto columns = table.key_columns();
+    DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
+    if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
+        return duckdb::StringValue::Get(key[0]);
+    if (key.size() == 1 && key[0].type().IsIntegral())
+        return std::to_string(key[0].GetValue<std::int64_t>());
+    duckdb::DataChunk row;
+    row.InitializeEmpty(table.GetTypes());
+    for (std::size_t i = 0; i < columns.size(); ++i) row.data[columns[i]].Reference(key[i]);
+    row.SetCardinality(1);
+    return RowKeys(table).read(row).at(0).value();
+}
 
 LogTable* find_log_table(ClientContext& context, const std::string& schema,
                          const std::string& name) {

@@ -27,6 +27,9 @@ LogTable* find_log_table(duckdb::ClientContext& context, const std::string& sche
 KeyedTable* find_keyed_table(duckdb::ClientContext& context, const std::string& schema,
                              const std::string& name);
 
+/// Returns the record key of the row with these primary key values, which have the columns' types.
+std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key);
+
 struct FoundRow {
     /// False if there is no index yet, so the caller must fall back to a plan.
     bool is_known = true;

@@ -479,6 +479,7 @@ class ChunkLocker {
         const auto text = [&](duckdb::idx_t i) { return input.GetValue(column + i, 0).ToString(); };
         transaction_.session().block->expect_writable("SELECT " + text(2));
         if (text(2).ends_with("SHARE")) kind_.mode = contract::LockMode::kShared;
+        if (text(2) == "FOR NO KEY UPDATE") kind_.mode = locking::kNoKeyExclusive;
         if (text(3) == kNoWait) kind_.wait = contract::LockWait::kFail;
         if (text(3) == kSkipLocked) kind_.wait = contract::LockWait::kSkip;
         topic_ = transaction_.find(text(1));

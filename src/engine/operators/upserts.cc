@@ -22,6 +22,8 @@
 #include "duck/key_set.h"
 #include "duck/plan_expressions.h"
 #include "duck/vectors.h"
+#include "operators/keyed_write.h"
+#include "tables/keyed_table.h"
 
 namespace dlog::duck {
 namespace {
@@ -182,6 +184,54 @@ void claim_inserted_keys(duckdb::ClientContext& context, duckdb::BoundMergeIntoA
     require_claim(insert, std::make_shared<ClaimedKeys>(context, keys, clause), std::move(columns));
 }
 
+/// Requests the locks of the conflicting rows in `ids`, which has `KeyedTable::kRowIds`.
+void request_conflicting_rows(duckdb::ClientContext& context, const contract::TopicPtr& topic,
+                              LockKind kind, duckdb::DataChunk& ids) {
+    LogTransaction& transaction = LogTransaction::of(context);
+    for (idx_t row = 0; row < ids.size(); ++row) {
+        const RowChange seen =
+            deletion_at(transaction, topic, ids.GetValue(1, row).GetValue<std::string>(),
+                        ids.GetValue(3, row).GetValue<std::int32_t>(),
+                        ids.GetValue(0, row).GetValue<std::int64_t>());
+        if (!seen.misplaced && transaction.changes(topic).find(seen.key) == nullptr)
+            transaction.locks().request_row(topic, kind, seen.key, {seen.expected});
+    }
+}
+
+/// Adds an action for the conflicting rows that ON CONFLICT leaves unchanged. As in PostgreSQL,
+/// DO UPDATE locks them, and DO NOTHING only waits for a transaction that is changing them.
+void lock_unchanged_rows(duckdb::LogicalMergeInto& merge, const ConflictClause& clause) {
+    const contract::TopicPtr topic = merge.table.Cast<KeyedTable>().topic();
+    const LockKind kind = clause.is_upsert()
+                              ? LockKind{locking::kNoKeyExclusive}
+                              : LockKind{.mode = contract::LockMode::kShared, .is_instant = true};
+    duckdb::ScalarFunction function(
+        "dlog_lock_conflicts", {}, LogicalType::BOOLEAN,
+        [topic, kind](duckdb::DataChunk& ids, duckdb::ExpressionState& state,
+                      duckdb::Vector& result) {
+            request_conflicting_rows(state.GetContext(), topic, kind, ids);
+            result.Reference(duckdb::Value::BOOLEAN(true));
+        });
+    function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+    function.SetStability(duckdb::FunctionStability::VOLATILE);
+    function.SetFallible();
+    duckdb::LogicalOperator& rows = *merge.children[0];
+    rows.ResolveOperatorTypes();
+    duckdb::vector<BoundPtr> ids;
+    for (idx_t i = merge.row_id_start; i < merge.row_id_start + KeyedTable::kRowIds; ++i) {
+        function.arguments.push_back(rows.types.at(i));
+        ids.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+            rows.types[i], rows.GetColumnBindings()[i]));
+    }
+    auto action = duckdb::make_uniq<duckdb::BoundMergeIntoAction>();
+    action->action_type = MergeActionType::MERGE_DO_NOTHING;
+    action->condition = duckdb::make_uniq<duckdb::BoundFunctionExpression>(
+        LogicalType::BOOLEAN, std::move(function), std::move(ids), nullptr);
+    auto& matched = merge.actions[duckdb::MergeActionCondition::WHEN_MATCHED];
+    if (!clause.is_upsert()) matched.clear();
+    matched.push_back(std::move(action));
+}
+
 }  // namespace
 
 ConflictClause conflict_clause_of(duckdb::ClientContext& context,
@@ -229,6 +279,8 @@ void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merg
                 merge.children[0]->GetColumnBindings()[merge.row_id_start]));
             require_claim(*action, changed, std::move(row_id));
         }
+    if (clause.action != OnConflictAction::THROW && is_keyed(merge.table))
+        lock_unchanged_rows(merge, clause);
 }
 
 void reject_second_change(bool is_upsert) {

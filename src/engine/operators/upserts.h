@@ -13,6 +13,7 @@ ConflictClause conflict_clause_of(duckdb::ClientContext& context,
 
 /// Makes a MERGE treat repeated keys as PostgreSQL does. DO NOTHING skips a row only if it
 /// conflicts with a stored or an inserted row. DO UPDATE and MERGE fail if they affect a row twice.
+/// Also makes ON CONFLICT wait for the rows that it leaves unchanged.
 void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merge,
                           const ConflictClause& clause);
 

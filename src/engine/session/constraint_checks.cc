@@ -109,19 +109,52 @@ std::vector<std::string> unique_sql(ClientContext& context, const contract::Topi
     return keys;
 }
 
+/// Whether the keys are values of the table's primary key, with its columns' order and types.
+bool are_primary_keys(KeyedTable& table, const Constraint& key, const Keys& keys) {
+    std::vector<std::string> columns;
+    for (const std::size_t column : table.key_columns())
+        columns.push_back(table.GetColumn(duckdb::LogicalIndex(column)).Name());
+    const auto has_type = [&](const duckdb::Value& value, const std::string& column) {
+        return value.type() == table.GetColumn(column).Type();
+    };
+    return columns == key.table_columns && std::ranges::all_of(keys, [&](const Key& each) {
+               return std::ranges::equal(each, columns, has_type);
+           });
+}
+
+/// Waits for the transactions that have locked a referenced row FOR UPDATE, and makes later ones
+/// wait. Call it before `claim_references`, because such a transaction may go on to delete the row.
+void lock_referenced_rows(ClientContext& context, const Constraint& key, const Keys& keys) {
+    LogTransaction& transaction = LogTransaction::of(context);
+    contract::TopicPtr topic;
+    std::vector<std::string> rows;
+    context.RunFunctionInTransaction([&] {
+        KeyedTable* const table = find_keyed_table(context, "public", key.table);
+        if (table == nullptr) return;
+        topic = table->topic();
+        if (!are_primary_keys(*table, key, keys)) return;
+        for (const Key& each : keys) rows.push_back(record_key_of(*table, each));
+    });
+    if (!topic || topic->is_live() || !transaction.locks().has_capacity(*topic, keys.size()))
+        return;
+    if (rows.empty()) {
+        if (transaction.can_renew_snapshot()) transaction.read_latest();
+        const std::string condition = is_among(context, all_quoted(key.table_columns), keys);
+        for (const Key& row : run_inner_rows(
+                 context, "SELECT _key FROM " + table_sql(key.table) + " WHERE " + condition))
+            rows.push_back(row.at(0).ToString());
+    }
+    (void)transaction.locks().lock_rows(transaction, topic, {locking::kKeyShare}, rows);
+}
+
 /// Returns the keys that the referenced table lacks, or nullopt if its index cannot be used.
 std::optional<Keys> look_up_missing(ClientContext& context, const Constraint& key,
                                     const Keys& keys) {
     KeyedTable* const table = find_keyed_table(context, "public", key.table);
-    if (table == nullptr || keys.size() > kLookupsMax) return std::nullopt;
-    std::vector<std::string> columns;
-    for (const std::size_t column : table->key_columns())
-        columns.push_back(table->GetColumn(duckdb::LogicalIndex(column)).Name());
-    if (columns != key.table_columns) return std::nullopt;
+    if (table == nullptr || keys.size() > kLookupsMax || !are_primary_keys(*table, key, keys))
+        return std::nullopt;
     Keys missing;
     for (const Key& each : keys) {
-        for (std::size_t i = 0; i < columns.size(); ++i)
-            if (each.at(i).type() != table->GetColumn(columns[i]).Type()) return std::nullopt;
         const FoundRow found = look_up_row(context, *table, each, {0});
         if (!found.is_known) return std::nullopt;
         if (!found.row) missing.push_back(each);
@@ -343,6 +376,7 @@ class Checker {
         if (added.empty()) return;
         check_columns(key);
         cast_keys(rows.topic->name, key, added);
+        lock_referenced_rows(context_, key, added);
         claim_references(context_, rows.topic->name, key, added);
         add({rows.topic->name, key.name, false}, key, std::move(added));
     }

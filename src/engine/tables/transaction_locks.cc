@@ -30,6 +30,15 @@ bool has_failed_with(const contract::Result<T>& result, std::string_view state) 
     return !result && result.error().sqlstate == state;
 }
 
+/// Returns the table lock that is as strong as this lock on each row.
+LockMode table_mode_of(LockMode row_mode) {
+    return row_mode <= LockMode::kShared ? LockMode::kShared : LockMode::kExclusive;
+}
+
+bool has_step(const std::optional<contract::Step>& step) {
+    return step.has_value();
+}
+
 }  // namespace
 
 std::int64_t lock_timeout_ms(duckdb::ClientContext& context) {
@@ -58,8 +67,17 @@ bool TransactionLocks::HeldTable::covers(LockMode mode) const {
 
 bool TransactionLocks::HeldTable::covers(LockMode mode, const std::string& key) const {
     const auto row = rows.find(key);
-    return (row != rows.end() && (mode == LockMode::kShared || row->second.exclusive_step)) ||
-           covers(mode);
+    const auto from = static_cast<std::size_t>(mode);
+    return (row != rows.end() &&
+            std::ranges::any_of(std::span(row->second).subspan(from), has_step)) ||
+           covers(table_mode_of(mode));
+}
+
+std::vector<std::string> TransactionLocks::Request::keys() const {
+    std::vector<std::string> keys;
+    keys.reserve(rows.size());
+    for (const auto& [key, seen] : rows) keys.push_back(key);
+    return keys;
 }
 
 bool TransactionLocks::holds(const contract::Topic& topic, const std::string& key) {
@@ -105,9 +123,11 @@ void TransactionLocks::release(contract::Step step) {
     }
     for (auto& [id, table] : held_) {
         std::erase_if(table.locks, [&](const HeldLock& held) { return held.step >= step; });
-        std::erase_if(table.rows, [&](const auto& row) { return row.second.step >= step; });
         for (auto& [key, row] : table.rows)
-            if (row.exclusive_step >= step) row.exclusive_step.reset();
+            for (std::optional<contract::Step>& locked : row)
+                if (locked >= step) locked.reset();
+        std::erase_if(table.rows,
+                      [](const auto& row) { return std::ranges::none_of(row.second, has_step); });
     }
     const auto locks = step == 0 ? std::exchange(locks_, nullptr) : locks_;
     lock.unlock();
@@ -134,7 +154,7 @@ std::vector<TransactionLocks::Grant> TransactionLocks::lock_free_rows(
 contract::Result<std::vector<TransactionLocks::Grant>> TransactionLocks::try_lock_rows(
     LogTransaction& transaction, const TopicPtr& topic, LockKind kind,
     std::span<const std::string> keys, std::size_t grants_max) {
-    DLOG_ASSERT(kind.mode == LockMode::kShared || kind.mode == LockMode::kExclusive);
+    DLOG_ASSERT(locking::is_row_mode(kind.mode));
     std::vector<Grant> grants(keys.size());
     // Other transactions cannot write keys of a table that this one has created or given its key.
     const TopicPtr committed = transaction.staged().committed(topic);
@@ -158,8 +178,7 @@ contract::Result<std::vector<TransactionLocks::Grant>> TransactionLocks::try_loc
             has_unknown_grant_ = true;
         else
             grants[i].latest = granted[i].latest;
-        HeldRow& row = held.rows.try_emplace(keys[i], options.step).first->second;
-        if (kind.mode == LockMode::kExclusive) row.exclusive_step = options.step;
+        held.rows[keys[i]].at(static_cast<std::size_t>(kind.mode)) = options.step;
     }
     return grants;
 }
@@ -236,6 +255,8 @@ void TransactionLocks::acquire(LogTransaction& transaction) {
         const std::size_t count = request.rows.size();
         if (count == 0) {
             lock_table(transaction, request.topic, kind);
+        } else if (kind.is_instant) {
+            await_writers(transaction, request, kind);
         } else if (!request.has_existing_rows && !has_capacity(*request.topic, count)) {
             lock_table(transaction, request.topic, {LockMode::kIntentionExclusive});
         } else if (count > kStatementRowsMax) {
@@ -263,10 +284,7 @@ void TransactionLocks::check_definition(LogTransaction& transaction, const Topic
 
 void TransactionLocks::acquire_rows(LogTransaction& transaction, const Request& request,
                                     LockKind kind) {
-    std::vector<std::string> keys;
-    keys.reserve(request.rows.size());
-    for (const auto& [key, seen] : request.rows) keys.push_back(key);
-    auto locked = try_lock_rows(transaction, request.topic, kind, keys, SIZE_MAX);
+    auto locked = try_lock_rows(transaction, request.topic, kind, request.keys(), SIZE_MAX);
     // The node also limits the row locks of each user.
     if (has_failed_with(locked, sqlstate::kOutOfMemory)) {
         if (request.has_existing_rows) escalate(transaction, request.topic, kind);
@@ -284,12 +302,38 @@ void TransactionLocks::acquire_rows(LogTransaction& transaction, const Request& 
     }
 }
 
+void TransactionLocks::await_writers(LogTransaction& transaction, const Request& request,
+                                     LockKind kind) {
+    const auto set_step = [this](contract::Step step) {
+        const std::lock_guard lock(mutex_);
+        step_ = step;
+    };
+    // No other lock has the next step.
+    const contract::Step step = options_of(transaction, kind).step;
+    set_step(step + 1);
+    auto locked = try_lock_rows(transaction, request.topic, kind, request.keys(), SIZE_MAX);
+    release(step + 1);
+    set_step(step);
+    if (has_failed_with(locked, sqlstate::kOutOfMemory)) return;
+    const std::vector<Grant> grants = value_or_raise(std::move(locked));
+    // An UPDATE may have changed a unique value. A restart holds no lock on a busy row, so it would
+    // find another UPDATE every time.
+    const bool checks_updates =
+        !request.topic->constraints.empty() && !transaction.session().statement.is_rerun;
+    auto grant = grants.begin();
+    for (const auto& [key, seen] : request.rows) {
+        const std::int64_t latest = (grant++)->latest.value_or(seen.offset);
+        if (latest == contract::kNoRecord || (checks_updates && latest != seen.offset))
+            reject_stale(*request.topic);
+    }
+}
+
 void TransactionLocks::escalate(LogTransaction& transaction, const TopicPtr& topic, LockKind kind) {
     // Without a lock, a restart would make no progress.
     if (transaction.is_staged(*topic) || !locks_of(transaction)) return;
     const bool is_optional = kind.wait == LockWait::kSkip;
-    const auto locked =
-        try_lock_table(transaction, topic, {kind.mode, is_optional ? LockWait::kFail : kind.wait});
+    const auto locked = try_lock_table(
+        transaction, topic, {table_mode_of(kind.mode), is_optional ? LockWait::kFail : kind.wait});
     if (is_optional && has_failed_with(locked, sqlstate::kLockNotAvailable)) return;
     value_or_raise(locked);
     // A table lock does not say which rows have changed. Without a restart, COMMIT finds out.

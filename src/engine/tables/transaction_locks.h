@@ -10,10 +10,13 @@
 /// 4. A key that is already locked is neither requested nor checked again. Each restart therefore
 ///    holds more locks than the one before, even if a Kafka producer keeps writing the key.
 /// 5. Too many existing rows escalate to a table lock. Too many new rows stay unlocked.
+/// 6. A foreign key locks the referenced row in a mode that excludes only FOR UPDATE. COMMIT does
+///    not check that lock, because the conflict table enforces the constraint.
 ///
-/// Locks only prevent conflicts. COMMIT still detects each one (transaction.h).
+/// Other locks only prevent conflicts. COMMIT still detects each one (transaction.h).
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -42,6 +45,8 @@ class LogTransaction;
 struct LockKind {
     contract::LockMode mode = contract::LockMode::kExclusive;
     contract::LockWait wait = contract::LockWait::kBlock;
+    /// For requested rows: only wait for their writers, and release the locks at once.
+    bool is_instant = false;
 
     auto operator<=>(const LockKind&) const = default;
 };
@@ -118,16 +123,15 @@ class TransactionLocks {
         contract::TopicPtr topic;
         std::map<std::string, SeenRow, KeyOrder> rows = {};
         bool has_existing_rows = false;
+
+        [[nodiscard]] std::vector<std::string> keys() const;
     };
     struct HeldLock {
         contract::LockMode mode;
         contract::Step step;
     };
-    /// The steps at which a row was first locked, and first locked exclusively.
-    struct HeldRow {
-        contract::Step step;
-        std::optional<contract::Step> exclusive_step = {};
-    };
+    /// The step at which a row was locked in each mode.
+    using HeldRow = std::array<std::optional<contract::Step>, locking::kModeCount>;
     struct HeldTable {
         std::vector<HeldLock> locks;
         std::unordered_map<std::string, HeldRow> rows;
@@ -138,6 +142,7 @@ class TransactionLocks {
     };
 
     void acquire_rows(LogTransaction& transaction, const Request& request, LockKind kind);
+    void await_writers(LogTransaction& transaction, const Request& request, LockKind kind);
     /// Throws `outdated_definition` if another transaction has altered or dropped the table.
     void check_definition(LogTransaction& transaction, const contract::TopicPtr& topic);
     void escalate(LogTransaction& transaction, const contract::TopicPtr& topic, LockKind kind);

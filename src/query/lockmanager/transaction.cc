@@ -119,7 +119,8 @@ port::Task<Result<LockProgress>> Transaction::lock_rows(LockCall call,
         const storage::KeyHash hash = storage::hash_key(key, {call.topic.low, call.topic.high});
         const locking::Request row{{hash.high, hash.low, call.topic, true}, call.options.mode};
         items.push_back(make_item(ItemKind::kRow, row, partition_for_key(key, partition_count)));
-        items.back().key = key;
+        // A reference needs no offset, and must not wait for a transaction that writes the row.
+        if (call.options.mode != locking::kKeyShare) items.back().key = key;
     }
     co_return co_await acquire(call, std::move(items));
 }

@@ -143,8 +143,8 @@ std::vector<Owner> LockTable::blockers(Owner owner, std::size_t count_max) const
 }
 
 void LockTable::add_edges(const Lock& lock, std::size_t count_max, std::vector<Blocking>& edges) {
-    // The earlier waiters by mode. An exclusive one in queue order waits for all before it, so it
-    // replaces them.
+    // The earlier waiters by mode. One in queue order replaces those that it waits for, if whoever
+    // conflicts with them also conflicts with it.
     std::array<std::vector<Owner>, kModeCount> earlier;
     for (const Waiter& waiter : lock.queue) {
         if (edges.size() >= count_max) return;
@@ -157,8 +157,8 @@ void LockTable::add_edges(const Lock& lock, std::size_t count_max, std::vector<B
             if ((conflicts & bit_of(static_cast<Mode>(mode))) == 0) continue;
             for (const Owner other : earlier.at(mode))
                 edges.push_back({waiter.owner, waiter.sequence, other, false});
+            if ((conflicts_of(static_cast<Mode>(mode)) & ~conflicts) == 0) earlier.at(mode).clear();
         }
-        if (conflicts == kAllModes && !waiter.is_ahead) earlier = {};
         earlier.at(static_cast<std::size_t>(waiter.mode)).push_back(waiter.owner);
     }
 }

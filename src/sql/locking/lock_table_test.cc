@@ -124,10 +124,12 @@ TEST_CASE("a large release proceeds in slices") {
 }
 
 TEST_CASE("a queue of exclusive requests has two edges per waiter") {
-    Locker locks;
-    for (Owner owner = 0; owner <= 1000; ++owner) (void)locks.take(owner, kExclusive);
-    CHECK(locks.table.edges(LockTable::kNoLimit).size() == 1999);
-    CHECK(locks.table.edges(10).size() == 10);
+    for (const Mode mode : {Mode::kExclusive, kNoKeyExclusive}) {
+        Locker locks;
+        for (Owner owner = 0; owner <= 1000; ++owner) (void)locks.take(owner, mode);
+        CHECK(locks.table.edges(LockTable::kNoLimit).size() == 1999);
+        CHECK(locks.table.edges(10).size() == 10);
+    }
 }
 
 TEST_CASE("a crowded lock does not displace the edges of other locks") {

@@ -7,9 +7,8 @@
 
 namespace dlog::locking {
 
-/// The modes of multiple-granularity locking (Gray et al., 1976). Rows are locked in kShared or
-/// kExclusive mode, which also takes the matching intention lock on the table. The values are sent
-/// between nodes and must not change.
+/// The modes of multiple-granularity locking (Gray et al., 1976). A row lock also takes the
+/// matching intention lock on the table. The values are sent between nodes and must not change.
 enum class Mode : std::int8_t {
     kIntentionShared,
     kIntentionExclusive,
@@ -18,6 +17,12 @@ enum class Mode : std::int8_t {
     kExclusive,
 };
 inline constexpr std::size_t kModeCount = 5;
+
+// With kShared and kExclusive, these conflict like the row locks of PostgreSQL 15 §13.3.2.
+/// A new row references the row.
+inline constexpr Mode kKeyShare = Mode::kIntentionShared;
+/// The row is written, or locked FOR NO KEY UPDATE.
+inline constexpr Mode kNoKeyExclusive = Mode::kSharedIntentionExclusive;
 
 /// A set of modes, one bit each.
 using Modes = std::uint8_t;
@@ -39,12 +44,12 @@ inline constexpr Modes kAllModes = (1U << kModeCount) - 1;
 }
 
 [[nodiscard]] constexpr bool is_row_mode(Mode mode) {
-    return mode == Mode::kShared || mode == Mode::kExclusive;
+    return mode != Mode::kIntentionExclusive;
 }
 
 /// Returns the table lock that a row lock in `mode` requires.
 [[nodiscard]] constexpr Mode intention_of(Mode mode) {
-    return mode == Mode::kShared ? Mode::kIntentionShared : Mode::kIntentionExclusive;
+    return mode <= Mode::kShared ? Mode::kIntentionShared : Mode::kIntentionExclusive;
 }
 
 }  // namespace dlog::locking
