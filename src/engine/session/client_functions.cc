@@ -50,6 +50,13 @@ void current_setting(duckdb::DataChunk& input, duckdb::ExpressionState& state,
     });
 }
 
+/// These settings only show the modes with which the transaction has begun.
+bool is_transaction_mode(std::string_view setting) {
+    return equal_ignoring_case(setting, "transaction_isolation") ||
+           equal_ignoring_case(setting, "transaction_read_only") ||
+           equal_ignoring_case(setting, "transaction_deferrable");
+}
+
 void set_config(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
     auto* const client = client_of(state.GetContext());
     if (client == nullptr) reject("set_config() requires a PostgreSQL protocol connection");
@@ -60,7 +67,13 @@ void set_config(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb
         if (!name) raise(sqlstate::kNullValueNotAllowed, "SET requires parameter name");
         const Value scope = input.GetValue(2, row);
         const bool is_local = !scope.IsNull() && scope.GetValue<bool>();
-        if (const auto value = values.at(row)) {
+        const auto value = values.at(row);
+        if (is_transaction_mode(*name)) {
+            if (value && !equal_ignoring_case(*value, client->setting(*name).value_or("")))
+                raise(sqlstate::kActiveSqlTransaction,
+                      "set_config() cannot change \"" + std::string(*name) + "\" in a query",
+                      "Use SET TRANSACTION, or set default_" + std::string(*name) + '.');
+        } else if (value) {
             value_or_raise(client->set(*name, *value, is_local));
         } else {
             value_or_raise(client->reset(*name, is_local));

@@ -193,6 +193,9 @@ TEST_CASE_FIXTURE(TwoSessions, "without locks, one of two that select a row FOR 
 TEST_CASE_FIXTURE(TwoSessions, "a volatile WITH query runs once despite NOT MATERIALIZED") {
     CHECK(ann("WITH w AS NOT MATERIALIZED (SELECT random() r FROM t) "
               "SELECT count(*) FROM w a JOIN w b USING (r)") == "3\n");
+    const std::string locking = "SELECT id FROM t LIMIT 1 FOR UPDATE SKIP LOCKED";
+    CHECK(ann("EXPLAIN WITH w AS NOT MATERIALIZED (" + locking + ") FROM w a, w b")
+              .contains("CTE_SCAN"));
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "rows that cannot be locked are refused") {
@@ -225,6 +228,43 @@ TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE allows no write skew") {
             CHECK(state_after(ann, "COMMIT") == "ok");
             CHECK(state_after(bob, "COMMIT") == (level == "SERIALIZABLE" ? "40001" : "ok"));
         }
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "a SERIALIZABLE reader is validated only below feature level 15") {
+    for (const std::string outcome : {"ok", "40001"}) {
+        run_all(ann, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "FROM t, l"});
+        run_all(bob, {"INSERT INTO l VALUES (3)"});
+        CHECK(state_after(ann, "COMMIT") == outcome);
+        log->disable_catalog();
+    }
+}
+
+/// Reports its topics as encrypted.
+struct ErasingLog : TestingLog {
+    Result<TopicPtr> find(std::string_view name) override {
+        const TopicPtr topic = TestingLog::find(name).value();
+        if (!topic) return nullptr;
+        auto encrypted = std::make_shared<Topic>(*topic);
+        encrypted->secrecy = secrecy;
+        return encrypted;
+    }
+    std::string secrecy = "none";
+};
+
+TEST_CASE("a transaction cannot continue with the values that dlog forget has erased") {
+    for (const std::string first :
+         {"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ", "INSERT INTO t VALUES (1)"}) {
+        const auto log = std::make_shared<ErasingLog>();
+        TestingSession sql(log);
+        TestingSession other(log);
+        run_all(sql, {"CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", first, "FROM t"});
+        run_all(other, {"BEGIN", "FROM t"});
+        log->secrecy = "7-0";  // The keyring is created.
+        CHECK(state_after(sql, "FROM t") == "ok");
+        log->secrecy = "8-1";
+        CHECK(state_after(sql, "FROM t") == "40001");
+        CHECK(state_after(other, "FROM t") == "ok");
+    }
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE lets transactions insert other keys side by side") {

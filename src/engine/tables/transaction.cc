@@ -258,8 +258,13 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
                                             at, existed);
             past = state_->past_cuts.emplace(key, std::move(found)).first;
         }
-        // A table is empty before its creation. One that had rows has been renamed since.
-        if (past->second && !existed && contract::sum_of_ends(*past->second) > 0)
+        // A table is empty before its creation. One that had rows has been renamed since. The cuts
+        // of facts may include a later commit, so this takes the exact ones.
+        const auto had_rows = [&] {
+            const auto exact = value_or_raise(state_->snapshot.cut_at(topic, commit_time_of(at)));
+            return exact && contract::sum_of_ends(*exact) > 0;
+        };
+        if (past->second && !existed && had_rows())
             raise(sqlstate::kUndefinedTable,
                   "table \"" + topic->name + "\" did not exist under this name at that time",
                   "Use the name that it had then.");

@@ -6,6 +6,13 @@ A: SELECT value FROM test WHERE id = 1 -> 10
 B: UPDATE test SET value = 11 WHERE id = 1
 A: SELECT value FROM test WHERE id = 1 -> 11
 
+== set_config changes the default level, but not that of a running query @ rc
+A: SELECT set_config('default_transaction_isolation', 'repeatable read', false)
+A: SELECT set_config('transaction_isolation', 'read committed', false) -> error 25001
+A: START TRANSACTION; SELECT value FROM test WHERE id = 1 -> 10
+B: UPDATE test SET value = 11 WHERE id = 1
+A: SELECT value FROM test WHERE id = 1 -> 10
+
 == FOR UPDATE waits and returns the new row @ rc rr
 A: BEGIN; UPDATE test SET value = 11 WHERE id = 1
 B: BEGIN; SELECT value FROM test WHERE id = 1 FOR UPDATE -> waits
