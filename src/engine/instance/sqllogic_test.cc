@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/sql_lexer.h"
 #include "base/testing_suites.h"
 #include "instance/testing_session.h"
 
@@ -171,10 +172,9 @@ TEST_CASE("the statements of docs/sql.md do what it says") {
         if (is_sql && line != "```") block += line + '\n';
         if (!line.starts_with("```")) continue;
         is_sql = line == "```sql";
-        const auto statements = sql.session().split(std::exchange(block, {}));
-        REQUIRE(statements.has_value());
-        for (const std::string& statement : *statements) {
-            const Answer answer = sql.run(statement);
+        const std::string text = std::exchange(block, {});
+        for (const std::string_view statement : split_statements(text)) {
+            const Answer answer = sql.run(std::string(statement));
             CHECK_MESSAGE(!answer.error, statement << ": " << answer.text());
             ++count;
         }
