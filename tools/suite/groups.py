@@ -46,6 +46,8 @@ END_TO_END = {
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25)}
 FIRST_CANARY = "flush"
+# A test that hangs then fails alone, and the others still report.
+TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
 FUZZ_SLICES = 4
 TIDY_SLICES = 8
@@ -60,7 +62,8 @@ def checks() -> Outcome:
 
 def end_to_end(*directories: str) -> Callable[[], Outcome]:
     # These tests wait more than they compute, so there are more workers than cores.
-    return lambda: programs.pytest(*(f"tests/{name}" for name in directories), "-m", "not full", workers=4)
+    return lambda: programs.pytest(*(f"tests/{name}" for name in directories), "-m", "not full",
+                                   f"--timeout={TEST_TIMEOUT_S}", workers=4)
 
 
 def first_seeds() -> Outcome:
