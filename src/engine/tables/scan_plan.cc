@@ -217,14 +217,29 @@ std::vector<Piece> outermost(duckdb::ClientContext& context, const ScanData& dat
     return pieces;
 }
 
+/// Whether the definition's own TRUNCATE accounts for all records before the ranges.
+bool starts_at_truncation(const contract::Topic& topic,
+                          const std::vector<contract::OffsetRange>& ranges) {
+    for (std::size_t i = 0; i < ranges.size(); ++i)
+        if (ranges[i].first > (i < topic.start_offsets.size() ? topic.start_offsets[i] : 0))
+            return false;
+    return true;
+}
+
 /// Throws if the topic's oldest records have been deleted and none of the `past` ones remains. An
 /// empty result would wrongly suggest that nothing had been written by then.
-void check_retained(contract::Log& log, const contract::TopicPtr& topic,
+void check_retained(duckdb::ClientContext& context, contract::Log& log,
+                    const contract::TopicPtr& topic, const PointInTime& at,
                     const std::vector<contract::OffsetRange>& ranges,
                     const std::vector<contract::OffsetRange>& past) {
     const auto is_empty = [](const auto& range) { return range.end <= range.first; };
-    if (!std::ranges::all_of(past, is_empty) || std::ranges::all_of(ranges, is_empty)) return;
+    if (!std::ranges::all_of(past, is_empty)) return;
     if (std::ranges::all_of(ranges, [](const auto& range) { return range.first == 0; })) return;
+    if (std::ranges::all_of(ranges, is_empty)) {
+        // The time of a deletion is not recorded, so only the present is known to be empty.
+        const auto began = duckdb::MetaTransaction::Get(context).start_timestamp;
+        if (at.value >= began.value || starts_at_truncation(*topic, past)) return;
+    }
     std::int64_t earliest = now_ms();
     for (std::size_t i = 0; i < ranges.size(); ++i) {
         if (ranges[i].first == ranges[i].end) continue;
@@ -307,7 +322,8 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
     const auto& present = transaction.ranges(topic);
     std::vector<contract::OffsetRange> past;
     if (data.at) past = transaction.ranges_at(topic, *data.at);
-    if (data.at && !data.at->is_offset) check_retained(transaction.log(), topic, present, past);
+    if (data.at && !data.at->is_offset)
+        check_retained(context, transaction.log(), topic, *data.at, present, past);
     if (contract::is_past(*topic)) check_not_compacted(*topic, present, past);
 
     std::vector<Piece> partitions;
