@@ -57,6 +57,30 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: time travel to a purged predecessor
     ann.session().set_client(nullptr);
 }
 
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: time travel in an emptied log fails") {
+    const std::string before = at_present();
+    run_all(bob, {"TRUNCATE l"});
+    const std::string truncated = at_present();
+    CHECK(ann("SELECT count(*) FROM l" + truncated) == "0\n");
+    REQUIRE(log->truncate(*log->find("l")));
+    CHECK(state_after(ann, "FROM l" + before) == "72000");
+    CHECK(ann("SELECT count(*) FROM l" + truncated) == "0\n");
+    CHECK(ann("SELECT count(*) FROM l AT (TIMESTAMP => now())") == "0\n");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: INSERT takes its value after RESTART IDENTITY") {
+    for (const std::string key : {"PRIMARY KEY", ""}) {
+        CAPTURE(key);
+        run_all(ann, {"CREATE TABLE c (id SERIAL " + key + ", n INT) WITH (partitions = 1)",
+                      "ALTER SEQUENCE c_id_seq CACHE 10", "INSERT INTO c (n) VALUES (1), (2)",
+                      "BEGIN", "TRUNCATE c RESTART IDENTITY"});
+        CHECK(after_commit("INSERT INTO c (n) VALUES (3)") == "ok");
+        // A restarted statement skips a value.
+        CHECK(ann("SELECT id <= 2, n FROM c") == "true|3\n");
+        run_all(ann, {"DROP TABLE c"});
+    }
+}
+
 TEST_CASE_FIXTURE(CatalogSessions, "catalog: DROP TABLE notices other users of its sequence") {
     run_all(ann, {"CREATE TABLE c (id SERIAL, n INT)",
                   "CREATE TABLE d (id INT DEFAULT nextval('c_id_seq'), n INT)"});
@@ -245,6 +269,21 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: rows from before a primary key are 
     log->compact("l", 0, 4);
     CHECK(state_after(bob, "FROM l" + before) == "72000");
     CHECK(state_after(ann, "FROM l") == "40001");
+}
+
+TEST_CASE_FIXTURE(CatalogSessions, "catalog: VERSION and record time do not cross a rewrite") {
+    run_all(bob, {"CREATE TABLE c (n INT) WITH (partitions = 1)", "INSERT INTO c VALUES (1), (2)",
+                  "ALTER TABLE c ADD PRIMARY KEY (n)", "ALTER TABLE c RENAME TO d",
+                  "ALTER TABLE d ALTER n TYPE BIGINT"});
+    CHECK(state_after(ann, "FROM d AT (VERSION => 2)") == "0A000");
+    CHECK(ann("SELECT count(*) FROM d AT (VERSION => 0)") == "0\n");
+    CHECK(ann("SELECT sum(n) FROM d AT (VERSION => 4)") == "3\n");
+    run_all(bob, {"ALTER TABLE t ADD a INT DEFAULT 1"});
+    CHECK(ann("SELECT n FROM t AT (VERSION => 1)") == "10\n");
+    run_all(bob, {"ALTER TABLE t ALTER n TYPE TEXT", "TRUNCATE l", "INSERT INTO l VALUES (7)"});
+    CHECK(state_after(ann, "FROM t AT (VERSION => 1)") == "0A000");
+    CHECK(state_after(ann, "FROM l AT (VERSION => 2)") == "0A000");
+    CHECK(ann("FROM l AT (VERSION => 3)") == "7\n");
 }
 
 TEST_CASE_FIXTURE(CatalogSessions, "catalog: OWNER TO admits no other change of a live view") {

@@ -12,6 +12,7 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
+#include "contract/staged_log.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -202,6 +203,7 @@ class OpenSequence {
 
     void next(std::span<std::int64_t> numbers) {
         if (topic_ && own_change(context_, topic_) == nullptr) {
+            lock_owner();
             hand_out(numbers);
         } else {
             SequenceValue value = this->value();
@@ -258,6 +260,23 @@ class OpenSequence {
     void set_own(SequenceValue value) {
         if (topic_) return set_sequence_value(context_, topic_, value);
         temporary_.at(name_).second = value;
+    }
+
+    /// A write locks its table at the end of the statement. That is too late for a value that
+    /// TRUNCATE ... RESTART IDENTITY would revoke, so the lock is taken before the first one.
+    void lock_owner() {
+        LogTransaction& transaction = LogTransaction::of(context_);
+        for (const TopicPtr& table : transaction.staged().kept_topics()) {
+            if (table->name != sequence_.owner_table) continue;
+            // Such an INSERT takes no lock, and its COMMIT notices a truncation.
+            if (!table->is_keyed() && table->partition_count > 1) return;
+            // The write itself reports a missing privilege, leader or table.
+            const auto locked = transaction.locks().try_lock_table(
+                transaction, table, {contract::LockMode::kIntentionExclusive});
+            for (const char* const state : {sqlstate::kLockNotAvailable,
+                                            sqlstate::kDeadlockDetected, sqlstate::kQueryCanceled})
+                if (!locked && locked.error().sqlstate == state) raise(locked.error());
+        }
     }
 
     void hand_out(std::span<std::int64_t> numbers) {
