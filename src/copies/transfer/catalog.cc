@@ -155,10 +155,16 @@ Task<Result<bool>> has_catalog(client::Cluster& cluster, Instant deadline) {
 }
 
 Task<Result<Catalog>> read_catalog(client::Cluster& cluster, CatalogQuery query, Instant deadline) {
-    if (!query.time) {
+    while (!query.time) {
         DLOG_CO_TRY_ASSIGN(const client::Cuts cuts,
                            co_await client::list_cuts(cluster, {}, std::nullopt, deadline));
-        query.time = cuts.snapshot.time;
+        CatalogQuery timed = query;
+        timed.time = cuts.snapshot.time;
+        auto catalog = co_await read_catalog(cluster, std::move(timed), deadline);
+        if (catalog || catalog.error().code != ErrorCode::kSnapshotNotFound ||
+            cluster.ports().clock.now() >= deadline) {
+            co_return catalog;
+        }
     }
     if (*query.time == HybridTime{}) {
         co_return unexpected(

@@ -113,6 +113,15 @@ void describe_catalog_topic(CatalogTopic& topic, const metadata::TopicState& sta
     }
 }
 
+/// For a topic that the caller may not see now: whether it may see the name that the topic had at
+/// the snapshot. That gives no access, because the privilege may be meant for a later topic.
+bool was_listed_at(const Request& request, const metadata::State& state, TopicId id,
+                   HybridTime time) {
+    if (time == HybridTime{}) return false;
+    const metadata::TopicAtTime then = metadata::topic_at(state, id, time);
+    return then && *then != nullptr && is_topic_listed(request, (*then)->catalog.current.name);
+}
+
 port::Task<void> list_catalog(Request* request, const DescribeCatalogRequest* body,
                               DescribeCatalogResponse* response) {
     const node::MetadataPtr view = request->core->view;
@@ -127,7 +136,15 @@ port::Task<void> list_catalog(Request* request, const DescribeCatalogRequest* bo
         co_await share_loop(request);
         const metadata::TopicState& state = *viewed->topic;
         if (!may(*request, request->api->on_topics, access::ResourceType::kTopic, state.name)) {
-            continue;
+            if (!was_listed_at(*request, view->state(), id, HybridTime(body->snapshot_time))) {
+                continue;
+            }
+            response->topics.clear();
+            response->error_code = ErrorCode::kSnapshotNotFound;
+            response->error_message =
+                "a topic was dropped or renamed after the snapshot, and this user may no longer "
+                "read it; try again";
+            break;
         }
         response->has_more = size_bytes >= kCatalogPageBytes;
         if (response->has_more) break;
