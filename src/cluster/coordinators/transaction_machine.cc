@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 #include <utility>
+#include <variant>
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "coordinators/transactions.h"
 #include "metadata/features.h"
@@ -15,6 +18,40 @@
 namespace dlog::coordinators {
 
 using coordination::transaction::Liveness;
+
+namespace {
+
+namespace transaction = coordination::transaction;
+
+/// Returns the id whose last commit the coordinator would forget if it handled the input.
+std::string_view reused_id(const transaction::Input& input) {
+    if (const auto* start = std::get_if<transaction::Start>(&input)) return start->transactional_id;
+    if (const auto* add = std::get_if<transaction::Add>(&input)) return add->transactional_id;
+    const auto* const end = std::get_if<transaction::End>(&input);
+    return end != nullptr && !end->is_commit ? end->transactional_id : std::string_view();
+}
+
+/// True if the id's last transaction has committed the rows of a change that is still pending.
+bool decides_pending_change(transaction::Coordinator& coordinator, const transaction::Now& now,
+                            const metadata::State& state, std::string_view id) {
+    for (const auto& [change_id, change] : state.pending_changes()) {
+        const metadata::Committer& committer = change->committer;
+        if (id.empty() || committer.transactional_id != id) continue;
+        const transaction::Producer producer{ProducerId(committer.producer_id),
+                                             ProducerEpoch(committer.producer_epoch)};
+        // Resolve would abort an open transaction. It changes no other.
+        const transaction::Transaction* const open = coordinator.find_unfinished(producer.id);
+        if (open != nullptr && !open->is_ending()) continue;
+        const transaction::Effects resolved = coordinator.step(
+            now, transaction::Resolve{.transactional_id = id, .producer = producer});
+        DLOG_ASSERT(resolved.records.empty(), id);
+        const auto& outcome = std::get<transaction::Outcome>(resolved.replies.at(0).message);
+        if (outcome.commit_time > HybridTime{}) return true;
+    }
+    return false;
+}
+
+}  // namespace
 
 /// A batch cannot exceed a segment, and a record must fit in a batch with room to spare.
 TransactionMachine::TransactionMachine(node::Core& core, const partition::PartitionPtr& log,
@@ -65,7 +102,20 @@ TransactionMachine::Effects TransactionMachine::step(const Input& input) {
     // The decision is appended on this core, so its timestamp is not below the commit timestamp.
     at.hybrid = core_.shard.hybrid_clock().stamp(
         end != nullptr ? end->batches_until.value_or(HybridTime{}) : HybridTime{});
-    return coordinator_.step(at, input);
+    if (!decides_pending_change(coordinator_, at, core_.view->state(), reused_id(input))) {
+        return coordinator_.step(at, input);
+    }
+    // The commit is the only record of the change's outcome, so the client must retry later.
+    const auto ticket_of = [](const auto& one) -> coordination::Ticket {
+        if constexpr (requires { one.ticket; }) return one.ticket;
+        return 0;
+    };
+    // Describe changes nothing, and supplies `wake_at`.
+    Effects effects =
+        coordinator_.step(at, transaction::Describe{.ticket = std::visit(ticket_of, input)});
+    effects.replies.at(0).message =
+        transaction::Outcome{protocol::ErrorCode::kConcurrentTransactions};
+    return effects;
 }
 
 void TransactionMachine::written(Effects effects) {

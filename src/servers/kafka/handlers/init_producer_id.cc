@@ -4,13 +4,17 @@
 #include <optional>
 #include <variant>
 
+#include "control/catalog_calls.h"
 #include "control/producer_ids.h"
+#include "coordination/transaction/owner.h"
 #include "coordinators/transactions.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_errors.h"
+#include "kafka/internal_net.h"
 #include "kafka/transactional_id.h"
+#include "metadata/features.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -23,6 +27,7 @@ using protocol::InitProducerIdResponse;
 namespace transaction = coordination::transaction;
 
 constexpr std::int16_t kFirstInitVersionWithFenced = 4;
+constexpr Duration kFenceCatchUpTimeout = seconds(2);
 
 void answer_with(InitProducerIdResponse& response, const transaction::Outcome& outcome) {
     response.error_code = outcome.error;
@@ -40,6 +45,18 @@ port::Task<transaction::Outcome> start_plain(const Request* request) {
     co_return transaction::Outcome{.producer = {.id = *id, .epoch = ProducerEpoch(0)}};
 }
 
+/// The coordinator keeps the commit of an SQL id while a pending change names it. A coordinator
+/// that was just elected may not know of that change yet.
+port::Task<bool> await_pending_changes(const Request* request, std::string_view id) {
+    node::Core* const core = request->core;
+    if (!id.starts_with(transaction::kSqlIdPrefix) || request->listener == &inner_listener() ||
+        core->view->state().feature_level() < metadata::kCatalogLevel) {
+        co_return true;
+    }
+    co_return co_await control::catch_up_with_controller(
+        core, core->ports.clock.now() + kFenceCatchUpTimeout);
+}
+
 port::Task<transaction::Outcome> start_transactional(const Request* request,
                                                      const InitProducerIdRequest* body) {
     const std::string& id = *body->transactional_id;
@@ -53,6 +70,9 @@ port::Task<transaction::Outcome> start_transactional(const Request* request,
     if (has_id != has_epoch) co_return transaction::Outcome{ErrorCode::kInvalidRequest};
     const ErrorCode served = co_await coordinators::ensure_transactions_topic(*request->core);
     if (served != ErrorCode::kNone) co_return transaction::Outcome{served};
+    if (!co_await await_pending_changes(request, id)) {
+        co_return transaction::Outcome{ErrorCode::kCoordinatorNotAvailable};
+    }
     const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         request->core, id,
         transaction::Start{.transactional_id = id,
