@@ -234,6 +234,37 @@ def test_changes_that_no_record_tells_of_make_a_follower_build_again(node, file)
         assert sorted(values(file, "abcdefg")) == list("defg")
 
 
+def sql(at, script: str) -> str:
+    return dlog("sql", "--format", "csv", "-c", script, at=at)
+
+
+@pytest.mark.full
+def test_a_follower_never_mixes_two_tables_or_keeps_truncated_rows(node, file):
+    def table(name: str, keys: str) -> str:
+        rows = ", ".join(f"('{key}', 1)" for key in keys)
+        return f"CREATE TABLE {name} (id TEXT PRIMARY KEY, n INT); INSERT INTO {name} VALUES {rows};"
+
+    def keys_after(script: str) -> str:
+        sql(node, f"BEGIN; {script} COMMIT")
+        wait_until_current(file)
+        return "".join(sorted(values(file, "abcdefghij")))
+
+    sql(node, table("blue", "a") + table("green", "bcdef"))
+    with Follower(node, "blue", file) as follower:
+        follower.says("following")
+        swap = "ALTER TABLE blue RENAME TO x; ALTER TABLE green RENAME TO blue; ALTER TABLE x RENAME TO green;"
+        for expected in ("bcdef", "a"):
+            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                swapped = pool.submit(keys_after, swap)
+                while not swapped.done():
+                    # The keys are read one after the other, so the old table's comes last.
+                    assert len(values(file, "fa" if expected != "a" else "af")) < 2
+            assert swapped.result() == expected
+        assert keys_after("TRUNCATE blue; INSERT INTO blue VALUES ('g', 1);") == "g"
+        assert keys_after("DROP TABLE blue;" + table("blue", "hi")) == "hi"
+        assert keys_after("ALTER TABLE blue RENAME TO grey;" + table("blue", "j")) == "j"
+
+
 def test_a_file_is_built_again_if_compaction_may_have_dropped_its_deletions(node, file):
     create(node, "brief", "delete.retention.ms=0")
     dlog("table", "build", "brief", file, at=node)

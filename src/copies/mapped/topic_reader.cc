@@ -196,10 +196,13 @@ Task<Result<void>> TopicReader::read(Take take) {
     const Timestamp polled_at = now();
     DLOG_CO_TRY_ASSIGN(const std::vector<client::Fetched> answers,
                        converted(co_await fetcher_.poll(cluster_.default_deadline())));
-    // Fetches identify the topic by name. After a failed fetch, the refreshed metadata may belong
-    // to a recreated topic.
+    // Fetches identify the topic by name, and DDL can give that to another topic without failing
+    // any of them. So the id is confirmed after each fetch that advances, before its rows are used.
+    const auto advances = [this](const client::Fetched& one) {
+        return one.next_offset > progress_.partitions[index_of(one)].next;
+    };
     const client::TopicInfoPtr known = cluster_.known_topic(topic_);
-    if (known == nullptr || known->id != id_ ||
+    if (known == nullptr || known->id != id_ || std::ranges::any_of(answers, advances) ||
         std::abs(now().ms - shape_time_.ms) >= kShapeAgeMaxMs) {
         DLOG_CO_TRY(co_await check_shape());
     }
