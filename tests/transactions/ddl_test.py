@@ -2,10 +2,11 @@
 
 import concurrent.futures
 import itertools
+import subprocess
 
 import psycopg
 import pytest
-from node import Node, NodeCluster
+from node import BINARY, Node, NodeCluster
 from sql_clients import connect
 from waiting import eventually
 
@@ -119,3 +120,45 @@ def test_kill_during_migrations_leaves_all_or_nothing(cluster, rounds):
 def test_kill_of_a_standalone_node_during_migrations_leaves_all_or_nothing(tmp_path, rounds):
     with Node(tmp_path) as node:
         kill_during_migrations(node, node, "killed", rounds)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("ddl", ["ALTER TABLE aging ADD PRIMARY KEY (n); ALTER TABLE aging RENAME TO aged", None])
+def test_a_snapshot_of_a_log_fails_once_compaction_has_begun(tmp_path, ddl):
+    settings = ["cleanup.policy=compact", "min.compaction.lag.ms=0", "max.compaction.lag.ms=1"]
+    with Node(tmp_path, {"cores": "1", "log-cleaner-backoff-ms": "50"}) as node, connect(node) as sql:
+        sql.execute("CREATE TABLE aging (n INT) WITH (partitions = 1, columns = 'never')")
+        sql.execute("INSERT INTO aging VALUES (1), (2)")
+        with connect(node) as reader:
+            reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            assert reader.execute("SELECT sum(n) FROM aging").fetchone() == (3,)
+            if ddl:
+                sql.execute(ddl)
+            name = "aged" if ddl else "aging"
+            command = [BINARY, "topic", "alter", name, "--bootstrap", node.bootstrap]
+            subprocess.run([*command, *(word for one in settings for word in ("-c", one))], check=True)
+
+            def has_failed() -> bool:
+                try:
+                    assert reader.execute("SELECT sum(n) FROM aging").fetchone() == (3,)
+                except psycopg.Error as error:
+                    assert error.sqlstate == "72000", error
+                    return True
+                return False
+
+            eventually(has_failed, "the reader notices the compaction")
+
+
+def test_version_does_not_read_a_renamed_table_from_before_its_primary_key(cluster):
+    with connect(cluster.nodes[1]) as sql:
+        sql.execute("CREATE TABLE loose (n INT) WITH (partitions = 1)")
+        sql.execute("INSERT INTO loose VALUES (1), (2)")
+        time = sql.execute("SELECT clock_timestamp()::text").fetchone()[0]
+        sql.execute("ALTER TABLE loose ADD PRIMARY KEY (n)")
+        sql.execute("ALTER TABLE loose RENAME TO keyed")
+        end = sql.execute("SELECT max(_offset) + 1 FROM keyed").fetchone()[0]
+        assert sql.execute(f"SELECT sum(n) FROM keyed AT (VERSION => {end})").fetchone() == (3,)
+        sql.execute("SET time_travel_by = record_time")
+        for point in ("VERSION => 2", f"TIMESTAMP => '{time}'"):
+            with pytest.raises(psycopg.errors.FeatureNotSupported):
+                sql.execute(f"SELECT * FROM keyed AT ({point})")

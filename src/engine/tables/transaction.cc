@@ -34,19 +34,94 @@ bool lists_topic(const std::vector<TopicPtr>& topics, const contract::Topic& top
     return std::ranges::any_of(topics, [&](const TopicPtr& one) { return one->id == topic.id; });
 }
 
-/// `Topic::secrecy` ends with the number of erasures on this node, unless that has no keyring yet.
-/// The rest of it also changes when a keyring is created or merged.
-std::string_view erasure_count(const contract::Topic& topic) {
-    const std::size_t dash = topic.secrecy.rfind('-');
-    return dash == std::string::npos ? "0" : std::string_view(topic.secrecy).substr(dash + 1);
-}
-
 bool reads_alike(const contract::Topic& one, const contract::Topic& other) {
     const auto parts = [](const contract::Topic& topic) {
         return std::tie(topic.id, topic.name, topic.fields, topic.model, topic.view,
                         topic.start_offsets);
     };
     return parts(one) == parts(other);
+}
+
+/// Whether `now` would misread the rows that were written under `then`.
+bool needs_rewrite(const contract::Topic& now, const contract::Topic& then) {
+    const auto has_other_type = [&](const contract::Field& field) {
+        const contract::Field* const was = then.find_member(field.member());
+        return was != nullptr && was->type != field.type;
+    };
+    return now.is_keyed() != then.is_keyed() || std::ranges::any_of(now.fields, has_other_type);
+}
+
+/// Returns the end offsets of the rows that the DDL at this time has written, or none if it wrote
+/// no rows. Without commit times, it must assume that there are some.
+std::vector<std::int64_t> ends_of_rewrite(contract::Log& log, const TopicPtr& topic,
+                                          std::int64_t time_ns) {
+    const auto after = log.ranges_at({&topic, 1}, contract::Snapshot{.time_ns = time_ns});
+    const auto before = log.ranges_at({&topic, 1}, contract::Snapshot{.time_ns = time_ns - 1});
+    if (!after || !before || topic->live.is_copy)
+        return value_or_raise(log.first_at(topic, time_ns / 1'000'000 + 1));
+    const auto is_same = [](const auto& one, const auto& other) {
+        return one.end == other.end && one.excluded == other.excluded;
+    };
+    if (std::ranges::equal(after->ranges.at(0), before->ranges.at(0), is_same)) return {};
+    return contract::stable_ends(after->ranges.at(0));
+}
+
+/// Whether the cuts are not empty, and lack a record before `ends`.
+bool ends_before(contract::Log& log, const TopicPtr& topic,
+                 std::span<const contract::OffsetRange> cuts, std::span<const std::int64_t> ends) {
+    if (contract::sum_of_ends(cuts) == 0) return false;
+    for (std::size_t i = 0; i < std::min(cuts.size(), ends.size()); ++i) {
+        if (cuts[i].end >= ends[i]) continue;
+        const auto cursor = log.read({.topic = topic,
+                                      .partition = static_cast<std::int32_t>(i),
+                                      .range = {.first = cuts[i].end, .end = ends[i]}});
+        if (value_or_raise(cursor->next())) return true;
+    }
+    return false;
+}
+
+/// Whether the offsets of `at` denote rows that the topic's TRUNCATE has removed.
+bool is_truncated_at(const contract::Topic& topic, const PointInTime& at) {
+    bool has_rows = false;
+    bool has_later_rows = false;
+    for (std::int32_t i = 0; at.is_offset && i < std::ssize(topic.start_offsets); ++i) {
+        const std::int64_t start = topic.start_offsets[static_cast<std::size_t>(i)];
+        const std::int64_t end = at.offset_in(topic, i);
+        if (0 < end && end < start) return true;
+        has_rows = has_rows || end > 0;
+        has_later_rows = has_later_rows || end > start;
+    }
+    return has_rows && !has_later_rows;
+}
+
+[[noreturn]] void reject_earlier_rows(const contract::Topic& topic) {
+    raise(sqlstate::kFeatureNotSupported,
+          "VERSION and record time cannot read \"" + topic.name +
+              "\" as it was before it was truncated or rewritten",
+          "Use AT (TIMESTAMP => ...) with time_travel_by = commit_time.");
+}
+
+/// Offsets and record times select no definition. Throws if the present one would hide or misread
+/// the rows at `cuts`.
+void check_same_rows(contract::Log& log, const TopicPtr& topic, const PointInTime& at,
+                     std::span<const contract::OffsetRange> cuts) {
+    const bool is_truncated = is_truncated_at(*topic, at);
+    if (!is_truncated && !topic->is_keyed()) return;
+    // Unlike the table's name, the reserved name of its topic survives RENAME.
+    const std::string address = "dlog-hidden-" + topic->id;
+    for (TopicPtr later = topic; later->defined_ns > 0;) {
+        const auto found = log.find_at(address, later->defined_ns - 1);
+        // Records are not retained for longer than their definitions.
+        if (!found && found.error().sqlstate == sqlstate::kSnapshotTooOld) return;
+        const TopicPtr earlier = value_or_raise(found);
+        if (!earlier || earlier->id != topic->id || earlier->defined_ns >= later->defined_ns)
+            return;
+        if (is_truncated ||
+            (needs_rewrite(*later, *earlier) &&
+             ends_before(log, topic, cuts, ends_of_rewrite(log, topic, later->defined_ns))))
+            reject_earlier_rows(*topic);
+        later = earlier;
+    }
 }
 
 }  // namespace
@@ -285,6 +360,11 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
         at.exclude_from(cut, static_cast<std::int32_t>(i));
         cut.has_commit_times = false;
     }
+    const TopicPtr committed = staged().committed(topic);
+    if (!committed || contract::is_past(*topic)) return cuts;
+    if (needs_rewrite(*topic, *committed) && contract::sum_of_ends(cuts) > 0)
+        reject_earlier_rows(*topic);
+    check_same_rows(state_->shared_log, committed, at, cuts);
     return cuts;
 }
 
@@ -299,7 +379,7 @@ void LogTransaction::expect_no_erasure() {
     for (const TopicPtr& topic : topics) {
         if (topic->secrecy.empty()) continue;
         const TopicPtr now = value_or_raise(state_->shared_log.find(topic->address()));
-        if (now && now->id == topic->id && erasure_count(*now) == erasure_count(*topic)) continue;
+        if (now && now->id == topic->id && now->secrecy == topic->secrecy) continue;
         // Time travel also reads dropped tables, which `find` does not return.
         if (!now && contract::is_past(*topic)) continue;
         raise(sqlstate::kSerializationFailure,

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "remote/remote_cursor.h"
 #include "remote/remote_writer.h"
@@ -119,6 +120,52 @@ contract::Result<void> ask_alter(NodeLink& link, std::int64_t session, const con
     DLOG_TRY(ask<ipc::Done>(link, session, question));
     return {};
 }
+
+/// Returns the partition's present range, also if the table has changed or was renamed since.
+contract::Result<contract::OffsetRange> present_range(contract::Log& log,
+                                                      const contract::Scan& scan) {
+    if (auto range = log.range_of(scan.topic, scan.partition)) return range;
+    DLOG_TRY_ASSIGN(std::vector<contract::TopicPtr> topics, log.topics());
+    DLOG_TRY_ASSIGN(const std::vector<contract::TopicPtr> dropped, log.dropped_topics());
+    topics.insert(topics.end(), dropped.begin(), dropped.end());
+    const auto found = std::ranges::find(topics, scan.topic->id, &contract::Topic::id);
+    auto topic = std::make_shared<contract::Topic>(found == topics.end() ? *scan.topic : **found);
+    topic->version = contract::kAnyVersion;
+    return log.range_of(std::move(topic), scan.partition);
+}
+
+/// Scans a log that had never been compacted at the snapshot. Fails if compaction has begun since,
+/// as after ADD PRIMARY KEY, and may have removed records. Transaction markers leave gaps too, so
+/// only the partition's leader can tell.
+class UncompactedCursor final : public contract::Cursor {
+  public:
+    UncompactedCursor(contract::Log& log, contract::Scan scan,
+                      std::unique_ptr<contract::Cursor> records)
+        : log_(log), scan_(std::move(scan)), records_(std::move(records)) {}
+
+    contract::Result<contract::RecordsPtr> next() override {
+        DLOG_TRY_ASSIGN(contract::RecordsPtr records, records_->next());
+        const contract::OffsetRange& range = scan_.range;
+        // A reader that wants only the first record does not get to the end.
+        const bool has_gap = records
+                                 ? count_ == 0 && records->all().front().offset > range.first
+                                 : count_ < range.record_count.value_or(range.end - range.first);
+        if (records) count_ += std::ssize(records->all());
+        if (!has_gap) return records;
+        DLOG_TRY_ASSIGN(const contract::OffsetRange now, present_range(log_, scan_));
+        if (now.compacted_end <= range.first) return records;
+        return contract::fail(sqlstate::kSnapshotTooOld,
+                              "snapshot too old: compaction has removed records of \"" +
+                                  scan_.topic->name + "\" before they were read",
+                              "Run the transaction again.");
+    }
+
+  private:
+    contract::Log& log_;
+    const contract::Scan scan_;
+    const std::unique_ptr<contract::Cursor> records_;
+    std::int64_t count_ = 0;
+};
 
 }  // namespace
 
@@ -316,7 +363,11 @@ contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::
 }
 
 std::unique_ptr<contract::Cursor> RemoteLog::read(contract::Scan scan) {
-    return open_cursor(link_, session_, ++last_number_, std::move(scan));
+    auto cursor = open_cursor(link_, session_, ++last_number_, scan);
+    // Row stores watch compaction themselves.
+    if (!scan.must_be_complete || scan.topic->is_keyed() || scan.range.compacted_end > 0)
+        return cursor;
+    return std::make_unique<UncompactedCursor>(*this, std::move(scan), std::move(cursor));
 }
 
 contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std::int32_t partition,

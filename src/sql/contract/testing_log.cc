@@ -409,6 +409,7 @@ Result<TopicPtr> TestingLog::find_at(std::string_view name, std::int64_t time_ns
             if (address != past->name) past->log_name = address;
             then = std::move(past);
         }
+        if (name == "dlog-hidden-" + then->id) return then;
         visible.emplace(then->name, then);
     }
     const auto found = visible.find(name_of_topic(visible, name, [](auto&&) { return true; }));

@@ -231,7 +231,8 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
                        owner->is_owner == privileges_.caller().is_owner;
     }
     if (view.config.encrypts_values) {
-        topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
+        const auto erasures = core_.part<keyrings::Keyrings>().erasure_count(view.topic->id);
+        topic.secrecy = std::to_string(erasures.value_or(0));
     }
     return topic;
 }
@@ -267,6 +268,21 @@ ipc::TopicList NodeLog::list_one(TopicId id) const {
 
 contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, HybridTime time,
                                                         node::TopicView& earlier) const {
+    if (const auto id = metadata::hidden_topic_id(name); id && has_catalog(core_)) {
+        // The reserved name of a visible topic selects its last visible definition up to the time.
+        const node::TopicView* const topic = core_.view->find(*id);
+        if (topic != nullptr && !topic->is_hidden()) {
+            const metadata::CatalogEntry& entry = topic->topic->catalog;
+            const metadata::Definition* then = &entry.current;
+            for (auto next = entry.history.rbegin();
+                 then->time > time || then->visibility != metadata::Visibility::kVisible; ++next) {
+                if (next == entry.history.rend()) return empty_list();
+                time = std::min(time, HybridTime(then->time.value - 1));
+                then = &next->definition;
+            }
+            name = then->name;
+        }
+    }
     ipc::TopicList list = find_topic(name);
     if (!has_catalog(core_)) return list;
     std::vector<std::string> spellings = {std::string(name), lower_ascii(name)};
