@@ -30,21 +30,22 @@ peers::Links& links_of(node::Core* core) {
     return core->shared.cluster->at(core->id()).links();
 }
 
-Task<JoinReply> stage_here(node::Core* core, JoinCall call) {
-    const TransactionResult result = co_await call_transaction(
-        core, call.transactional_id,
-        transaction::End{
-            .transactional_id = call.transactional_id,
-            .producer = {ProducerId(call.producer_id), ProducerEpoch(call.producer_epoch)},
-            .is_commit = true,
-            .client_version = transaction::kEpochBumpVersion,
-            .only_stages = true});
+Task<std::optional<Buffer>> serve_stage_call(node::Core* core, StageCall call) {
+    if (!is_hybrid_time(call.batches_until)) co_return std::nullopt;
+    transaction::End end{
+        .transactional_id = call.transactional_id,
+        .producer = {ProducerId(call.producer_id), ProducerEpoch(call.producer_epoch)},
+        .is_commit = true,
+        .client_version = transaction::kEpochBumpVersion,
+        .only_stages = true};
+    if (call.batches_until != 0) end.batches_until = HybridTime(call.batches_until);
+    const TransactionResult result = co_await call_transaction(core, call.transactional_id, end);
     const transaction::Outcome outcome = result ? std::get<transaction::Outcome>(result->message)
                                                 : transaction::Outcome{result.error()};
-    JoinReply reply;
+    StageReply reply;
     reply.error_code = outcome.error;
     reply.commit_time = outcome.commit_time.value;
-    co_return reply;
+    co_return encode_body(reply);
 }
 
 }  // namespace
@@ -124,15 +125,15 @@ Task<ErrorCode> send_join_call(node::Core* core, NodeId node, JoinRequest reques
 
 Task<transaction::Outcome> send_stage_call(node::Core* core, NodeId node, transaction::End end,
                                            Instant deadline) {
-    JoinCall call;
+    StageCall call;
     call.transactional_id = end.transactional_id;
     call.producer_id = end.producer.id.value;
     call.producer_epoch = end.producer.epoch.value;
-    call.stages = true;
+    call.batches_until = end.batches_until.value_or(HybridTime{}).value;
     const auto body = co_await links_of(core).call(node, replicas::kJoinCall,
                                                    encode_body(std::move(call)), deadline);
     if (!body) co_return transaction::Outcome{ErrorCode::kNetworkException};
-    const auto reply = decode_body<JoinReply>(body->view());
+    const auto reply = decode_body<StageReply>(body->view());
     if (!reply || !is_hybrid_time(reply->commit_time)) {
         co_return transaction::Outcome{ErrorCode::kUnknownServerError};
     }
@@ -143,9 +144,13 @@ Task<transaction::Outcome> send_stage_call(node::Core* core, NodeId node, transa
 // RPC handlers. Requests can arrive during startup, while the metadata snapshot is still null.
 
 Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question) {
+    if (core.view == nullptr) co_return std::nullopt;
     auto call = decode_body<JoinCall>(question.view());
-    if (!call || core.view == nullptr) co_return std::nullopt;
-    if (call->stages) co_return encode_body(co_await stage_here(&core, *std::move(call)));
+    if (!call) {
+        auto stage = decode_body<StageCall>(question.view());
+        if (!stage) co_return std::nullopt;
+        co_return co_await serve_stage_call(&core, *std::move(stage));
+    }
     JoinReply answer;
     answer.error_code =
         co_await join_here(&core, {.transactional_id = std::move(call->transactional_id),

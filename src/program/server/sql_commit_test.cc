@@ -349,6 +349,38 @@ TEST_CASE("from feature level 15 on, every snapshot is a state of the serial ord
     CHECK(count_unserializable_snapshots(metadata::kCatalogLevel - 1) > 0);
 }
 
+port::Task<void> change_owner(CommitterCluster* cluster, RowCommit* commit) {
+    const auto table = cluster->core().view->find(std::string_view("t"))->topic;
+    metadata::Prepare change;
+    change.topics = {
+        {.id = table->id, .expected_version = table->catalog.current.version, .owner = "ann"}};
+    commit->message.is_commit = true;
+    TopicWriter writer(*cluster->committer, CommitUser{{.is_owner = true}, commit->is_interrupted});
+    const auto done = co_await writer.write(&commit->message, &change);
+    co_await writer.close();
+    commit->outcome = done ? "done" : done.error().sqlstate;
+}
+
+TEST_CASE("reads are not validated while an earlier append to their topic may still commit") {
+    CommitterCluster cluster(1, {{"transaction.state.log.replication.factor", "3"}});
+    cluster.create("x", 1, "3");
+    const node::TopicView& x = *cluster.core().view->find(std::string_view("x"));
+    const TopicId id = x.topic->id;
+    node::Core& third = cluster.nodes.program(3).node->cores().front()->other(x.owner(0));
+    const bool leads = third.shard.find(id, PartitionId(0))->leadership().is_here;
+    cluster.nodes.world.crash(cluster.nodes.host(leads ? 2 : 3));
+    cluster.nodes.world.run_for(seconds(5));
+    RowCommit& reader = cluster.prepare("a", {{"t", 0}});
+    reader.message.unchanged.push_back({.name = "x", .id = node::id_text(id), .ends = {0}});
+    cluster.core().ports.spawn.spawn(cluster.run(&reader));
+    CHECK(cluster.finish(reader) == "40001");
+    RowCommit& ddl = cluster.prepare("", {});
+    ddl.message.unchanged = reader.message.unchanged;
+    cluster.core().ports.spawn.spawn(change_owner(&cluster, &ddl));
+    CHECK(cluster.finish(ddl) == "40001");
+    CHECK(cluster.finish(cluster.start("b")) == "done");
+}
+
 port::Task<void> stream_rows(TopicWriter* writer, RowCommit* commit) {
     const auto done = co_await writer->write(&commit->message);
     if (commit->message.is_commit) co_await writer->close();

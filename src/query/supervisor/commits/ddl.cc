@@ -15,6 +15,7 @@
 #include "definitions/barrier.h"
 #include "definitions/recovery.h"
 #include "partition/hybrid_clock.h"
+#include "supervisor/commits/unchanged_topics.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
 
@@ -180,8 +181,14 @@ class DdlCommit {
         const CommitAttempt written =
             co_await transaction_.write(&context_, {}, kCommitStepTimeout);
         if (!written) co_return std::unexpected(written.error().error);
-        const CommitAttempt validated = co_await transaction_.validate(&context_, message);
-        if (!validated) co_return std::unexpected(validated.error().error);
+        if (has_rows()) {
+            const CommitAttempt validated = co_await transaction_.validate(&context_, message);
+            if (!validated) co_return std::unexpected(validated.error().error);
+        } else {
+            commit_time_ = core_.shard.hybrid_clock().stamp(observed_.latest());
+            DLOG_CO_TRY(co_await check_unchanged_until(&context_, message, &transaction_.written(),
+                                                       commit_time_));
+        }
         if (is_cancelled()) co_return std::unexpected(context_.error_before_start());
         co_return {};
     }
@@ -192,9 +199,7 @@ class DdlCommit {
         if (has_rows()) {
             decided = co_await transaction_.decide(&context_);
         } else {
-            request = {.id = change_.id,
-                       .commits = true,
-                       .time = core_.shard.hybrid_clock().stamp(observed_.latest())};
+            request = {.id = change_.id, .commits = true, .time = commit_time_};
         }
         if (!decided && decided.error().error.sqlstate != sqlstate::kTransactionResolutionUnknown) {
             co_await discard();
@@ -233,6 +238,8 @@ class DdlCommit {
     metadata::Prepare change_;
     /// The names of the topics that must have no concurrent writes.
     std::set<std::string> validated_;
+    /// Unused if the commit has rows, because their coordinator assigns the timestamp.
+    HybridTime commit_time_;
     bool may_be_prepared_ = false;
 };
 

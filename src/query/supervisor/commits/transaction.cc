@@ -21,8 +21,6 @@ namespace {
 
 /// Markers that take longer are left to the readers, which wait for them anyway.
 constexpr Duration kCommitMarkersWait = seconds(1);
-/// Covers an election. Readers of the written partitions wait for a staged transaction.
-constexpr Duration kStagedValidationTimeout = seconds(5);
 
 CommitFailure lost_records(const WrittenSpan& span) {
     return {{.sqlstate = sqlstate::kSerializationFailure,
@@ -128,14 +126,14 @@ port::Task<CommitAttempt> KafkaTransaction::validate(CommitContext* context,
     DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
     if (message->unchanged.empty()) co_return {};
     contract::Result<void> checked;
-    Instant deadline = context->now() + kCommitStepTimeout;
     if (producer_ != nullptr && has_catalog(context->core())) {
         DLOG_CO_TRY_ASSIGN(const HybridTime commit_time,
                            co_await producer_->stage(context, batches_until(written_)));
-        deadline = context->now() + kStagedValidationTimeout;
-        checked = co_await close_reads(context, message, commit_time, deadline);
+        checked = co_await check_unchanged_until(context, message, &written_, commit_time);
+    } else {
+        checked = co_await check_unchanged(context, message, &written_,
+                                           context->now() + kCommitStepTimeout);
     }
-    if (checked) checked = co_await check_unchanged(context, message, &written_, deadline);
     if (!checked) co_return std::unexpected(CommitFailure{std::move(checked).error()});
     co_return {};
 }

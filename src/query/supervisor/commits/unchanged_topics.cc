@@ -21,6 +21,9 @@ namespace dlog::supervisor {
 
 namespace {
 
+/// Covers an election. Readers of the written tables wait once the commit timestamp is fixed.
+constexpr Duration kStagedValidationTimeout = seconds(5);
+
 std::int64_t count_in(const WrittenSpans& written, const Destination& destination) {
     const auto found = written.find(destination);
     return found == written.end() ? 0 : found->second.record_count;
@@ -38,11 +41,25 @@ contract::Error has_changed(const std::string& topic) {
             "must end first: dlog txn list shows it."};
 }
 
+bool changes_definition(const ipc::WriteRecords& message, const std::string& id) {
+    return std::ranges::any_of(message.changes, [&](const auto& one) { return one.id == id; });
+}
+
+/// Fails if another commit's DDL on the topic is pending. The leaders would wait for its outcome,
+/// and it may in turn be waiting for this commit.
+contract::Result<const node::TopicView*> find_read_topic(
+    const node::Core& core, const ipc::WriteRecords& message,
+    const ipc::WriteRecords::ReadTopicData& read) {
+    DLOG_TRY_ASSIGN(const node::TopicView* const topic,
+                    find_expected(core, read.name, read.id, read.version));
+    if (!topic->topic->catalog.is_pending() || changes_definition(message, read.id)) return topic;
+    return std::unexpected(contract::outdated_definition(read.name));
+}
+
 /// Whether an undecided SQL commit includes the topic, which has one partition.
 port::Task<client::Result<bool>> has_open_commit(CommitContext* context, std::string topic,
-                                                 Offset high_watermark) {
+                                                 Offset high_watermark, Instant deadline) {
     client::Cluster& cluster = context->client().cluster();
-    const Instant deadline = context->now() + kCommitStepTimeout;
     DLOG_CO_TRY_ASSIGN(
         const auto stable,
         co_await client::list_offsets(cluster, topic, std::vector(1, 0), client::kLatestOffset,
@@ -68,14 +85,8 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
     const node::Core& core = context->core();
     for (const auto& read : message->unchanged) {
         DLOG_CO_TRY_ASSIGN(const node::TopicView* const topic,
-                           find_expected(core, read.name, read.id, read.version));
+                           find_read_topic(core, *message, read));
         const TopicId id = topic->topic->id;
-        // DDL validates its own reads after every node has its prepare, so it misses this commit's
-        // records only if this check sees it.
-        const auto is_own = [&](const auto& change) { return change.id == read.id; };
-        if (topic->topic->catalog.is_pending() && std::ranges::none_of(message->changes, is_own)) {
-            co_return std::unexpected(contract::outdated_definition(read.name));
-        }
         std::vector<std::int32_t> partitions(static_cast<std::size_t>(topic->partition_count()));
         std::iota(partitions.begin(), partitions.end(), 0);
         const auto watermarks = co_await client::list_offsets(
@@ -88,7 +99,8 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
             const std::int64_t end = index < read.ends.size() ? read.ends[index] : 0;
             if (now.offset.value - count_in(*own, {id, now.partition}) == end) continue;
             if (read.checks_only_open_commits && watermarks->size() == 1) {
-                const auto is_open = co_await has_open_commit(context, read.name, now.offset);
+                const auto is_open =
+                    co_await has_open_commit(context, read.name, now.offset, deadline);
                 if (!is_open) co_return std::unexpected(context->error_of(is_open.error(), false));
                 if (!*is_open) continue;
             }
@@ -98,30 +110,34 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
     co_return contract::Result<void>();
 }
 
-port::Task<contract::Result<void>> close_reads(CommitContext* context,
-                                               const ipc::WriteRecords* message,
-                                               HybridTime commit_time, Instant deadline) {
+port::Task<contract::Result<void>> check_unchanged_until(CommitContext* context,
+                                                         const ipc::WriteRecords* message,
+                                                         const WrittenSpans* own,
+                                                         HybridTime commit_time) {
+    if (message->unchanged.empty()) co_return contract::Result<void>();
     node::Core& core = context->core();
-    snapshots::CutsRequest request{.deadline = deadline,
-                                   .is_cancelled = [context] { return context->is_over(); }};
+    const Instant deadline = context->now() + kStagedValidationTimeout;
+    // After a cut, the appends up to its time are committed, and later ones are stamped above it.
+    // It waits for the transactions that are staged up to its time, so that must exclude this one.
+    // No node counts as unpolled, because an earlier append can commit after a provisional cut.
+    snapshots::CutsRequest request{
+        .snapshot = snapshots::Snapshot{.time = HybridTime(commit_time.value - 1)},
+        .deadline = deadline,
+        .is_cancelled = [context] { return context->is_over(); }};
     for (const auto& read : message->unchanged) {
         DLOG_CO_TRY_ASSIGN(const node::TopicView* const topic,
-                           find_expected(core, read.name, read.id, read.version));
+                           find_read_topic(core, *message, read));
+        // TRUNCATE and DROP append no record, and this node may not know of them yet. But their
+        // barrier has either reached the leaders, or puts them after this commit.
+        const std::int64_t version =
+            changes_definition(*message, read.id) ? contract::kAnyVersion : read.version;
         for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
-            request.partitions.push_back({topic->topic->id, PartitionId(i)});
+            request.partitions.push_back({topic->topic->id, PartitionId(i), version});
         }
     }
     core.shard.hybrid_clock().observe(commit_time);
-    // The poll finds the failed nodes, for which a cut must not wait.
-    auto cuts = co_await snapshots::find_cuts(&core, {.partitions = {}, .deadline = deadline});
-    if (cuts) {
-        // A cut waits for the transactions that are staged up to its time. This one must not wait
-        // for itself, and two must not wait for each other.
-        request.snapshot = {.time = HybridTime(commit_time.value - 1),
-                            .unpolled_nodes = std::move(cuts->snapshot.unpolled_nodes)};
-        cuts = co_await snapshots::find_cuts(&core, std::move(request));
-    }
-    if (cuts) co_return contract::Result<void>();
+    const auto cuts = co_await snapshots::find_cuts(&core, std::move(request));
+    if (cuts) co_return co_await check_unchanged(context, message, own, deadline);
     co_return contract::fail(sqlstate::kSerializationFailure,
                              "could not serialize access: " + cuts.error().message,
                              "Run the transaction again.");

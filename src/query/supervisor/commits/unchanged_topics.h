@@ -20,13 +20,11 @@ namespace dlog::supervisor {
                                                                  const WrittenSpans* own,
                                                                  Instant deadline);
 
-/// Makes every later append to the topics in `message->unchanged` have a timestamp of at least
-/// `commit_time`, and waits until the earlier ones are committed. A `check_unchanged` after that
-/// covers all writes up to the commit, so the order of commit timestamps is a serial order (Taft et
-/// al., "CockroachDB: The Resilient Geo-Distributed SQL Database", §3.4).
-[[nodiscard]] port::Task<contract::Result<void>> close_reads(CommitContext* context,
-                                                             const ipc::WriteRecords* message,
-                                                             HybridTime commit_time,
-                                                             Instant deadline);
+/// Like `check_unchanged`, but covers all writes up to `commit_time`, which the transaction has
+/// already fixed. The order of commit timestamps is then a serial order (Taft et al., "CockroachDB:
+/// The Resilient Geo-Distributed SQL Database", §3.4).
+[[nodiscard]] port::Task<contract::Result<void>> check_unchanged_until(
+    CommitContext* context, const ipc::WriteRecords* message, const WrittenSpans* own,
+    HybridTime commit_time);
 
 }  // namespace dlog::supervisor
