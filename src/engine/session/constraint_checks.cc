@@ -123,7 +123,7 @@ bool are_primary_keys(KeyedTable& table, const Constraint& key, const Keys& keys
 }
 
 /// Waits for the transactions that have locked a referenced row FOR UPDATE, and makes later ones
-/// wait. Call it before `claim_references`, because such a transaction may go on to delete the row.
+/// wait.
 void lock_referenced_rows(ClientContext& context, const Constraint& key, const Keys& keys) {
     LogTransaction& transaction = LogTransaction::of(context);
     contract::TopicPtr topic;
@@ -182,7 +182,8 @@ Keys find_referring(ClientContext& context, const std::string& table, const Cons
 }
 
 /// Checks the current state of the tables, so keys from rolled-back changes are harmless.
-void verify_constraints(ClientContext& context, const Check& check, const Keys& listed) {
+void verify_constraints(ClientContext& context, const Check& check, const Keys& listed,
+                        bool is_deferred) {
     const auto& [table, name, is_removal] = check;
     const auto constraint = find_constraint(context, table, name);
     if (!constraint) return;
@@ -202,6 +203,7 @@ void verify_constraints(ClientContext& context, const Check& check, const Keys& 
         if (!twice.empty()) raise(ddl::duplicate_key(*constraint, shown_key(twice[0])));
         return;
     }
+    if (is_deferred && !is_removal) lock_referenced_rows(context, *constraint, keys);
     const Keys missing = find_missing(context, *constraint, keys);
     if (missing.empty()) return;
     const Keys found = find_referring(context, table, *constraint, missing);
@@ -246,7 +248,7 @@ class Deferred : public TransactionPart, public duckdb::ClientContextState {
                 return equal_ignoring_case(name, std::get<1>(check));
             };
             if (names.empty() || std::ranges::any_of(names, is_it))
-                verify_constraints(session.context(), check, keys);
+                verify_constraints(session.context(), check, keys, true);
         }
     }
 
@@ -285,12 +287,16 @@ class Checker {
     }
 
     void verify_all() const {
-        for (const auto& [check, keys] : checks_) verify_constraints(context_, check, keys);
+        for (const auto& [check, keys] : checks_) verify_constraints(context_, check, keys, false);
     }
 
   private:
+    [[nodiscard]] bool defers(const Constraint& constraint) const {
+        return constraint.is_deferrable && Deferred::of(session_).defers(constraint);
+    }
+
     void add(const Check& check, const Constraint& constraint, Keys keys, bool may_wait = true) {
-        if (may_wait && constraint.is_deferrable && Deferred::of(session_).defers(constraint))
+        if (may_wait && defers(constraint))
             return Deferred::of(session_).add(check, std::move(keys));
         add_keys(checks_, check, std::move(keys));
     }
@@ -376,7 +382,9 @@ class Checker {
         if (added.empty()) return;
         check_columns(key);
         cast_keys(rows.topic->name, key, added);
-        lock_referenced_rows(context_, key, added);
+        // The lock precedes the claim, because its holder may go on to delete the row. A deferred
+        // key locks later, or two transactions that go on to lock the row would deadlock.
+        if (!defers(key)) lock_referenced_rows(context_, key, added);
         claim_references(context_, rows.topic->name, key, added);
         add({rows.topic->name, key.name, false}, key, std::move(added));
     }

@@ -210,8 +210,11 @@ void TransactionBlock::commit() {
     duckdb::ClientContext& context = session_.context();
     // Ends a query whose rows were not all read.
     context.CancelTransaction();
-    // Deferred checks see the latest commits, as a statement would.
-    if (!parts_.empty() && is_read_committed()) LogTransaction::of(context).read_latest();
+    // Deferred checks see the latest commits and definitions, as a statement would.
+    if (!parts_.empty() && is_read_committed()) {
+        LogTransaction::of(context).read_latest();
+        expire_definitions();
+    }
     // Use an index: `before_commit` may run statements that add more parts.
     for (std::size_t i = 0; i < parts_.size(); ++i) {
         const std::shared_ptr<TransactionPart> part = parts_[i];

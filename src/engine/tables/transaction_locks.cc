@@ -105,7 +105,11 @@ contract::LockOptions TransactionLocks::options_of(LogTransaction& transaction, 
     const contract::Step step = transaction.staged().step();
     const std::lock_guard lock(mutex_);
     step_ = std::max(step_, step);
-    return {.mode = kind.mode, .wait = kind.wait, .timeout_ms = timeout_ms, .step = step_};
+    // No other lock has the next step, so a rollback to it releases only the instant locks.
+    return {.mode = kind.mode,
+            .wait = kind.wait,
+            .timeout_ms = timeout_ms,
+            .step = kind.is_instant ? step_ + 1 : step_};
 }
 
 bool TransactionLocks::are_enforced() {
@@ -304,16 +308,8 @@ void TransactionLocks::acquire_rows(LogTransaction& transaction, const Request& 
 
 void TransactionLocks::await_writers(LogTransaction& transaction, const Request& request,
                                      LockKind kind) {
-    const auto set_step = [this](contract::Step step) {
-        const std::lock_guard lock(mutex_);
-        step_ = step;
-    };
-    // No other lock has the next step.
-    const contract::Step step = options_of(transaction, kind).step;
-    set_step(step + 1);
     auto locked = try_lock_rows(transaction, request.topic, kind, request.keys(), SIZE_MAX);
-    release(step + 1);
-    set_step(step);
+    release(options_of(transaction, kind).step);
     if (has_failed_with(locked, sqlstate::kOutOfMemory)) return;
     const std::vector<Grant> grants = value_or_raise(std::move(locked));
     // An UPDATE may have changed a unique value. A restart holds no lock on a busy row, so it would

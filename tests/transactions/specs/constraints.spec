@@ -105,6 +105,24 @@ A: COMMIT -> COMMIT
 B: ... -> ann
 B: SELECT count(*) FROM child -> 1
 
+== a deferred reference locks its row at COMMIT @ rc
+A: CREATE TABLE pet (id INT PRIMARY KEY, owner INT REFERENCES parent INITIALLY DEFERRED)
+A: BEGIN; INSERT INTO pet VALUES (1, 1)
+B: BEGIN; INSERT INTO pet VALUES (2, 1)
+A: SELECT id FROM parent FOR UPDATE NOWAIT -> 1
+B: COMMIT -> waits
+A: UPDATE parent SET name = 'amy' WHERE id = 1; COMMIT -> COMMIT
+B: ... -> COMMIT
+A: DROP TABLE pet
+
+== a deferred reference survives DDL on the referenced table @ rc
+A: CREATE TABLE owner (id INT PRIMARY KEY, tag INT UNIQUE); INSERT INTO owner VALUES (1, 5)
+A: CREATE TABLE pet (id INT REFERENCES owner INITIALLY DEFERRED, tag INT REFERENCES owner (tag) INITIALLY DEFERRED)
+A: BEGIN; INSERT INTO pet VALUES (1, 5)
+B: ALTER TABLE owner ADD COLUMN age INT
+A: COMMIT -> COMMIT
+A: DROP TABLE pet, owner
+
 == FOR NO KEY UPDATE and FOR SHARE do not block new references @ rc
 A: BEGIN; SELECT id FROM parent FOR SHARE -> 1
 B: INSERT INTO child VALUES (1, 1) -> INSERT 0 1
