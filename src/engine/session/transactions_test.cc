@@ -248,7 +248,7 @@ struct ErasingLog : TestingLog {
         encrypted->secrecy = secrecy;
         return encrypted;
     }
-    std::string secrecy = "none";
+    std::string secrecy = "0";
 };
 
 TEST_CASE("a transaction cannot continue with the values that dlog forget has erased") {
@@ -259,9 +259,8 @@ TEST_CASE("a transaction cannot continue with the values that dlog forget has er
         TestingSession other(log);
         run_all(sql, {"CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", first, "FROM t"});
         run_all(other, {"BEGIN", "FROM t"});
-        log->secrecy = "7-0";  // The keyring is created.
         CHECK(state_after(sql, "FROM t") == "ok");
-        log->secrecy = "8-1";
+        log->secrecy = "1";
         CHECK(state_after(sql, "FROM t") == "40001");
         CHECK(state_after(other, "FROM t") == "ok");
     }

@@ -75,11 +75,6 @@ std::string_view text_of_failure(ErrorCode code) {
     return "The node cannot write its keyrings: see its log for the cause.";
 }
 
-std::string version_text(const proof::Hash& digest, std::uint64_t rereads) {
-    const auto number = load_little_endian<std::uint64_t>(digest.data());
-    return std::to_string(number) + "-" + std::to_string(rereads);
-}
-
 /// Calls `work` on small chunks of keys and yields in between, because peers consider a node failed
 /// after a third of a second of silence.
 template <class Key, class Work>
@@ -159,7 +154,7 @@ struct KeyringStore::Entry {
     std::uint64_t changes = 0;
     std::uint64_t saved = 0;
     /// Incremented whenever data read from the topic earlier must be invalidated.
-    std::uint64_t rereads = 0;
+    std::uint64_t erasure_count = 0;
     bool is_saving = false;
     /// The number of attempts started to synchronize with a majority, and the last attempt that
     /// succeeded.
@@ -385,7 +380,7 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
         // The calling node has confirmed exactly this keyring with a majority, so retired keys can
         // go out of use.
         if (is_same) (void)end_use(*entry);
-        ++entry->rereads;
+        ++entry->erasure_count;
         co_await install_again(entry);
     }
     std::vector<std::uint8_t> trees;
@@ -493,7 +488,7 @@ Task<KeyringStore::PeerResponses> KeyringStore::spread_destruction(EntryPtr entr
     for (const NodeId node : answers.silent) up_to_date_.erase(node);
     // Invalidate earlier reads: SQL may have read the old values from one node after another had
     // erased them.
-    ++entry->rereads;
+    ++entry->erasure_count;
     co_await install_again(entry);
     for (const NodeId node : other_nodes()) {
         if (std::ranges::find(answers.silent, node) != answers.silent.end()) continue;
@@ -632,7 +627,9 @@ Task<bool> KeyringStore::write(EntryPtr entry) {
     Snapshot snapshot;
     snapshot.keyring = entry->keyring;
     Buffer bytes;
+    bool has_erasure = false;
     co_await core_.ports.spawn.offload([&] {
+        has_erasure = snapshot.keyring.destroyed() != entry->on_disk.keyring.destroyed();
         bytes = Buffer::copy_of(snapshot.keyring.encode());
         snapshot.summarize();
     });
@@ -644,6 +641,7 @@ Task<bool> KeyringStore::write(EntryPtr entry) {
         co_return false;
     }
     entry->on_disk = std::move(snapshot);
+    if (has_erasure) ++entry->erasure_count;
     co_await install(entry);
     entry->saved = changes;
     co_return true;
@@ -671,7 +669,7 @@ Task<void> KeyringStore::install(EntryPtr entry) {
     if (keyring.is_empty()) co_return;
     const SharedKeyring shared{
         .keyring = std::make_shared<const Keyring>(keyring.with_retired(entry->out_of_use)),
-        .version = version_text(entry->on_disk.digest, entry->rereads)};
+        .erasure_count = entry->erasure_count};
     for (node::Core* const core : core_.shared.cores) {
         if (entry->is_gone) co_return;
         co_await node::on(&core_, core, [&](node::Core& there) {

@@ -32,7 +32,7 @@ namespace dlog::keyrings {
 /// An immutable keyring that the store publishes to the cores.
 struct SharedKeyring {
     std::shared_ptr<const sealing::Keyring> keyring;
-    std::string version;  ///< See `Keyrings::version_of`.
+    std::uint64_t erasure_count = 0;  ///< See `Keyrings::erasure_count`.
 };
 
 /// The lease on a keyring: a node uses its keys for this long after it last synchronized them with

@@ -99,16 +99,16 @@ void Keyrings::distrust(const partition::Partition& partition) {
     if (topic != topics_.end()) topic->second.agreed.erase(partition.key().partition);
 }
 
-std::string Keyrings::version_of(TopicId topic) const {
+std::optional<std::uint64_t> Keyrings::erasure_count(TopicId topic) const {
     const auto known = topics_.find(topic);
-    return known == topics_.end() ? "none" : known->second.version;
+    return known == topics_.end() ? std::nullopt : known->second.erasure_count;
 }
 
 void Keyrings::install(TopicId topic, SharedKeyring keyring) {
     DLOG_ASSERT(keyring.keyring != nullptr);
     // This core may not know the topic yet.
     Topic& known = topics_[topic];
-    known.version = std::move(keyring.version);
+    known.erasure_count = keyring.erasure_count;
     known.sealer.emplace(std::move(keyring.keyring));
 }
 

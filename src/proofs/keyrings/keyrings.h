@@ -42,9 +42,9 @@ class Keyrings final : public node::Part {
     /// until `prepare` has synchronized with the other nodes.
     void distrust(const partition::Partition& partition);
 
-    /// Changes whenever a key of the topic is destroyed. Data read under another version must no
-    /// longer be served.
-    [[nodiscard]] std::string version_of(TopicId topic) const;
+    /// Grows whenever keys of the topic are destroyed. Data read at another count must no longer be
+    /// served. Returns nullopt if the topic has no keyring yet, or was deleted.
+    [[nodiscard]] std::optional<std::uint64_t> erasure_count(TopicId topic) const;
 
     /// Each core has a store, but only the one on the controller's core is used.
     [[nodiscard]] KeyringStore& store() { return store_; }
@@ -58,7 +58,7 @@ class Keyrings final : public node::Part {
         port::Notifier over;
     };
     struct Topic {
-        std::string version;
+        std::optional<std::uint64_t> erasure_count;
         std::optional<sealing::Sealer> sealer;
         /// The lease expiry. Until then, no other node destroys a key that this one may still
         /// encrypt with.

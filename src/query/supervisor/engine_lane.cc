@@ -171,14 +171,14 @@ void EngineLane::note_secret(const std::string& topic) {
         core_.view == nullptr ? nullptr : core_.view->find(std::string_view(topic));
     if (known == nullptr || !known->config.encrypts_values) return;
     const TopicId id = known->topic->id;
-    secrets_.try_emplace(id, core_.part<keyrings::Keyrings>().version_of(id));
+    secrets_.try_emplace(id, core_.part<keyrings::Keyrings>().erasure_count(id));
     if (!secret_watch_.is_armed()) secret_watch_.fired();
 }
 
 void EngineLane::SecretWatch::fired() {
     const auto& keyrings = lane_.core_.part<keyrings::Keyrings>();
-    for (const auto& [topic, version] : lane_.secrets_) {
-        if (keyrings.version_of(topic) == version) continue;
+    for (const auto& [topic, count] : lane_.secrets_) {
+        if (keyrings.erasure_count(topic) == count) continue;
         // Killing the process also discards its in-memory copies of the values.
         return lane_.kill("encrypted values that it read were erased");
     }

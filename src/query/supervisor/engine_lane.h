@@ -166,8 +166,8 @@ class EngineLane {
     std::map<std::int64_t, std::shared_ptr<EngineSession>> sessions_;
     std::map<std::int64_t, std::optional<FromEngine>> calls_;  ///< pending `ask_engine` calls
     std::int64_t last_number_ = 0;                             ///< last session or call id
-    /// The keyring version of each encrypted topic that the engine has read.
-    std::map<TopicId, std::string> secrets_;
+    /// The erasure count of each encrypted topic that the engine has read.
+    std::map<TopicId, std::optional<std::uint64_t>> secrets_;
     SecretWatch secret_watch_{*this};
     MaintenanceCalls keeper_{*this};
     ipc::TableUsage table_usage_;

@@ -37,10 +37,8 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
     }
     for (const auto& [name, value] : change.settings) {
         if (name == "model") topic.model = value;
-        // The node reports the encryption keyring's version only once the topic exists, so use a
-        // placeholder.
         if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
-            topic.secrecy = "new";
+            topic.secrecy = "0";
         if (name == "view") topic.view = value;
         if (name == "indexes") topic.indexes = value;
         if (name == "clustering.columns") topic.clustering = value;
