@@ -188,6 +188,20 @@ def test_a_file_of_keys_may_come_from_windows(node, tmp_path):
     assert consume(node.bootstrap, "listed", 2) == [("ann", None), ("bob", None)]
 
 
+@pytest.mark.full
+def test_a_dropped_table_that_keeps_its_values_does_not_stop_a_long_list_of_keys(tmp_path):
+    with Node(tmp_path) as node:
+        at = ("--bootstrap", node.bootstrap)
+        done("sql", *at, "-c", "CREATE TABLE reused (n INT)", "-c", "DROP TABLE reused")
+        create(node.bootstrap, "reused")
+        produce(node.bootstrap, "reused", [("zoe", SECRET)])
+        # The last key needs a second request.
+        (tmp_path / "keys").write_text("\n".join([*map(str, range(10_000)), "zoe"]))
+        failed = run("forget", "reused", "--keys-from", tmp_path / "keys", *at)
+        assert failed.returncode == 1 and "keeps its values" in failed.stderr
+        assert consume(node.bootstrap, "reused", 1) == [("zoe", None)]
+
+
 def test_forgetting_takes_the_right_to_delete_and_is_written_down(node):
     owner = f"unix:{node.data}/dlog.sock"
     create(node.bootstrap, "watched")

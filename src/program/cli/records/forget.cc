@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <fstream>
 #include <istream>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -40,7 +41,7 @@ void show_progress(std::size_t done, std::size_t total) {
     std::fprintf(stderr, "%zu of %zu keys are forgotten\n", done, total);
 }
 
-/// `done` keys were forgotten before the failure.
+/// `done` keys were forgotten despite the failure.
 int report_forget_failure(const client::Error& error, std::size_t done, std::size_t total) {
     const int exit_code = tell(error);
     if (total == 1) return exit_code;
@@ -72,17 +73,24 @@ int print_forgotten(const ForgetPlan& plan, const std::vector<NodeId>& pending) 
 
 port::Task<int> forget_all(Session& session, ForgetPlan plan) {
     std::set<NodeId> pending;
-    std::span<const std::string> left(plan.keys);
-    while (!left.empty()) {
+    std::size_t done = 0;
+    std::optional<client::Error> failure;
+    for (std::span<const std::string> left(plan.keys); !left.empty();) {
         const auto part = left.first(client::keys_in_one_request(left));
+        left = left.subspan(part.size());
         const auto silent =
             co_await client::forget_keys(session.cluster, plan.topic, part, session.deadline());
-        const std::size_t done = plan.keys.size() - left.size();
-        if (!silent) co_return report_forget_failure(silent.error(), done, plan.keys.size());
-        pending.insert(silent->begin(), silent->end());
-        left = left.subspan(part.size());
-        show_progress(done + part.size(), plan.keys.size());
+        if (silent) {
+            pending.insert(silent->begin(), silent->end());
+            done += part.size();
+            show_progress(done, plan.keys.size());
+            continue;
+        }
+        failure = silent.error();
+        // If a dropped table keeps its values, every request fails, but erases those of the others.
+        if (failure->kind != client::ErrorKind::kRefused) break;
     }
+    if (failure) co_return report_forget_failure(*failure, done, plan.keys.size());
     const auto table = co_await find_value_hashes(session, plan.topic);
     if (!table) {
         // Forgetting does not require the read privilege, so a denial here is only a warning.
