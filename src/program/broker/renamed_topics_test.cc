@@ -10,6 +10,7 @@
 #include "control/catalog_calls.h"
 #include "coordinators/group_topics.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/catalog/history.h"
 #include "node/core.h"
 #include "partition/commit_times.h"
 #include "protocol/copy_client.h"
@@ -265,6 +266,11 @@ TEST_CASE("forget reaches a topic that was renamed and dropped, which keeps its 
     Cluster cluster;
     const TopicId id = fill_encrypted(cluster, "t");
     run_ddl(cluster.world, cluster.host, {{.id = id, .name = "old"}});
+    SUBCASE("at once") {}
+    SUBCASE("after the definition with that name has left the history") {
+        for (std::size_t i = 0; i < metadata::kHistoryVersionsMax; ++i)
+            run_ddl(cluster.world, cluster.host, {{.id = id}});
+    }
     run_ddl(cluster.world, cluster.host, {{.id = id, .visibility = Visibility::kDropped}});
     CHECK(forget_in_t(cluster, "ann") == "");
     run_ddl(cluster.world, cluster.host, {{.id = id}});

@@ -40,13 +40,13 @@ std::expected<const Definition*, HistoryExpired> visible_definition_at(const Cat
     return definition.visibility == Visibility::kVisible ? &definition : nullptr;
 }
 
-bool is_known_as(const CatalogEntry& entry, std::string_view name) {
+}  // namespace
+
+bool has_had_name(const CatalogEntry& entry, std::string_view name) {
     return entry.current.name == name || entry.first_name == name ||
            std::ranges::any_of(
                entry.history, [&](const TopicVersion& one) { return one.definition.name == name; });
 }
-
-}  // namespace
 
 bool is_definition_setting(std::string_view name) {
     static constexpr std::string_view kNames[] = {schema::kSetting,
@@ -104,7 +104,7 @@ TopicAtTime topic_at(const State& state, std::string_view name, HybridTime time)
     TopicId best;
     std::optional<HistoryExpired> expired;
     for (const auto& [unused, topic] : state.topics()) {
-        if (!is_known_as(topic->catalog, name)) continue;
+        if (!has_had_name(topic->catalog, name)) continue;
         const auto definition = visible_definition_at(topic->catalog, time);
         if (!definition) expired = definition.error();
         if (!definition || *definition == nullptr || (*definition)->name != name) continue;

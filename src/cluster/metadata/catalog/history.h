@@ -15,6 +15,9 @@ namespace dlog::metadata {
 inline constexpr std::size_t kHistoryVersionsMax = 100;
 inline constexpr std::int64_t kHistoryBytesMax = 256 << 10;
 
+/// True for the topic's first name, and for the name of any definition that is still kept.
+[[nodiscard]] bool has_had_name(const CatalogEntry& entry, std::string_view name);
+
 /// True for the settings that are part of a definition. Changing another raises no version.
 [[nodiscard]] bool is_definition_setting(std::string_view name);
 

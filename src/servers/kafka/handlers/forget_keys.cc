@@ -13,6 +13,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "keyrings/keyrings.h"
+#include "metadata/catalog/history.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
@@ -49,12 +50,6 @@ std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& aske
     return {};
 }
 
-bool has_had_name(const metadata::CatalogEntry& entry, std::string_view name) {
-    return entry.current.name == name ||
-           std::ranges::any_of(entry.history,
-                               [name](const auto& one) { return one.definition.name == name; });
-}
-
 struct Erasure {
     /// The named topic is first, if it exists.
     std::vector<const node::TopicView*> topics = {};
@@ -67,7 +62,7 @@ struct Erasure {
 void add_hidden_topics(const Request& request, const node::MetadataSnapshot& view,
                        const std::string& name, Erasure& erasure) {
     for (const auto& [id, topic] : view.topics()) {
-        if (!topic->is_hidden() || !has_had_name(topic->topic->catalog, name)) continue;
+        if (!topic->is_hidden() || !metadata::has_had_name(topic->topic->catalog, name)) continue;
         const std::string& reserved = topic->topic->name;
         // The ACLs on the name do not cover the topics of its earlier users.
         if (!may_use_topic(request, reserved)) {
