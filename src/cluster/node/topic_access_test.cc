@@ -40,6 +40,18 @@ TEST_CASE("only its owner and administrators reach a dropped topic") {
     CHECK_FALSE(acts_as(state, caller("User:ann"), "Role:ann"));
     CHECK(list_dropped_topics(state, {}, caller("User:ann")).size() == 1);
     CHECK(list_dropped_topics(state, {}, caller("User:bob")).empty());
+
+    state.apply(metadata::CatalogEntryRecord{
+        .topic_id = id,
+        .first_name = "t",
+        .versions = {{.name = "t",
+                      .visibility = static_cast<std::int8_t>(metadata::Visibility::kDropped),
+                      .owner = "Role:staff"}}});
+    state.apply(metadata::RoleRecord{.role = "staff"});
+    state.apply(metadata::RoleMemberRecord{.role = "staff", .member = "User:bob"});
+    CHECK(may("User:bob", Operation::kRead));
+    CHECK_FALSE(may("User:ann", Operation::kRead));
+    CHECK_FALSE(may("User:staff", Operation::kRead));
 }
 
 }  // namespace

@@ -16,7 +16,9 @@
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"
+#include "protocol/messages/forget_keys.h"
 #include "protocol/messages/incremental_alter_configs.h"
+#include "record/builder.h"
 #include "server/testing_engine.h"
 
 namespace dlog::supervisor::testing {
@@ -67,14 +69,29 @@ struct ColumnNode : Node {
             (void)co_await broker::testing::produce(
                 wire, name, 0, broker::testing::batch_of({"a", "b", "c", "d"}));
         });
-        const node::MetadataSnapshot& view = *cluster.program().node->cores()[0]->view;
-        return node::id_text(view.find(std::string_view(name))->topic->id);
+        return id_of(name);
+    }
+    std::string id_of(std::string_view name) {
+        const node::TopicView* const topic = cluster.program().node->cores()[0]->view->find(name);
+        REQUIRE(topic != nullptr);
+        return node::id_text(topic->topic->id);
     }
     void set(const std::string& name, const std::string& value) {
         protocol::IncrementalAlterConfigsRequest request;
         request.resources.push_back({.resource_type = 2, .resource_name = "t"});
         request.resources[0].configs.push_back({.name = name, .value = value});
         CHECK(call(1, request).responses.at(0).error_code == protocol::ErrorCode::kNone);
+    }
+    void let_ann_read() {
+        protocol::CreateAclsRequest rule;
+        rule.creations.push_back({.resource_type = 2,  // a topic
+                                  .resource_name = "t",
+                                  .resource_pattern_type = 3,  // literal
+                                  .principal = "User:ann",
+                                  .host = "*",
+                                  .operation = 3,  // read
+                                  .permission_type = 3});
+        call(2, rule);
     }
 
     static Task<void> write(port::Disk* disk, std::string dir, Names names) {
@@ -217,8 +234,35 @@ TEST_CASE("an engine for column files reads before any session, but not the audi
     const std::string id = node.create("t", {{"columns", "always"}});
     node.wait(1);
     CHECK(is<ipc::Batches>(node.ask_log(read_of("t", id, 1))));
-    const FromNode told = node.ask_log(read_of(std::string(metadata::kAuditTopicName), id, 2));
-    CHECK(std::get<ipc::Failed>(told.message).sqlstate == "42501");
+    // The first ACL creates the audit topic.
+    node.let_ann_read();
+    const std::string audit(metadata::kAuditTopicName);
+    for (const std::string& name : Names{audit, "t"}) {
+        const FromNode told = node.ask_log(read_of(name, node.id_of(audit), 2));
+        CHECK(std::get<ipc::Failed>(told.message).sqlstate == "42501");
+    }
+}
+
+TEST_CASE("forget ends an engine that has read the encrypted topic under another name") {
+    ColumnNode node;
+    node.create("t", {{"columns", "always"}});
+    node.cluster.run([](Wire& wire) {
+        return broker::testing::create_topic(wire, "secret", 1, {{"encryption", "per-key"}});
+    });
+    record::BatchBuilder builder({});
+    builder.append(Timestamp{1'000}, as_bytes("ann"), as_bytes("value"));
+    const Buffer batch = builder.build().value();
+    (void)node.call(9, broker::testing::produce_request("secret", 0, batch));
+    node.wait(1);
+    const std::shared_ptr<Engine> engine = node.engine;
+    CHECK(is<ipc::Batches>(node.ask_log(read_of("t", node.id_of("secret"), 1))));
+    node.wait(5);
+    CHECK_FALSE(engine->is_dead);
+    const protocol::ForgetKeysRequest forget{
+        .topic = "secret", .keys = {{.key = as_bytes("ann")}}, .timeout_ms = 5'000};
+    CHECK(node.call(0, forget).error_code == protocol::ErrorCode::kNone);
+    node.wait(5);
+    CHECK(engine->is_dead);
 }
 
 TEST_CASE("a cursor of the keeper does not begin anew when its user is replaced") {
@@ -369,15 +413,7 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
     CHECK(node.ask() == "hello");
     CHECK(is<ipc::Failed>(node.ask_log(question)));
 
-    protocol::CreateAclsRequest rule;
-    rule.creations.push_back({.resource_type = 2,  // a topic
-                              .resource_name = "t",
-                              .resource_pattern_type = 3,  // literal
-                              .principal = "User:ann",
-                              .host = "*",
-                              .operation = 3,  // read
-                              .permission_type = 3});
-    node.call(2, rule);
+    node.let_ann_read();
     CHECK(node.ask() == "hello");
     CHECK(std::get<ipc::Truth>(node.ask_log(question).message).is_true);
 

@@ -15,14 +15,18 @@
 #include "broker/testing_transactions.h"
 #include "control/catalog_calls.h"
 #include "control/controller.h"
+#include "coordinators/transactions.h"
 #include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
+#include "metadata/roles.h"
 #include "node/engine_directories.h"
 #include "port/teardown.h"
 #include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/create_acls.h"
+#include "protocol/messages/incremental_alter_configs.h"
 #include "sim/run_task.h"
 #include "snapshots/cuts.h"
 #include "supervisor/requests/ddl_calls.h"
@@ -87,7 +91,7 @@ port::Task<void> run_ddl_write(DdlProcess* process, DdlWrite* write) {
                                      .id = node::id_text(table),
                                      .ends = std::vector(3, *write->read_end),
                                      .checks_only_open_commits = false,
-                                     .version = write->version});
+                                     .version = std::max<std::int64_t>(write->version, 0)});
     }
     metadata::Prepare change;
     if (write->is_migration) {
@@ -143,6 +147,11 @@ struct DdlCluster {
     std::int32_t controller() { return core(1).shared.controller->leader().value().value; }
     const metadata::CatalogEntry& table(std::int32_t node) {
         return state(node).topic("t")->catalog;
+    }
+
+    /// Runs the task on node 1.
+    void run(port::Task<void> task) {
+        REQUIRE(sim::run_task(nodes.world, core(1).ports, std::move(task), seconds(60)));
     }
 
     DdlWrite& start(std::int32_t node, DdlWrite write) {
@@ -245,8 +254,19 @@ TEST_CASE("DDL has the timestamp of its rows, and every node knows it when the c
     CHECK(cluster.table(3).current.time > time);
 }
 
+/// Fences the committer of the pending change as soon as this node coordinates its id.
+port::Task<void> fence_committer(node::Core* core) {
+    while (!core->view->state().pending_changes().empty()) {
+        const std::string id =
+            core->view->state().pending_changes().begin()->second->committer.transactional_id;
+        (void)co_await coordinators::call_transaction(
+            core, id, coordination::transaction::Start{.transactional_id = id, .timeout_ms = 1000});
+        if (!co_await core->stopping.pause_for(core->ports.clock, milliseconds(5))) break;
+    }
+}
+
 /// Crashes the first `victims` nodes at evenly spaced events of a migration that node 1 commits.
-void crash_migrations(std::int32_t count, std::int32_t victims) {
+void crash_migrations(std::int32_t count, std::int32_t victims, bool fences = false) {
     constexpr int kCrashes = 12;
     DdlCluster cluster(count);
     sim::World& world = cluster.nodes.world;
@@ -272,6 +292,8 @@ void crash_migrations(std::int32_t count, std::int32_t victims) {
             seconds(10));
         const bool was_pending = !cluster.state(1).pending_changes().empty();
         for (std::int32_t node = 1; node <= victims; ++node) cluster.crash(node);
+        for (std::int32_t node = victims + 1; fences && node <= count; ++node)
+            cluster.core(node).ports.spawn.spawn(fence_committer(&cluster.core(node)));
         if (victims < count) {
             world.run_for(seconds(3));
             CHECK(cluster.state(count).pending_changes().empty());
@@ -295,6 +317,9 @@ void crash_migrations(std::int32_t count, std::int32_t victims) {
 TEST_CASE("a crash at any step of DDL with rows leaves all or nothing") {
     SUBCASE("of the committing node") {
         crash_migrations(3, 1);
+    }
+    SUBCASE("of the committing node, whose transactional id is then fenced") {
+        crash_migrations(3, 1, true);
     }
     SUBCASE("of the whole cluster") {
         crash_migrations(3, 3);
@@ -329,6 +354,30 @@ TEST_CASE("a read is not valid while DDL on its table is pending") {
     REQUIRE(cluster.await_pending(2, true));
     CHECK(cluster.finish(cluster.start(2, reader)) == "40001");
     CHECK(cluster.finish(ddl) == "done");
+}
+
+port::Task<void> prepare_truncation(node::Core* core) {
+    metadata::Prepare change{.id = control::random_id(*core), .topics = {}};
+    change.topics.push_back({core->view->state().topic("t")->id, 0});
+    change.topics.back().start_offsets.assign(3, Offset(2));
+    CHECK(co_await control::prepare_change(core, change, core->ports.clock.now() + seconds(30)));
+}
+
+TEST_CASE("a read is not valid under pending DDL that only its table's leaders know") {
+    DdlCluster cluster;
+    const std::int32_t node = cluster.controller() % 3 + 1;
+    DdlWrite write{.label = "warm", .version = contract::kAnyVersion, .read_end = 2};
+    REQUIRE(cluster.finish(cluster.start(node, write)) == "done");
+    const node::MetadataPtr stale = cluster.core(node).view;
+    REQUIRE(sim::run_task(cluster.nodes.world, cluster.core(1).ports,
+                          prepare_truncation(&cluster.core(1)), seconds(60)));
+    for (const std::int32_t one : {1, 2, 3}) REQUIRE(cluster.await_pending(one, true));
+    const node::MetadataPtr current = std::exchange(cluster.core(node).view, stale);
+    write.read_end = 4;
+    const DdlWrite& late = cluster.start(node, write);
+    cluster.nodes.world.run_for(milliseconds(200));
+    if (cluster.core(node).view == stale) cluster.core(node).view = current;
+    CHECK(cluster.finish(late) == "40001");
 }
 
 port::Task<void> set_ddl_quota(ddl_nodes::Wire* wire) {
@@ -367,21 +416,36 @@ TEST_CASE("no write lands under the old definition after a prepare, with or with
     CHECK(cluster.count("late") == 0);
 }
 
-port::Task<void> plan_truncations(DdlProcess* process) {
-    node::Core& core = process->core;
-    NodeLog log(core, process->access, Privileges(core, {.is_owner = true}));
+using EngineChange = ipc::WriteRecords::CatalogChangeData;
+
+port::Task<void> run_ddl_plan(DdlProcess* process, access::Caller caller, EngineChange change,
+                              std::string* outcome) {
+    NodeLog log(process->core, process->access, Privileges(process->core, std::move(caller)));
     DdlCalls calls(log, process->access);
     ipc::WriteRecords request;
-    auto& change = request.changes.emplace_back();
-    change.name = "t";
-    change.id = node::id_text(core.view->state().topic("t")->id);
+    request.changes.push_back(std::move(change));
+    const auto plan = co_await calls.plan(&request);
+    *outcome = plan ? "done" : plan.error().sqlstate;
+    co_await log.close();
+}
+
+/// Returns "done" if the node accepts the change from an engine, and otherwise the SQLSTATE.
+std::string plan_ddl(DdlCluster& cluster, EngineChange change,
+                     access::Caller caller = {.is_owner = true}) {
+    std::string outcome;
+    cluster.run(run_ddl_plan(cluster.processes.at(1).get(), std::move(caller), std::move(change),
+                             &outcome));
+    return outcome;
+}
+
+EngineChange empty_change_of(DdlCluster& cluster, const std::string& table) {
+    EngineChange change;
+    change.name = table;
+    change.id = node::id_text(cluster.state(1).topic(table)->id);
+    change.version = cluster.state(1).topic(table)->catalog.current.version;
     change.new_name.reset();
     change.owner.reset();
-    change.start_offsets = {1, 1, 1};
-    CHECK((co_await calls.plan(&request)).has_value());
-    change.start_offsets.back() = 1'000'000;
-    CHECK_FALSE((co_await calls.plan(&request)).has_value());
-    co_await log.close();
+    return change;
 }
 
 TEST_CASE("an error shows the name of a table in place of its reserved name") {
@@ -394,8 +458,118 @@ TEST_CASE("an error shows the name of a table in place of its reserved name") {
 
 TEST_CASE("an engine cannot truncate records that are not written yet") {
     DdlCluster cluster(1);
-    CHECK(sim::run_task(cluster.nodes.world, cluster.core(1).ports,
-                        plan_truncations(cluster.processes.at(1).get()), seconds(60)));
+    EngineChange change = empty_change_of(cluster, "t");
+    change.start_offsets = {1, 1, 1};
+    CHECK(plan_ddl(cluster, change) == "done");
+    change.start_offsets.back() = 1'000'000;
+    CHECK(plan_ddl(cluster, change) == "40001");
+}
+
+TEST_CASE("an engine cannot rename a live view") {
+    DdlCluster cluster(1);
+    cluster.nodes.run(1, [](ddl_nodes::Wire& wire) {
+        return create_replicated(wire, "v", 1,
+                                 {{"live.query", "SELECT 1"}, {"cleanup.policy", "compact"}});
+    });
+    for (const std::string table : {"t", "v"}) {
+        EngineChange change = empty_change_of(cluster, table);
+        change.new_name = "renamed";
+        CHECK(plan_ddl(cluster, change) == (table == "v" ? "0A000" : "done"));
+    }
+}
+
+port::Task<void> give_table_to_staff(node::Core* core) {
+    const metadata::TopicPtr table = core->view->state().topic("t");
+    const Instant deadline = core->ports.clock.now() + seconds(30);
+    metadata::Prepare gift{.id = control::random_id(*core), .topics = {}};
+    gift.topics.push_back({table->id, table->catalog.current.version});
+    gift.topics.back().owner = "Role:staff";
+    CHECK(co_await control::prepare_change(core, gift, deadline));
+    CHECK(co_await control::finish_change(core, {.id = gift.id, .commits = true}, deadline));
+}
+
+/// Creates the roles "staff", with the member "ann", and "other". All users get all ACLs on "t".
+port::Task<void> create_staff(ddl_nodes::Wire* wire) {
+    protocol::IncrementalAlterConfigsRequest roles;
+    for (const char* const role : {"staff", "other"}) {
+        auto& resource = roles.resources.emplace_back();
+        resource.resource_type = static_cast<std::int8_t>(metadata::ConfigResource::kRole);
+        resource.resource_name = role;
+        resource.configs.push_back({.name = std::string(metadata::kMembersSetting), .value = ""});
+    }
+    (void)co_await call(*wire, 1, roles);
+    roles.resources.pop_back();
+    roles.resources[0].configs[0].config_operation = 2;
+    roles.resources[0].configs[0].value = "User:ann";
+    (void)co_await call(*wire, 1, std::move(roles));
+    protocol::CreateAclsRequest acls;
+    acls.creations.push_back(
+        {.resource_type = static_cast<std::int8_t>(access::ResourceType::kTopic),
+         .resource_name = "t",
+         .principal = "User:*",
+         .host = "*",
+         .operation = static_cast<std::int8_t>(access::Operation::kAll),
+         .permission_type = static_cast<std::int8_t>(access::Permission::kAllow)});
+    (void)co_await call(*wire, 3, std::move(acls));
+}
+
+TEST_CASE("a role's members own its tables, and cannot give them to another role") {
+    DdlCluster cluster(1);
+    cluster.run(give_table_to_staff(&cluster.core(1)));
+    cluster.nodes.run(1, [](ddl_nodes::Wire& wire) { return create_staff(&wire); });
+    const auto set_owner = [&](const std::string& user, const std::string& owner) {
+        EngineChange change = empty_change_of(cluster, "t");
+        change.owner = owner;
+        return plan_ddl(cluster, change, {.principal = {.name = user}});
+    };
+    CHECK(set_owner("ann", "User:ann") == "done");
+    CHECK(set_owner("ann", "staff") == "done");
+    CHECK(set_owner("ann", "other") == "42501");
+    CHECK(set_owner("bob", "User:bob") == "42501");
+}
+
+port::Task<void> create_lone_table(ddl_nodes::Wire* wire) {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({.name = "lone", .num_partitions = -1, .replication_factor = -1});
+    request.topics.back().assignments.push_back({.partition_index = 0, .broker_ids = {3}});
+    const auto reply = co_await call(*wire, 7, std::move(request));
+    CHECK(reply.message.topics.at(0).error_code == protocol::ErrorCode::kNone);
+}
+
+port::Task<void> drop_lone_table(DdlProcess* process, DdlWrite* write) {
+    const TopicId id = process->core.view->state().topic("lone")->id;
+    ipc::WriteRecords message;
+    message.is_commit = true;
+    message.changes.emplace_back().id = node::id_text(id);
+    if (write->read_end) {
+        message.unchanged.push_back({.name = "lone",
+                                     .id = node::id_text(id),
+                                     .ends = {*write->read_end},
+                                     .checks_only_open_commits = false,
+                                     .version = 0});
+    }
+    metadata::Prepare change;
+    change.topics.push_back({.id = id, .visibility = metadata::Visibility::kDropped});
+    TopicWriter& writer = process->writers.emplace_back(
+        process->committer, CommitUser{{.is_owner = true}, write->is_interrupted});
+    const auto done = co_await writer.write(&message, &change);
+    co_await writer.close();
+    write->outcome = done ? "done" : done.error().sqlstate;
+}
+
+TEST_CASE("DROP waits for the table's leaders only if the transaction has read the table") {
+    for (const bool has_read : {false, true}) {
+        DdlCluster cluster;
+        cluster.nodes.run(1, [](ddl_nodes::Wire& wire) { return create_lone_table(&wire); });
+        cluster.isolate(3, true);
+        cluster.nodes.world.run_for(seconds(10));
+        DdlWrite& drop = cluster.writes.emplace_back();
+        if (has_read) drop.read_end = 0;
+        cluster.core(1).ports.spawn.spawn(drop_lone_table(cluster.processes.at(1).get(), &drop));
+        CHECK(cluster.await_pending(1, true) == !has_read);
+        cluster.isolate(3, !has_read);
+        CHECK(cluster.finish(drop) == "done");
+    }
 }
 
 port::Task<void> upgrade_ddl_level(node::Core* controller) {
@@ -457,9 +631,7 @@ TEST_CASE("a read follows its table, although another has taken its name") {
     for (const std::int32_t partition : {0, 1}) {
         DdlCluster cluster;
         REQUIRE(cluster.finish(cluster.migrate("other")) == "done");
-        CHECK(sim::run_task(cluster.nodes.world, cluster.core(1).ports,
-                            read_across_swap(cluster.processes.at(1).get(), partition),
-                            seconds(60)));
+        cluster.run(read_across_swap(cluster.processes.at(1).get(), partition));
     }
 }
 

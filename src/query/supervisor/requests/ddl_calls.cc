@@ -68,8 +68,8 @@ contract::Result<void> check_start_offsets(const node::TopicView& topic, std::si
     return std::unexpected(contract::outdated_definition(name));
 }
 
-/// A start offset never decreases, so one beyond the log's end would hide future records, even
-/// after the user has lost all privileges.
+/// A start offset beyond the log's end would hide the rows of this commit, and those of other
+/// writers until it ends. The engine is untrusted, and a log may have lost its end since the cut.
 port::Task<contract::Result<void>> check_log_ends(NodeLog* log,
                                                   const metadata::TopicChange* change) {
     const metadata::TopicPtr topic = log->core().view->state().topic(change->id);
@@ -82,12 +82,10 @@ port::Task<contract::Result<void>> check_log_ends(NodeLog* log,
     InternalClient& client = log->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
-    // The name may have belonged to another topic when the client last used it.
-    client.cluster().forget_topic(topic->name);
-    const auto ends =
-        co_await client::list_offsets(client.cluster(), topic->name, std::move(raised),
-                                      client::kLatestOffset, client.cluster().default_deadline());
-    if (!is_there(log->core(), topic->name, id_text(topic->id))) {
+    const auto ends = co_await client::list_offsets(
+        client.cluster(), topic_address(log->core(), topic->name, topic->id), std::move(raised),
+        client::kLatestOffset, client.cluster().default_deadline());
+    if (log->core().view->find(topic->id) == nullptr) {
         co_return std::unexpected(contract::outdated_definition(topic->catalog.current.name));
     }
     if (!ends) co_return std::unexpected(client.error_of(ends.error()));
