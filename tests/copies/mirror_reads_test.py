@@ -1,5 +1,9 @@
 """SQL on a mirror's target sees only states of the source."""
 
+import concurrent.futures
+import json
+import threading
+
 import psycopg
 import pytest
 from mirrors import dlog, mirror
@@ -62,6 +66,64 @@ def test_tables_at_different_snapshots_are_read_only_apart(sites):
     source.execute(TRANSFER)
     mirror("", east, west, "--once", "--no-snapshots")
     assert value(target, "SELECT n FROM a") == 80
+
+
+def test_a_table_that_is_copied_outside_its_rounds_is_not_silently_stale(sites):
+    east, west, source, target = sites
+    denial = ["--deny", "ANONYMOUS", "--operation", "all", "--topic", "__mirror.*"]
+    for rule in (["--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*"], denial):
+        dlog("acl", "add", *rule, "--bootstrap", west.bootstrap)
+    source.execute(TRANSFER)
+    mirror("", east, west, "--once", "--no-snapshots")
+    with connect(west) as reader, pytest.raises(psycopg.errors.CannotConnectNow, match="copied outside its rounds"):
+        reader.execute("SELECT n FROM a")
+    dlog("mirror", "--from", east.bootstrap, "--to", f"unix:{west.data}/dlog.sock", "--once", "--no-snapshots")
+    with connect(west) as reader:
+        assert value(reader, "SELECT n FROM a") == 90
+
+
+def test_rounds_that_end_between_a_commit_and_its_markers_show_whole_transactions(sites):
+    east, west, source, target = sites
+    stop = threading.Event()
+
+    def transfer() -> None:
+        while not stop.is_set():
+            source.execute(TRANSFER)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        transfers = pool.submit(transfer)
+        try:
+            for _ in range(15):
+                mirror("", east, west, "--once")
+                assert value(target, TOTAL) == 100
+                shown = value(target, "SELECT n FROM a WHERE id = 1")
+                assert shown + 10 * value(target, "SELECT count(*) - 1 FROM b") == 100
+        finally:
+            stop.set()
+    transfers.result()
+    dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes", "--no-snapshots")
+    assert (value(target, TOTAL), value(target, "SELECT n FROM a")) == (100, shown)
+
+
+def test_a_backup_of_mirror_tables_warns(sites, tmp_path):
+    ran = dlog("backup", "create", tmp_path, "a", "b", "--json", "--bootstrap", sites[1].bootstrap)
+    assert not json.loads(ran.stdout)["whole_transactions"]
+    assert "may hold part of a transaction" in ran.stdout + ran.stderr
+
+
+def test_constraints_hold_after_a_failover_before_or_after_a_drop(sites):
+    east, west, source, target = sites
+    names = ("earlier", "undropped", "later")
+    for name in names:
+        source.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT UNIQUE); INSERT INTO {name} VALUES (1, 1)")
+    for statement in ("SELECT 1", "DROP TABLE earlier, undropped", "UNDROP TABLE undropped"):
+        source.execute(statement)
+        mirror("", east, west, "--once")
+    source.execute("DROP TABLE later")
+    dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes")
+    for name in names[1:]:
+        target.execute(f"INSERT INTO {name} VALUES (2, 2), (3, 1) ON CONFLICT DO NOTHING")
+        assert value(target, f"SELECT sum(id) FROM {name}") == 3
 
 
 def test_rejected_ddl_is_in_the_status():

@@ -41,13 +41,17 @@ std::string journal_name(std::string_view source_cluster, std::string_view patte
            hex(murmur2(as_bytes(patterns)), 8);
 }
 
+bool is_journal_of(std::string_view topic, std::string_view source_cluster) {
+    return topic.starts_with(transfer::kJournalPrefix) &&
+           source_cluster_of(topic) == source_cluster;
+}
+
 port::Task<Result<std::vector<std::string>>> list_journals(client::Cluster& target,
                                                            std::string source_cluster) {
     DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
     std::vector<std::string> names;
     for (const client::TopicInfoPtr& topic : all) {
-        if (!topic->name.starts_with(transfer::kJournalPrefix)) continue;
-        if (source_cluster_of(topic->name) == source_cluster) names.push_back(topic->name);
+        if (is_journal_of(topic->name, source_cluster)) names.push_back(topic->name);
     }
     co_return names;
 }

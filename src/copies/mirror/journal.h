@@ -41,6 +41,7 @@ namespace dlog::mirror {
 
 /// Mirrors that select topics with the same patterns share a journal.
 [[nodiscard]] std::string journal_name(std::string_view source_cluster, std::string_view patterns);
+[[nodiscard]] bool is_journal_of(std::string_view topic, std::string_view source_cluster);
 /// Returns the names of the journals of all mirrors of this source.
 [[nodiscard]] port::Task<Result<std::vector<std::string>>> list_journals(
     client::Cluster& target, std::string source_cluster);

@@ -202,10 +202,17 @@ port::Task<Result<void>> Mirror::update_topics() {
     if (!read && (is_by_id_ || read.error().is_retriable()))
         co_return at_source<void>(unexpected(read.error()));
     std::map<std::string, std::optional<transfer::TopicDefinition>> definitions;
+    std::optional<std::int16_t> new_tables_factor;
     if (read) {
         tables_ = tables_among(*read);
-        for (const transfer::TopicDefinition& one : *read) definitions[one.name] = one;
+        for (const transfer::TopicDefinition& one : *read) {
+            definitions[one.name] = one;
+            const Topic& topic = topics_.at(one.name);
+            if (topic.pair.relation != Relation::kNew || !needs_rounds(topic)) continue;
+            new_tables_factor = std::max(new_tables_factor, std::optional(one.replication_factor));
+        }
     }
+    if (new_tables_factor) DLOG_CO_TRY(co_await create_served_cuts(*new_tables_factor));
     std::vector<port::Task<void>> tasks;
     for (const std::string& name : names) {
         tasks.push_back(update_topic(&topics_.at(name), std::move(definitions[name])));
@@ -216,7 +223,20 @@ port::Task<Result<void>> Mirror::update_topics() {
     co_return at_target(co_await remove_served_cuts());
 }
 
-/// Otherwise SQL would keep reading a topic that has left the rounds at its last one.
+/// Precedes the creation of tables. A node with stale metadata could otherwise know a table but not
+/// the served cuts, and let SQL read a part of its first copy.
+port::Task<Result<void>> Mirror::create_served_cuts(std::int16_t replication_factor) {
+    DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await has_snapshots(sites_.source)));
+    if (!has_rounds) co_return Result<void>();
+    ServedCuts served(link_.target, link_.writer, source_cluster_);
+    DLOG_CO_TRY_ASSIGN(const bool exists, at_target(co_await served.is_listed()));
+    if (exists) co_return Result<void>();
+    const Result<void> created = at_target(co_await served.create(replication_factor));
+    // The rounds report a permanent error, which must not stop the plain topics.
+    co_return !created && created.error().is_retriable() ? created : Result<void>();
+}
+
+/// Otherwise SQL would reject a topic that has left the rounds.
 port::Task<Result<void>> Mirror::remove_served_cuts() {
     ServedChange change;
     for (const auto& [name, topic] : topics_) {
@@ -225,12 +245,10 @@ port::Task<Result<void>> Mirror::remove_served_cuts() {
         }
     }
     if (change.removed.empty()) co_return Result<void>();
-    client::Cluster& target = sites_.target;
+    ServedCuts served(link_.target, link_.writer, source_cluster_);
     // The user of a mirror without rounds needs no privileges on that topic.
-    DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
-    const std::string served_name = served_cuts_topic(source_cluster_);
-    if (std::ranges::any_of(all, [&](const auto& one) { return one->name == served_name; })) {
-        ServedCuts served(link_.target, link_.writer, source_cluster_);
+    DLOG_CO_TRY_ASSIGN(const bool is_listed, co_await served.is_listed());
+    if (is_listed) {
         const auto updated = co_await served.update(std::move(change));
         if (!updated && updated.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
             co_return unexpected(updated.error());

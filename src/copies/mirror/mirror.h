@@ -98,6 +98,7 @@ class Mirror {
     [[nodiscard]] std::string address_of(const Topic& topic, TopicId id) const;
     [[nodiscard]] bool needs_rounds(const Topic& topic) const;
     [[nodiscard]] Rounds::Work list_round_work() const;
+    port::Task<Result<void>> create_served_cuts(std::int16_t replication_factor);
     port::Task<Result<void>> remove_served_cuts();
     port::Task<void> update_source_ends();
     port::Task<Result<void>> update_groups();

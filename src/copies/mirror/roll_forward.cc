@@ -135,8 +135,13 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
 /// An error must not stop the failover, which is the remedy for a lost journal.
 port::Task<void> RollForward::add_served_cuts(std::string source_cluster) {
     ServedCuts served(reader_, writer_, source_cluster);
+    // A mirror of plain topics has none, and its user needs no privileges on them.
+    if (!(co_await served.is_listed()).value_or(true)) co_return;
     auto round = co_await served.load();
     if (round && *round) merge_cuts(cuts_, std::move((*round)->topics));
+    if (round) co_return;
+    sites_.say("warning: a transaction that SQL has shown at the target may be aborted: " +
+               round.error().text());
 }
 
 /// An interrupted failover may have appended markers after the cut. So may a mirror without
@@ -250,6 +255,23 @@ port::Task<Result<NewNames>> RollForward::run(
     co_return NewNames();
 }
 
+/// A table in its first copy is in no journal yet, but needs the served cuts.
+port::Task<Result<bool>> are_served_cuts_unused(Reader* reader, Writer* writer,
+                                                std::string source_cluster) {
+    ServedCuts served(*reader, *writer, source_cluster);
+    DLOG_CO_TRY_ASSIGN(const bool is_listed, co_await served.is_listed());
+    if (!is_listed) co_return false;
+    const auto round = co_await served.load();
+    if (!round) co_return unexpected(round.error());
+    if (!*round) co_return false;
+    DLOG_CO_TRY_ASSIGN(const SiteTopics site, co_await list_site(reader->cluster(), Selection()));
+    co_return std::ranges::none_of(site.topics, [&](const auto& named) {
+        const std::optional<Origin> origin = named.second.origin();
+        return origin && origin->stage == Origin::Stage::kFollows &&
+               find_cut(**round, named.second.info->id) != nullptr;
+    });
+}
+
 port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
                                           std::string source_cluster) {
     client::Cluster& target = reader->cluster();
@@ -261,10 +283,9 @@ port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
         if (journal.last_round().topics.empty()) unused.push_back(name);
     }
     if (unused.size() == names.size()) {
-        DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
-        for (const client::TopicInfoPtr& topic : all) {
-            if (topic->name == served_cuts_topic(source_cluster)) unused.push_back(topic->name);
-        }
+        DLOG_CO_TRY_ASSIGN(const bool is_unused,
+                           co_await are_served_cuts_unused(reader, writer, source_cluster));
+        if (is_unused) unused.push_back(served_cuts_topic(source_cluster));
     }
     if (unused.empty()) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(

@@ -30,7 +30,7 @@ using NewNames = std::optional<std::vector<std::string>>;
     Sites& sites, std::vector<transfer::TopicDefinition> topics, bool uses_journals);
 
 /// Deletes the journals of this source that no longer list a mirror topic, and with the last one
-/// the served cuts.
+/// the served cuts, unless they list one.
 [[nodiscard]] port::Task<Result<void>> delete_unused_journals(client::Cluster& target,
                                                               std::string source_cluster);
 

@@ -148,6 +148,15 @@ std::set<std::string> tables_among(const std::vector<transfer::TopicDefinition>&
     return names;
 }
 
+port::Task<Result<bool>> has_snapshots(client::Cluster& cluster) {
+    DLOG_CO_TRY_ASSIGN(const bool is_dlog, co_await takes_copies(cluster));
+    if (!is_dlog) co_return false;
+    DLOG_CO_TRY_ASSIGN(
+        const client::Cuts cuts,
+        co_await client::list_cuts(cluster, {}, std::nullopt, cluster.default_deadline()));
+    co_return cuts.snapshot.time > HybridTime{};
+}
+
 port::Task<void> Rounds::run([[maybe_unused]] port::Gate::Hold hold,
                              std::function<Work()> list_work, Duration interval) {
     client::Cluster& target = link_.sites.target;
@@ -211,14 +220,8 @@ port::Task<Result<void>> Rounds::prepare(const Work* work) {
     const Instant now = source.ports().clock.now();
     if (journal_ && journal_->name() == work->journal) co_return Result<void>();
     if (next_check_ && now < *next_check_) co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(bool has_snapshots, at_source(co_await takes_copies(source)));
-    if (has_snapshots) {
-        DLOG_CO_TRY_ASSIGN(const client::Cuts cuts,
-                           at_source(co_await client::list_cuts(source, {}, std::nullopt,
-                                                                source.default_deadline())));
-        has_snapshots = cuts.snapshot.time > HybridTime{};
-    }
-    if (!has_snapshots) {
+    DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await has_snapshots(source)));
+    if (!has_rounds) {
         if (!next_check_) {
             link_.sites.say(
                 "the source has no snapshots, because it is Apache Kafka or below feature level "
@@ -405,8 +408,10 @@ port::Task<Result<Rounds::Snapshot>> Rounds::take_snapshot(const Work* work) {
         DLOG_CO_TRY(co_await check_partition_counts(source, &tables));
         co_return snapshot;
     }
-    DLOG_CO_TRY_ASSIGN(const transfer::Catalog catalog,
-                       co_await read_catalog(work, rows->snapshot.time));
+    auto found = co_await read_catalog(work, rows->snapshot.time);
+    if (!found && found.error().code == ErrorCode::kSnapshotNotFound)
+        co_return changed_at_source("a table was dropped or renamed");
+    DLOG_CO_TRY_ASSIGN(const transfer::Catalog catalog, std::move(found));
     // A purged table counts as dropped at any time, so only a later snapshot is sure to follow
     // that.
     if (std::ranges::any_of(tables, is_dropped)) co_return changed_at_source("a table was dropped");

@@ -52,6 +52,8 @@ namespace dlog::mirror {
 [[nodiscard]] std::set<std::string> tables_among(
     const std::vector<transfer::TopicDefinition>& definitions);
 
+[[nodiscard]] port::Task<Result<bool>> has_snapshots(client::Cluster& cluster);
+
 /// Belongs to one core.
 class Rounds {
   public:

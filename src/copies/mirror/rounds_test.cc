@@ -284,6 +284,32 @@ TEST_CASE("tables are served at a whole round or are unavailable, wherever the m
     }
 }
 
+TEST_CASE("the served cuts precede the tables, and outlive the failover of other topics") {
+    ClusterPair two;
+    for (const char* const topic : {"a", "plain"}) two.create(two.east, topic);
+    const auto has_table = [&] {
+        return std::ranges::any_of(two.run(two.west.client->all_topics(kNever)).value(),
+                                   [](const auto& topic) { return topic->name == "a"; });
+    };
+    for (std::uint64_t calls = 1; !has_table(); ++calls) {
+        two.run_process(two.east, two.west, mirror_in_rounds, calls);
+    }
+    CHECK(has_journal(two));
+    CHECK(two.mirror_once(two.east, two.west, {.uses_snapshots = false}).all_problems() ==
+          Values());
+    two.run_process(two.east, two.west, [](Sites& sites) -> Task<void> {
+        const Survey found = (co_await survey(sites, Selection())).value();
+        Link link(sites, true);
+        ServedCuts served(link.target, link.writer, found.clusters.source);
+        ServedChange first_copy;
+        first_copy.added.push_back(found.topics.at(0).target.info->id);
+        CHECK((co_await served.update(first_copy)).value());
+        co_await link.close();
+        CHECK((co_await promote_all(sites, Values(1, "plain"), true)).has_value());
+    });
+    CHECK(served_ends(two) == std::map<std::string, std::int64_t>{{"a", -1}});
+}
+
 TEST_CASE("a delayed change of the served cuts has no effect") {
     const TopicId id{1, 2};
     const TopicCut unavailable{{}, {}, id, 5, {}};

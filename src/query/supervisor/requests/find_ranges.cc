@@ -100,8 +100,8 @@ contract::Error cuts_error(const NodeLog& log, snapshots::Error error) {
         return {.sqlstate = sqlstate::kCannotConnectNow,
                 .message = std::move(error.message),
                 .hint =
-                    "The mirror is copying it for the first time, or has stopped during DDL. Run "
-                    "dlog mirror until it has caught up, or fail over."};
+                    "Run dlog mirror of this version until it has caught up, as a user with "
+                    "privileges on the topics __mirror.*, or fail over."};
     }
     if (error.code == kMirrorsDiffer) {
         return {.sqlstate = sqlstate::kObjectNotInPrerequisiteState,

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "metadata/features.h"
 #include "metadata/mirror_source.h"
+#include "mirror/journal.h"
 #include "mirror/journal_entries.h"
 #include "mirror/origin.h"
 #include "mirror/served_cuts.h"
@@ -24,6 +25,8 @@ namespace {
 constexpr Duration kMirrorWaitMax = seconds(3);
 constexpr Duration kMirrorRetryPause = milliseconds(20);
 constexpr std::size_t kMirrorReadsKept = 256;
+/// A journal without a leader must not keep SQL from reading the last round.
+constexpr Duration kJournalWaitMax = milliseconds(500);
 
 std::unexpected<snapshots::Error> mirror_error(protocol::ErrorCode code, const std::string& table,
                                                std::string_view problem) {
@@ -31,20 +34,20 @@ std::unexpected<snapshots::Error> mirror_error(protocol::ErrorCode code, const s
         snapshots::Error{code, "the mirror table \"" + table + "\" " + std::string(problem)});
 }
 
-/// Returns the served cuts at the snapshot. `table` is for errors.
+/// Returns the served cuts at the request's snapshot, or at a new one. `table` is for errors.
 port::Task<snapshots::Result<mirror::RoundCommit>> read_served_cuts(node::Core* core,
                                                                     snapshots::CutsRequest request,
                                                                     std::string table) {
-    const HybridTime time = request.snapshot->time;
+    const auto time = request.snapshot.transform([](const auto& one) { return one.time; });
     const auto found = co_await snapshots::find_cuts(core, std::move(request));
     if (!found && found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) {
         co_return mirror_error(kMirrorUnavailable, table, "is being failed over");
     }
     if (!found) co_return std::unexpected(found.error());
-    if (found->snapshot.time != time) {
+    if (found->cuts.empty() || (time && found->snapshot.time != *time)) {
         co_return mirror_error(snapshots::kNotCovered, table, "depends on a node that has failed");
     }
-    const snapshots::Cut& cut = found->cuts.at(0);
+    const snapshots::Cut& cut = found->cuts.front();
     if (cut.range.end == Offset{0}) co_return mirror::RoundCommit();
     if (cut.last_batch.empty()) {
         co_return mirror_error(kMirrorTooOld, table, "no longer has its state of that time");
@@ -58,11 +61,59 @@ port::Task<snapshots::Result<mirror::RoundCommit>> read_served_cuts(node::Core* 
     co_return mirror_error(kMirrorUnavailable, table, "has cuts that this node cannot decode");
 }
 
-void replace_with_served(snapshots::Cut& cut, const mirror::TopicCut& topic, PartitionId number) {
+/// A partition that was added after the round is empty.
+const mirror::PartitionCut& served_partition(const mirror::TopicCut& topic, PartitionId number) {
+    static const mirror::PartitionCut empty;
     const auto index = static_cast<std::size_t>(number.value);
-    // A partition that was added after the round is empty.
-    const mirror::PartitionCut served =
-        index < topic.partitions.size() ? topic.partitions[index] : mirror::PartitionCut();
+    return index < topic.partitions.size() ? topic.partitions[index] : empty;
+}
+
+/// Returns nothing unless the topic is a mirror topic.
+std::optional<mirror::Origin> followed_origin(const node::TopicView* topic) {
+    if (topic == nullptr || !topic->config.is_copy) return std::nullopt;
+    auto origin = mirror::Origin::parse(metadata::mirror_source_of(topic->topic->configs));
+    return origin && origin->stage == mirror::Origin::Stage::kFollows ? origin : std::nullopt;
+}
+
+/// True if no journal of the source holds a round that is still being applied.
+port::Task<bool> are_journals_idle(node::Core* core, std::string source_cluster) {
+    snapshots::CutsRequest request{.partitions = {},
+                                   .deadline = core->ports.clock.now() + kJournalWaitMax};
+    for (const auto& [name, topic] : core->view->state().topics()) {
+        if (!mirror::is_journal_of(name, source_cluster)) continue;
+        request.partitions.push_back({topic->id, PartitionId(0)});
+    }
+    const auto found = co_await snapshots::find_cuts(core, std::move(request));
+    co_return found&& std::ranges::all_of(found->cuts, [](const snapshots::Cut& cut) {
+        return cut.range.end.since(cut.range.first) <= 1;
+    });
+}
+
+/// A record beyond the served cut of its table.
+struct UnservedRecord {
+    snapshots::PartitionRef partition;
+    Offset offset;
+};
+
+/// True if no round is going to serve the record, so that the table would stay at its last round
+/// forever. A mirror of an earlier version appends such records, and so does one without snapshots
+/// that may not write the served cuts. A round is served before its journal is trimmed, so the
+/// journals are read first.
+port::Task<bool> is_outside_rounds(node::Core* core, snapshots::CutsRequest served_cuts,
+                                   UnservedRecord record) {
+    const TopicId id = record.partition.topic;
+    const auto origin = followed_origin(core->view->find(id));
+    // A failover appends markers.
+    if (!origin || origin->is_being_promoted) co_return false;
+    if (!co_await are_journals_idle(core, origin->cluster)) co_return false;
+    served_cuts.snapshot.reset();
+    const auto latest = co_await read_served_cuts(core, std::move(served_cuts), {});
+    const mirror::TopicCut* const cut = latest ? mirror::find_cut(*latest, id) : nullptr;
+    co_return cut != nullptr && !cut->partitions.empty() &&
+        served_partition(*cut, record.partition.partition).end <= record.offset.value;
+}
+
+void replace_with_served(snapshots::Cut& cut, const mirror::PartitionCut& served) {
     std::vector<storage::TransactionStart> excluded;
     const std::size_t count =
         std::min(served.excluded_offsets.size(), served.excluded_producers.size());
@@ -81,13 +132,8 @@ void replace_with_served(snapshots::Cut& cut, const mirror::TopicCut& topic, Par
 }  // namespace
 
 std::optional<TopicId> find_served_cuts(const node::MetadataSnapshot& view, TopicId id) {
-    const node::TopicView* const topic = view.find(id);
-    if (topic == nullptr || !topic->config.is_copy ||
-        view.state().feature_level() < metadata::kCatalogLevel) {
-        return std::nullopt;
-    }
-    const auto origin = mirror::Origin::parse(metadata::mirror_source_of(topic->topic->configs));
-    if (!origin || origin->stage != mirror::Origin::Stage::kFollows) return std::nullopt;
+    const auto origin = followed_origin(view.find(id));
+    if (!origin || view.state().feature_level() < metadata::kCatalogLevel) return std::nullopt;
     const std::string name = mirror::served_cuts_topic(origin->cluster);
     const node::TopicView* const served = view.find(std::string_view(name));
     if (served == nullptr || !served->config.is_copy) return std::nullopt;
@@ -144,13 +190,12 @@ port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
             co_return mirror_error(snapshots::kNotCovered, name, "has been failed over");
         }
         if (!served) continue;
+        const snapshots::CutsRequest wanted{.partitions = {{*served, PartitionId(0), -1, true}},
+                                            .snapshot = found->snapshot,
+                                            .deadline = request->deadline,
+                                            .is_cancelled = request->is_cancelled};
         if (!rounds.contains(*served)) {
-            snapshots::CutsRequest wanted{.partitions = {{*served, PartitionId(0), -1, true}},
-                                          .snapshot = found->snapshot,
-                                          .deadline = request->deadline,
-                                          .is_cancelled = request->is_cancelled};
-            DLOG_CO_TRY_ASSIGN(auto round,
-                               co_await read_served_cuts(core, std::move(wanted), name));
+            DLOG_CO_TRY_ASSIGN(auto round, co_await read_served_cuts(core, wanted, name));
             rounds.emplace(*served, std::move(round));
         }
         const mirror::TopicCut* const cut = mirror::find_cut(rounds.at(*served), id);
@@ -158,10 +203,19 @@ port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
         if (cut->partitions.empty()) {
             co_return mirror_error(kMirrorUnavailable, name, "is not at a snapshot of its source");
         }
-        DLOG_CO_TRY(check_same_state(*reads, {time, *served, cut->time, name}));
+        std::optional<UnservedRecord> unserved;
         for (; i < next; ++i) {
-            replace_with_served(found->cuts[i], *cut, request->partitions[i].partition);
+            const snapshots::PartitionRef& place = request->partitions[i];
+            const mirror::PartitionCut& part = served_partition(*cut, place.partition);
+            const Offset end = found->cuts[i].range.end;
+            if (end.value > part.end) unserved = UnservedRecord{place, end - 1};
+            replace_with_served(found->cuts[i], part);
         }
+        if (unserved && co_await is_outside_rounds(core, wanted, *unserved)) {
+            co_return mirror_error(kMirrorUnavailable, name,
+                                   "has records that were copied outside its rounds");
+        }
+        DLOG_CO_TRY(check_same_state(*reads, {time, *served, cut->time, name}));
     }
     co_return snapshots::Result<void>();
 }
