@@ -221,15 +221,18 @@ std::string change_between(const SavedTopic& before, const Manifest& later) {
 }
 
 /// Reports the changes since the last backup before the target time of which the chosen backup has
-/// no history. Users often restore to just before such a change.
+/// no history. Users often restore to just before such a change. A deleted topic leaves no trace in
+/// the source, so those that neither backup has cannot be named.
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
                         const RestoreOptions* options, std::vector<std::string>* shortfalls) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
+    std::string unknown = "deleted or purged before backup " + chosen->id;
     for (int i = 0; i < kCandidateBackupsMax && listed != all.begin(); ++i) {
         --listed;
         auto earlier = co_await read_manifest(at, *listed);
         if (!earlier || earlier->cluster_id != chosen->cluster_id) continue;
         if (earlier->scope != chosen->scope) continue;
+        unknown = "created after backup " + earlier->id + " and " + unknown;
         select_versions(*earlier, std::nullopt, false);
         for (const std::string& name : options->selection.among(topic_names(*earlier))) {
             const std::string change = change_between(*earlier->find(name), *chosen);
@@ -240,6 +243,8 @@ Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest*
         }
         break;
     }
+    if (!options->selection.topics.empty()) co_return;
+    at.observer.noted("if a topic was " + unknown + ", it is not restored");
 }
 
 }  // namespace

@@ -137,6 +137,7 @@ class Creator {
     void note_deleted(const std::string& name);
     Result<void> remove_failed();
     void report_compacted();
+    void report_divided_transactions();
     Task<Result<void>> choose_base(Job* job);
     Task<Result<void>> announce();
     Task<Result<void>> save_records();
@@ -155,6 +156,7 @@ class Creator {
     std::vector<Job> jobs_;
     bool has_catalog_ = false;
     client::Snapshot snapshot_;
+    std::set<TopicId> mirror_ids_;
     FileSizes sizes_;
     /// The ids of the base backups, whose files this backup reuses.
     std::set<std::string> bases_;
@@ -186,6 +188,7 @@ Task<Result<Created>> Creator::run() {
     DLOG_CO_TRY(co_await save_records());
     DLOG_CO_TRY(remove_failed());
     report_compacted();
+    report_divided_transactions();
     DLOG_CO_TRY(co_await finish());
     co_return Created{.manifest = std::move(manifest_),
                       .written_bytes = saving_.written_bytes,
@@ -349,6 +352,7 @@ Task<Result<void>> Creator::find_late_range(Job* job) {
     if (!std::exchange(job->lacks_range, false)) co_return {};
     const std::vector<SavedTopic> alone(1, {*job->topic, {*job->saved}});
     DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_ranges(cluster_, &alone, snapshot_));
+    mirror_ids_.merge(ranges.mirrors);
     job->range = ranges.of[job->topic->name][job->saved->number];
     job->range.end = std::max(job->range.start, job->range.end);
     co_return {};
@@ -499,6 +503,7 @@ Task<Result<void>> Creator::find_ranges() {
         ranges = co_await read_ranges(cluster_, &topics);
     }
     snapshot_ = ranges->snapshot;
+    mirror_ids_ = std::move(ranges->mirrors);
     manifest_.snapshot_time = snapshot_.time;
     manifest_.has_whole_transactions = ranges->has_whole_transactions && failing.empty();
     std::vector<Job*> apart;
@@ -616,6 +621,24 @@ void Creator::report_compacted() {
                                   "run the command again, or raise min.compaction.lag.ms");
         }
     }
+}
+
+void Creator::report_divided_transactions() {
+    if (!manifest_.has_whole_transactions &&
+        std::ranges::any_of(manifest_.topics, has_transactional_batches)) {
+        at_.observer.noted(
+            "the end offsets were read at different times: a transaction that ended in between may "
+            "be restored in only some partitions");
+    }
+    const auto mirror = std::ranges::find_if(manifest_.topics, [this](const SavedTopic& topic) {
+        return mirror_ids_.contains(topic.definition.id) &&
+               (topic.definition.is_table() || has_transactional_batches(topic));
+    });
+    if (mirror == manifest_.topics.end()) return;
+    manifest_.has_whole_transactions = false;
+    at_.observer.noted("warning: mirror topics such as " + mirror->definition.name +
+                       " are saved as far as they are copied, so the backup may hold part of a "
+                       "transaction; back up their source instead");
 }
 
 Task<Result<void>> Creator::choose_base(Job* job) {
@@ -788,12 +811,6 @@ Task<Result<void>> Creator::finish() {
     DLOG_CO_TRY(co_await write_manifest(at_, &manifest_, /*is_finished=*/true));
     // The final manifest supersedes the in-progress one, so a failed removal is harmless.
     static_cast<void>(co_await at_.store.remove(Listed{manifest_.id, false}.name()));
-    if (!manifest_.has_whole_transactions &&
-        std::ranges::any_of(manifest_.topics, has_transactional_batches)) {
-        at_.observer.noted(
-            "the end offsets were read at different times: a transaction that ended in between may "
-            "be restored in only some partitions");
-    }
     co_return {};
 }
 
@@ -803,8 +820,15 @@ Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOpt
     // With any other client id, the broker would return the values of encrypted topics as
     // plaintext.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
-    Creator creator(at, cluster, std::move(options));
-    co_return co_await creator.run();
+    // If the user loses access to a topic of the snapshot, nothing has been written yet.
+    constexpr int kSnapshotsMax = 10;
+    for (int attempt = 1;; ++attempt) {
+        Creator creator(at, cluster, options);
+        Result<Created> created = co_await creator.run();
+        if (created || attempt == kSnapshotsMax || !created.error().of_cluster ||
+            created.error().of_cluster->code != protocol::ErrorCode::kSnapshotNotFound)
+            co_return created;
+    }
 }
 
 }  // namespace dlog::backup

@@ -31,7 +31,8 @@ Range range_at(HybridTime time, const client::RangeResponse& response) {
 }
 
 /// A mirror copies a transaction to each partition separately, so a snapshot of its target can
-/// divide it. This replaces the cuts of mirror topics with ranges that do not.
+/// divide it. The ranges that replace those cuts divide it only if it has not reached some of its
+/// partitions at all.
 Task<Result<void>> replace_mirror_ranges(client::Cluster& cluster,
                                          const std::vector<SavedTopic>* topics, Ranges* ranges) {
     std::vector<std::string> names;
@@ -44,6 +45,7 @@ Task<Result<void>> replace_mirror_ranges(client::Cluster& cluster,
         const auto found = described.find(topic.definition.name);
         if (found != described.end() && found->second.own.contains(client::kMirrorSourceSetting)) {
             mirrors.push_back(topic);
+            ranges->mirrors.insert(topic.definition.id);
         }
     }
     if (mirrors.empty()) co_return {};

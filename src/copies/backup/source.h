@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,8 @@ struct Ranges {
     std::map<std::string, std::map<std::int32_t, Range>> of;
     client::Snapshot snapshot = {};
     bool has_whole_transactions = true;
+    /// The mirror topics, whose ends may divide a transaction.
+    std::set<TopicId> mirrors = {};
 };
 
 /// Returns the cut of each partition at `snapshot`, or at a new one. If the cluster has no
