@@ -3,12 +3,16 @@
 import concurrent.futures
 import datetime
 import json
+import struct
+import time
 
 import pytest
 from mirrors import RunningMirror, dlog, mirror
 from node import Node
 from waiting import eventually
+from wire import Connection
 
+DESCRIBE_CATALOG, SNAPSHOT_NOT_FOUND = 114, 98
 SETUP = """
     CREATE TABLE bills (id SERIAL PRIMARY KEY, note TEXT); INSERT INTO bills (note) VALUES ('a');
     CREATE TABLE drafts (id INT); INSERT INTO drafts VALUES (1);
@@ -82,6 +86,17 @@ def test_a_table_that_is_restored_from_before_its_drop_enforces_its_constraints(
 
 
 @pytest.mark.full
+def test_a_restore_to_a_time_names_the_backups_between_which_a_topic_may_be_lost(east, west, tmp_path):
+    first = backup(east, "create", tmp_path)["id"]
+    sql(east, "CREATE TABLE brief (n INT)")
+    time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    sql(east, "DROP TABLE brief PURGE")
+    second = backup(east, "create", tmp_path)["id"]
+    ran = dlog("backup", "restore", tmp_path, "--to", time, "--bootstrap", f"unix:{west.data}/dlog.sock")
+    assert f"created after backup {first} and deleted or purged before backup {second}" in ran.stderr
+
+
+@pytest.mark.full
 def test_a_search_by_timestamp_finds_the_records_that_its_reader_sees_across_a_truncate(east):
     time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
     sql(east, "TRUNCATE events; INSERT INTO events VALUES (2)")
@@ -148,3 +163,20 @@ def test_a_stopped_mirror_catches_up_with_a_migration_and_an_undrop(east, west):
             assert contents(west) == contents(east)
     mirror("failover", east, west)
     sql(west, "INSERT INTO drafts VALUES (3)")
+
+
+@pytest.mark.full
+def test_the_catalog_rejects_a_snapshot_with_a_table_that_the_user_can_no_longer_read(east):
+    def error_at(time_ns: int) -> int:
+        with Connection(int(east.bootstrap.rpartition(":")[2])) as connection:
+            request = struct.pack(">xqi16x?BBx", time_ns, 10_000, False, 1, 1)
+            response = connection.call(DESCRIBE_CATALOG, 0, request)
+            response.take(1)
+            return response.number("h")
+
+    before = time.time_ns()
+    sql(east, "ALTER TABLE drafts RENAME TO secrets")
+    assert error_at(before) == 0
+    dlog("acl", "add", "--allow", "ANONYMOUS", "--operation", "all", "--topic", "drafts", "--bootstrap", east.bootstrap)
+    eventually(lambda: error_at(before), "the snapshot is rejected", equals=SNAPSHOT_NOT_FOUND)
+    assert error_at(time.time_ns()) == 0
