@@ -121,9 +121,11 @@ std::string_view NodeLog::last_name(std::string_view topic) const {
 }
 
 contract::Error NodeLog::with_table_names(contract::Error error) const {
-    const std::size_t size = metadata::hidden_name(TopicId()).size();
+    const std::string pattern = metadata::hidden_name(TopicId());
+    const std::size_t size = pattern.size();
+    const std::string prefix = pattern.substr(0, pattern.rfind('-') + 1);
     for (std::string* const text : {&error.message, &error.detail, &error.hint}) {
-        for (std::size_t at = 0; at + size <= text->size(); ++at) {
+        for (auto at = text->find(prefix); at != text->npos; at = text->find(prefix, at + 1)) {
             const std::string_view word = std::string_view(*text).substr(at, size);
             const std::string_view name = last_name(word);
             if (name.data() != word.data() && privileges_.may(Operation::kDescribe, name)) {
