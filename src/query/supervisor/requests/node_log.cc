@@ -24,6 +24,7 @@
 #include "definitions/leader_checks.h"
 #include "grants/roles.h"
 #include "keyrings/keyrings.h"
+#include "metadata/catalog/changes.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
 #include "metadata/client_quotas.h"
@@ -79,6 +80,9 @@ std::vector<std::int32_t> all_partitions(const node::TopicView& view) {
 contract::Result<void> engine_result(client::Result<void> result, const std::string& action,
                                      const std::string& topic) {
     if (result) return {};
+    if (result.error().code == metadata::kCatalogConflict) {
+        return std::unexpected(catalog_error({result.error().code, result.error().text()}));
+    }
     contract::Error error = engine_error(result.error());
     return std::unexpected(
         error.sqlstate == sqlstate::kInsufficientPrivilege ? not_allowed(action, topic) : error);
