@@ -6,13 +6,16 @@
 #include <numeric>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/key_partition.h"
+#include "base/reserved_name.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "client/compaction_strategy.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
 #include "port/clock.h"
+#include "protocol/messages/describe_catalog.h"
 #include "record/batch.h"
 #include "record/error.h"
 #include "record/rank.h"
@@ -46,6 +49,7 @@ std::unexpected<Error> unfit(std::string text) {
 TopicReader::TopicReader(client::Cluster& cluster, std::string topic)
     : cluster_(cluster),
       topic_(std::move(topic)),
+      address_(topic_),
       fetcher_(cluster, {.wait_max = kWaitMax,
                          .partition_bytes_max = 4 << 20,
                          .isolation = client::Isolation::kReadCommitted}) {}
@@ -58,6 +62,19 @@ std::unexpected<Error> TopicReader::outdated(std::string_view change) const {
     return unexpected(Error{ErrorKind::kOutdated, "topic " + topic_ + " " + std::string(change)});
 }
 
+client::Error TopicReader::named(client::Error error) const {
+    if (const std::size_t at = error.detail.find(address_); at != std::string::npos) {
+        error.detail.replace(at, address_.size(), topic_);
+    }
+    return error;
+}
+
+template <class T>
+Result<T> TopicReader::named(client::Result<T> result) const {
+    if (!result) return unexpected(error_of(named(std::move(result).error())));
+    return *std::move(result);
+}
+
 /// Refreshes the topic's id, and returns its partition count.
 Task<Result<std::size_t>> TopicReader::describe() {
     shape_time_ = now();
@@ -68,9 +85,26 @@ Task<Result<std::size_t>> TopicReader::describe() {
     co_return topic->partitions.size();
 }
 
+Task<Result<void>> TopicReader::choose_address() {
+    protocol::DescribeCatalogRequest request;
+    request.snapshot_time = -1;
+    const auto response =
+        co_await cluster_.call_any(std::move(request), cluster_.default_deadline());
+    if (!response && response.error().kind == client::ErrorKind::kUnsupported) co_return {};
+    if (!response) co_return unexpected(error_of(response.error()));
+    constexpr int kDigits = 16;
+    if ((*response)->has_catalog) {
+        address_ =
+            std::string(kReservedNamePrefix) + hex(id_.high, kDigits) + hex(id_.low, kDigits);
+        // An earlier reader may have cached fewer partitions.
+        cluster_.forget_topic(address_);
+    }
+    co_return {};
+}
+
 Task<Result<void>> TopicReader::load_strategy() {
-    DLOG_CO_TRY_ASSIGN(strategy_, converted(co_await client::describe_strategy(
-                                      cluster_, topic_, cluster_.default_deadline())));
+    DLOG_CO_TRY_ASSIGN(strategy_, named(co_await client::describe_strategy(
+                                      cluster_, address_, cluster_.default_deadline())));
     co_return {};
 }
 
@@ -79,8 +113,8 @@ Task<Result<void>> TopicReader::check_settings() {
     std::vector<std::string> names{"cleanup.policy", "delete.retention.ms", "encryption",
                                    std::string(schema::kSetting)};
     DLOG_CO_TRY_ASSIGN(const client::SettingValues settings,
-                       converted(co_await client::describe_table_settings(
-                           cluster_, topic_, std::move(names), cluster_.default_deadline())));
+                       named(co_await client::describe_table_settings(
+                           cluster_, address_, std::move(names), cluster_.default_deadline())));
     // Apache Kafka hides the settings from clients that have only the Read privilege.
     if (!settings.empty()) knows_settings_ = true;
     for (const auto& [name, value] : settings) {
@@ -120,10 +154,10 @@ Task<Result<void>> TopicReader::check_shape() {
 Task<Result<void>> TopicReader::check_epochs(Instant deadline) {
     std::vector<LeaderEpoch> epochs;
     for (const tablefile::Position& one : progress_.partitions) epochs.push_back(one.epoch);
-    const auto ends = co_await client::list_epoch_ends(cluster_, topic_, epochs, deadline);
+    const auto ends = co_await client::list_epoch_ends(cluster_, address_, epochs, deadline);
     // Apache Kafka does not support this request.
     if (!ends && ends.error().kind == client::ErrorKind::kUnsupported) co_return {};
-    if (!ends) co_return unexpected(error_of(ends.error()));
+    if (!ends) co_return unexpected(error_of(named(ends.error())));
     for (std::size_t i = 0; i < epochs.size() && i < ends->size(); ++i) {
         const bool is_kept = (*ends)[i].epoch_end > progress_.partitions[i].last.value;
         if (epochs[i] != kNoEpoch && !is_kept) co_return outdated("has lost records");
@@ -134,6 +168,10 @@ Task<Result<void>> TopicReader::check_epochs(Instant deadline) {
 /// Detects changes that fetches do not show: new settings, and a log that was replaced by one of
 /// the same length.
 Task<Result<void>> TopicReader::recheck() {
+    if (address_ == topic_) {
+        DLOG_CO_TRY(co_await choose_address());
+        if (address_ != topic_) co_return outdated("is in a cluster that has been upgraded");
+    }
     const bool has_skipped = skips_misplaced_;
     DLOG_CO_TRY(co_await check_settings());
     if (has_skipped != skips_misplaced_) co_return outdated("has gained or lost its PRIMARY KEY");
@@ -149,12 +187,13 @@ Task<Result<void>> TopicReader::begin() {
         co_return unfit("topic " + topic_ +
                         " has a name or partition count that table files do not support");
     }
+    DLOG_CO_TRY(co_await choose_address());
     std::vector<std::int32_t> partitions(count);
     std::iota(partitions.begin(), partitions.end(), 0);
-    DLOG_CO_TRY_ASSIGN(const auto starts,
-                       converted(co_await client::list_offsets(
-                           cluster_, topic_, std::move(partitions), client::kEarliestOffset,
-                           cluster_.default_deadline())));
+    DLOG_CO_TRY_ASSIGN(
+        const auto starts,
+        named(co_await client::list_offsets(cluster_, address_, std::move(partitions),
+                                            client::kEarliestOffset, cluster_.default_deadline())));
     progress_ = {.as_of = kNoTimestamp, .partitions = std::vector<tablefile::Position>(count)};
     DLOG_CO_TRY(co_await load_strategy());
     DLOG_CO_TRY(co_await check_settings());
@@ -171,6 +210,7 @@ Task<Result<void>> TopicReader::resume(TopicId id, tablefile::Progress progress)
     id_ = id;
     progress_ = std::move(progress);
     DLOG_CO_TRY(co_await check_shape());
+    DLOG_CO_TRY(co_await choose_address());
     DLOG_CO_TRY(co_await load_strategy());
     DLOG_CO_TRY(co_await check_settings());
     if (progress_.as_of == tablefile::kNeverCurrent) {
@@ -188,21 +228,32 @@ void TopicReader::assign() {
     freshness_.assign(progress_.partitions.size(),
                       {.as_of = progress_.as_of, .asked_after = now()});
     for (std::size_t i = 0; i < progress_.partitions.size(); ++i) {
-        fetcher_.assign(topic_, static_cast<std::int32_t>(i), progress_.partitions[i].next);
+        fetcher_.assign(address_, static_cast<std::int32_t>(i), progress_.partitions[i].next);
+    }
+}
+
+/// The fetcher retries a dropped topic until its deadline, so this looks up the name in between.
+Task<Result<std::vector<client::Fetched>>> TopicReader::poll() {
+    const Instant deadline = cluster_.default_deadline();
+    const auto has_error = [](const client::Fetched& one) { return one.error.has_value(); };
+    for (Duration wait = kWaitMax * 2;; wait = wait * 2) {
+        const Instant until = std::min(deadline, cluster_.ports().clock.now() + wait);
+        auto fetched = co_await fetcher_.poll(until);
+        if (!fetched || std::ranges::any_of(*fetched, has_error))
+            DLOG_CO_TRY(co_await check_shape());
+        if (fetched || !fetched.error().is_retriable() || until == deadline) {
+            co_return named(std::move(fetched));
+        }
     }
 }
 
 Task<Result<void>> TopicReader::read(Take take) {
     const Timestamp polled_at = now();
-    DLOG_CO_TRY_ASSIGN(const std::vector<client::Fetched> answers,
-                       converted(co_await fetcher_.poll(cluster_.default_deadline())));
-    // Fetches identify the topic by name, and DDL can give that to another topic without failing
-    // any of them. So the id is confirmed after each fetch that advances, before its rows are used.
-    const auto advances = [this](const client::Fetched& one) {
-        return one.next_offset > progress_.partitions[index_of(one)].next;
-    };
+    DLOG_CO_TRY_ASSIGN(const std::vector<client::Fetched> answers, co_await poll());
+    // Without a catalog, fetches identify the topic by name. After a failed fetch, the refreshed
+    // metadata may belong to a recreated topic.
     const client::TopicInfoPtr known = cluster_.known_topic(topic_);
-    if (known == nullptr || known->id != id_ || std::ranges::any_of(answers, advances) ||
+    if (known == nullptr || known->id != id_ ||
         std::abs(now().ms - shape_time_.ms) >= kShapeAgeMaxMs) {
         DLOG_CO_TRY(co_await check_shape());
     }
@@ -226,7 +277,7 @@ Result<void> TopicReader::check_answer(const client::Fetched& fetched) const {
     if (fetched.error && fetched.error->code == protocol::ErrorCode::kOffsetOutOfRange) {
         return outdated("no longer contains the next offset to read");
     }
-    if (fetched.error) return unexpected(error_of(*fetched.error));
+    if (fetched.error) return unexpected(error_of(named(*fetched.error)));
     // Retention, TRUNCATE and DeleteRecords remove keys without writing tombstones.
     if (fetched.log_start_offset > progress_.partitions[index_of(fetched)].start) {
         return outdated("begins at a later offset now");

@@ -67,6 +67,8 @@ class TopicReader {
     };
 
     [[nodiscard]] port::Task<Result<std::size_t>> describe();
+    [[nodiscard]] port::Task<Result<void>> choose_address();
+    [[nodiscard]] port::Task<Result<std::vector<client::Fetched>>> poll();
     [[nodiscard]] port::Task<Result<void>> load_strategy();
     [[nodiscard]] port::Task<Result<void>> check_settings();
     [[nodiscard]] port::Task<Result<void>> check_shape();
@@ -79,10 +81,17 @@ class TopicReader {
                                           const Take& take);
     void note_answer(const client::Fetched& fetched, Timestamp polled_at);
     [[nodiscard]] std::unexpected<Error> outdated(std::string_view change) const;
+    /// Replaces `address_` in the error with the topic's name.
+    [[nodiscard]] client::Error named(client::Error error) const;
+    template <class T>
+    [[nodiscard]] Result<T> named(client::Result<T> result) const;
     [[nodiscard]] Timestamp now() const;
 
     client::Cluster& cluster_;
     const std::string topic_;
+    /// The topic's reserved name, which a rename cannot redirect. It is `topic_` if the cluster has
+    /// no catalog, and so no renames.
+    std::string address_;
     client::Fetcher fetcher_;
     record::ReaderScratch scratch_;
     TopicId id_;

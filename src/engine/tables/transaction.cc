@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "base/assert.h"
+#include "base/reserved_name.h"
 #include "base/sqlstate.h"
 #include "contract/staged_log.h"
 #include "contract/transaction_snapshot.h"
@@ -108,7 +109,7 @@ void check_same_rows(contract::Log& log, const TopicPtr& topic, const PointInTim
     const bool is_truncated = is_truncated_at(*topic, at);
     if (!is_truncated && !topic->is_keyed()) return;
     // Unlike the table's name, the reserved name of its topic survives RENAME.
-    const std::string address = "dlog-hidden-" + topic->id;
+    const std::string address = std::string(kReservedNamePrefix) + topic->id;
     for (TopicPtr later = topic; later->defined_ns > 0;) {
         const auto found = log.find_at(address, later->defined_ns - 1);
         // Records are not retained for longer than their definitions.

@@ -187,6 +187,8 @@ TEST_CASE("a dropped topic is gone for Kafka's clients, and is readable as a cut
     Cluster cluster;
     const TopicId id = fill_topic(cluster, "t", "1");
     const std::string reserved = metadata::hidden_name(id);
+    // Table files read a visible topic by this name.
+    CHECK(fetched_from(cluster, reserved) == "1");
     run_ddl(cluster.world, cluster.host, {{.id = id, .visibility = Visibility::kDropped}});
 
     MetadataRequest all;

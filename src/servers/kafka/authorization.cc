@@ -32,6 +32,14 @@ const access::Rules& rules_of(const Request& request) {
 
 /// Hidden topics exist only for the requests with which SQL and backups read them, and for SQL
 /// commits. Fetch also requires a cut.
+/// Table files share their program's client id, so any client may send these by reserved name.
+bool is_table_file_request(const Request& request) {
+    using enum protocol::ApiKey;
+    const auto key = static_cast<protocol::ApiKey>(request.api->key);
+    return key == kMetadata || key == kFetch || key == kListOffsets ||
+           key == kOffsetForLeaderEpoch || key == kDescribeConfigs;
+}
+
 bool reaches_hidden_topics(const Request& request) {
     using protocol::ApiKey;
     switch (static_cast<ApiKey>(request.api->key)) {
@@ -186,7 +194,8 @@ bool is_copy_client(const Request& request) {
 
 std::string_view addressed_name(const Request& request, const node::MetadataSnapshot& view,
                                 std::string_view name) {
-    const bool goes_by_id = is_copy_client(request) || request.listener == &inner_listener();
+    const bool goes_by_id = is_table_file_request(request) || is_copy_client(request) ||
+                            request.listener == &inner_listener();
     const auto id = goes_by_id ? metadata::hidden_topic_id(name) : std::nullopt;
     // Other spellings would defeat the handlers' removal of duplicates.
     const bool is_address = id && name == metadata::hidden_name(*id);

@@ -65,8 +65,8 @@ struct NamedTopic {
 /// True for backups and mirrors. They go by id, so they reach hidden topics, and may address any
 /// topic by its reserved name (metadata/catalog/hidden_names.h).
 [[nodiscard]] bool is_copy_client(const Request& request);
-/// Returns the current name of the topic that the client addresses as `name`. SQL's reads also go
-/// by reserved names.
+/// Returns the current name of the topic that the client addresses as `name`. SQL and table files
+/// also read by reserved names.
 [[nodiscard]] std::string_view addressed_name(const Request& request,
                                               const node::MetadataSnapshot& view,
                                               std::string_view name);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/key_partition.h"
+#include "base/reserved_name.h"
 #include "base/result.h"
 #include "contract/topic_name.h"
 
@@ -409,7 +410,7 @@ Result<TopicPtr> TestingLog::find_at(std::string_view name, std::int64_t time_ns
             if (address != past->name) past->log_name = address;
             then = std::move(past);
         }
-        if (name == "dlog-hidden-" + then->id) return then;
+        if (name == std::string(kReservedNamePrefix) + then->id) return then;
         visible.emplace(then->name, then);
     }
     const auto found = visible.find(name_of_topic(visible, name, [](auto&&) { return true; }));
