@@ -57,6 +57,16 @@ def test_a_later_statement_on_another_node_sees_the_change(cluster):
         assert other.execute("SELECT id FROM seen_5").fetchall() == [(1,)]
 
 
+def test_concurrent_creations_of_one_table_all_succeed_with_if_not_exists(cluster):
+    def create(node: Node) -> None:
+        with connect(node) as sql:
+            for number in range(10):
+                sql.execute(f"CREATE TABLE IF NOT EXISTS contended_{number} (id INT PRIMARY KEY)")
+
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        list(pool.map(create, [*cluster.nodes.values()] * 2))
+
+
 def test_a_transaction_truncates_the_table_that_it_restores(cluster):
     with connect(cluster.nodes[1]) as sql:
         sql.execute("CREATE TABLE refilled AS SELECT 1 AS n")
@@ -162,3 +172,73 @@ def test_version_does_not_read_a_renamed_table_from_before_its_primary_key(clust
         for point in ("VERSION => 2", f"TIMESTAMP => '{time}'"):
             with pytest.raises(psycopg.errors.FeatureNotSupported):
                 sql.execute(f"SELECT * FROM keyed AT ({point})")
+
+
+def now(sql: psycopg.Connection) -> str:
+    return sql.execute("SELECT clock_timestamp()::text").fetchone()[0]
+
+
+def test_a_live_query_does_not_read_a_version_from_before_a_rewrite(cluster):
+    with connect(cluster.nodes[1]) as sql:
+        sql.execute("CREATE TABLE plain (n INT) WITH (partitions = 1)")
+        sql.execute("INSERT INTO plain VALUES (1), (2)")
+        sql.execute("ALTER TABLE plain ADD PRIMARY KEY (n)")
+        sql.execute("CREATE VIEW early AS SELECT n FROM plain AT (VERSION => 2)")
+        for number, source in enumerate(("plain AT (VERSION => 2)", "early")):
+            with pytest.raises(psycopg.Error, match="truncated or rewritten"):
+                sql.execute(f"CREATE MATERIALIZED VIEW total_{number} AS SELECT sum(n) AS n FROM {source}")
+                eventually(lambda: sql.execute(f"SELECT * FROM total_{number}").fetchall(), "the first refresh")
+
+
+def test_graph_queries_read_the_definitions_of_their_time_or_fail(cluster):
+    with connect(cluster.nodes[1]) as sql:
+        sql.execute("CREATE TABLE people (id INT PRIMARY KEY, age INT) WITH (partitions = 1)")
+        sql.execute("INSERT INTO people VALUES (1, 30)")
+        sql.execute("CREATE PROPERTY GRAPH town VERTEX TABLES (people LABEL Person)")
+        sql.execute("CREATE FACTS known")
+        sql.execute("CALL sparql('known', 'INSERT DATA { <a:s> <a:p> <a:o> }')")
+        time = now(sql)
+        at = f"at => TIMESTAMPTZ '{time}'"
+        query = "SELECT * FROM cypher('town', 'MATCH (p:Person) RETURN p.age'"
+        sql.execute(f"SET as_of = '{time}'")
+        assert len(sql.execute(f"{query})").fetchall()) == 1
+        sql.execute("RESET as_of")
+        for change in ("ALTER TABLE people DROP COLUMN age",
+                       "DROP TABLE town; CREATE TABLE pets (id INT PRIMARY KEY);"
+                       "CREATE PROPERTY GRAPH town VERTEX TABLES (pets LABEL Person)"):
+            sql.execute(change)
+            with pytest.raises(psycopg.errors.FeatureNotSupported):
+                sql.execute(f"{query}, {at})")
+        sql.execute("DROP TABLE known")
+        sql.execute("CREATE FACTS known")
+        assert len(sql.execute(f"SELECT * FROM sparql('known', 'SELECT * {{ ?s ?p ?o }}', {at})").fetchall()) == 1
+
+
+@pytest.mark.full
+def test_a_snapshot_of_a_compacted_log_fails_once_later_records_replace_its_own(tmp_path):
+    settings = ["cleanup.policy=compact", "min.compaction.lag.ms=0", "max.compaction.lag.ms=1"]
+    with Node(tmp_path, {"cores": "1", "log-cleaner-backoff-ms": "50"}) as node, connect(node) as sql:
+        command = [BINARY, "topic", "create", "latest", "--partitions", "1", "--bootstrap", node.bootstrap]
+        subprocess.run([*command, *(word for one in settings for word in ("-c", one))], check=True)
+        values = "SELECT string_agg(value::text, '' ORDER BY _offset) FROM latest"
+
+        def write(key: str, value: str) -> None:
+            sql.execute(f"INSERT INTO latest (_key, value) VALUES ('{key}', '{value}')")
+
+        def await_compaction(expected: str) -> None:
+            eventually(lambda: sql.execute(values).fetchone() == (expected,), "compaction")
+
+        for key, value in ("a1", "b2", "b3"):
+            write(key, value)
+        await_compaction("13")
+        with connect(node) as reader:
+            reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            assert reader.execute(values).fetchone() == ("13",)
+            past = f"{values} AT (TIMESTAMP => '{now(sql)}')"
+            assert sql.execute(past).fetchone() == ("13",)
+            write("b", "4")
+            await_compaction("14")
+            for session, query in ((reader, values), (sql, past), (sql, f"{values} AT (VERSION => 3)")):
+                with pytest.raises(psycopg.Error) as failure:
+                    session.execute(query)
+                assert failure.value.sqlstate == "72000"

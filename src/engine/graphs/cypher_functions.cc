@@ -269,10 +269,9 @@ void spend_budget(DataChunk& input, ExpressionState& state, Vector& result) {
 
 // ---- FROM cypher('graph', 'query')
 
-std::string time_travel_clause(const duckdb::named_parameter_map_t& named) {
+duckdb::Value time_option(const duckdb::named_parameter_map_t& named) {
     const auto at = named.find("at");
-    if (at == named.end() || at->second.IsNull()) return "";
-    return " AT (TIMESTAMP => TIMESTAMPTZ '" + at->second.ToString() + "')";
+    return at == named.end() ? duckdb::Value() : at->second;
 }
 
 duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context,
@@ -292,7 +291,7 @@ duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context
         reject("Cypher: a query that changes the graph is not allowed in FROM",
                "Use CALL cypher('graph', 'query').");
     const GraphTables graph =
-        find_graph(context, input.inputs[0].ToString(), time_travel_clause(input.named_parameters));
+        find_graph(context, input.inputs[0].ToString(), time_option(input.named_parameters));
     const std::string sql =
         cypher_value_or_raise(cypher::translate(query, graph.sql, world.environment()), text);
     duckdb::Parser parser(context.GetParserOptions());

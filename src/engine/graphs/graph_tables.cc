@@ -12,6 +12,7 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "graphs/cypher_environment.h"
+#include "tables/time_travel.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
@@ -99,10 +100,20 @@ std::string read_definition(LogTransaction& transaction, const contract::TopicPt
     return text;
 }
 
+[[noreturn]] void reject_changed_graph(const std::string& name) {
+    raise(sqlstate::kFeatureNotSupported,
+          "Cypher cannot read \"" + name + "\" as it was before its definition changed",
+          "Use a later time, or query the tables in SQL with AT.");
+}
+
 }  // namespace
 
 GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
-                       const std::string& time) {
+                       const duckdb::Value& at) {
+    const std::string time =
+        at.IsNull() ? "" : " AT (TIMESTAMP => TIMESTAMPTZ '" + at.ToString() + "')";
+    const std::optional<PointInTime> point =
+        at.IsNull() ? as_of(context) : point_of(context, duckdb::BoundAtClause("TIMESTAMP", at));
     const std::string& database = duckdb::DatabaseManager::GetDefaultDatabase(context);
     auto& transaction = LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, database));
     const auto named = [&](const contract::Topic& topic) {
@@ -115,6 +126,13 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
                       {.sqlstate = sqlstate::kUndefinedTable,
                        .message = "graph \"" + name + "\" does not exist",
                        .hint = "CREATE GRAPH " + name + " creates it."});
+    // The SQL is generated from the present definitions, but AT binds it to those of its time.
+    const auto earlier = [&](const contract::TopicPtr& present) {
+        return point ? transaction.find_at(present->name, *point) : present;
+    };
+    const contract::TopicPtr then = earlier(topic);
+    if (topic->model == "graph" ? then->model != "graph" : then->id != topic->id)
+        reject_changed_graph(name);
     if (topic->model == "graph") {
         const std::string table = named(*topic);
         return {.sql = cypher::stored_graph(table + time), .topic = topic, .table = table};
@@ -131,6 +149,7 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
                 transaction.log(), table,
                 {.sqlstate = sqlstate::kUndefinedTable,
                  .message = "table \"" + table + "\" of graph \"" + name + "\" does not exist"});
+        if (earlier(source)->fields != source->fields) reject_changed_graph(table);
         const auto& entry =
             duckdb::Catalog::GetCatalog(context, database)
                 .GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, source->name);

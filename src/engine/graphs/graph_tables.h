@@ -17,10 +17,10 @@ struct GraphTables {
     std::string table;  ///< the qualified SQL name
 };
 
-/// `time` is a time travel clause, appended to each table name. Throws 42P01 or 42809 if no graph
-/// has this name.
+/// The tables are read as of `at`, a TIMESTAMPTZ, unless it is NULL. Throws 42P01 or 42809 if no
+/// graph has this name, and 0A000 if the graph or its columns were different at that time.
 GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
-                       const std::string& time = {});
+                       const duckdb::Value& at = duckdb::Value());
 
 /// Rewrites CREATE PROPERTY GRAPH as a CREATE TABLE whose one row holds the definition.
 std::string store_property_graph(const std::string& definition);

@@ -154,8 +154,11 @@ class LivePlanner {
             contents_.has_subquery |= part->GetExpressionClass() == ExpressionClass::SUBQUERY;
         };
         walk.at_table = [&](const StatementWalk::TablePtr& table) {
-            contents_.is_timed |= table->type == duckdb::TableReferenceType::BASE_TABLE &&
-                                  table->Cast<duckdb::BaseTableRef>().at_clause != nullptr;
+            if (table->type != duckdb::TableReferenceType::BASE_TABLE ||
+                table->Cast<duckdb::BaseTableRef>().at_clause == nullptr)
+                return;
+            contents_.is_timed = true;
+            session_.pinned().note_time_travel();
         };
         walk.visit(*parsed);
         query_ = std::move(parsed->Cast<duckdb::SelectStatement>().node);

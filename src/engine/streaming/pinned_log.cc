@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/reserved_name.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
@@ -112,6 +113,7 @@ Result<void> PinnedLog::read_only_error() {
 
 void PinnedLog::begin_planning() {
     is_planning_ = true;
+    has_time_travel_ = false;
     found_.clear();
     pinned_.clear();
     ranges_.clear();
@@ -198,6 +200,11 @@ Result<TopicPtr> PinnedLog::find(std::string_view name) {
 }
 
 Result<TopicPtr> PinnedLog::find_at(std::string_view name, std::int64_t time_ns) {
+    // The check of a VERSION looks up earlier definitions. A refresh's own AT clauses need none.
+    const auto is_view = [](const auto& entry) { return !entry.second->view.empty(); };
+    if (name.starts_with(kReservedNamePrefix) &&
+        (has_time_travel_ || std::ranges::any_of(pinned_, is_view)))
+        return log_->find_at(name, time_ns);
     DLOG_TRY_ASSIGN(TopicPtr now, find(name));
     if (!now || parts_.contains(name)) return now;
     DLOG_TRY_ASSIGN(const TopicPtr then, log_->find_at(name, time_ns));

@@ -37,6 +37,8 @@ class PinnedLog final : public contract::Log {
     void begin_planning();
     /// Returns the topics that were found, in order of name.
     std::vector<contract::TopicPtr> end_planning();
+    /// Notes that the planned query has an AT clause of its own.
+    void note_time_travel() { has_time_travel_ = true; }
     /// Whether any of the planned topics has been dropped or redefined. Throws on error.
     [[nodiscard]] bool is_outdated();
 
@@ -112,6 +114,7 @@ class PinnedLog final : public contract::Log {
 
     const std::shared_ptr<contract::Log> log_;
     bool is_planning_ = false;
+    bool has_time_travel_ = false;
     /// Keyed by the name that a statement looked up.
     std::map<std::string, contract::TopicPtr, std::less<>> found_;
     /// These three maps are keyed by topic name.

@@ -265,6 +265,16 @@ void check_not_compacted(const contract::Topic& topic,
                   "Use a time after the table's last change of definition.");
 }
 
+/// Returns the offset up to which compaction may have advanced when the cut is read. A query of the
+/// present shows what compaction has left, but a past state must not lose records to later ones.
+std::int64_t accepted_compaction(const LogTransaction& transaction, const ScanData& data,
+                                 const contract::OffsetRange& cut) {
+    const auto* const block = transaction.session().block;
+    if (data.at || (block != nullptr && block->is_open() && !block->is_read_committed()))
+        return std::min(cut.compacted_end, cut.stable_end());
+    return cut.compacted_end > 0 ? INT64_MAX : 0;
+}
+
 }  // namespace
 
 bool ScanData::Equals(const duckdb::FunctionData& other) const {
@@ -334,8 +344,9 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
         if (i < firsts.size()) first = std::max(first, firsts[i]);
         const std::int64_t end =
             data.offsets.to < ranges[i].end ? data.offsets.to + 1 : ranges[i].end;
-        if (first < end)
-            partitions.push_back({static_cast<std::int32_t>(i), ranges[i].part(first, end)});
+        if (first >= end) continue;
+        partitions.push_back({static_cast<std::int32_t>(i), ranges[i].part(first, end)});
+        partitions.back().range.compacted_end = accepted_compaction(transaction, data, ranges[i]);
     }
     return partitions;
 }

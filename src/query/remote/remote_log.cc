@@ -134,36 +134,42 @@ contract::Result<contract::OffsetRange> present_range(contract::Log& log,
     return log.range_of(std::move(topic), scan.partition);
 }
 
-/// Scans a log that had never been compacted at the snapshot. Fails if compaction has begun since,
-/// as after ADD PRIMARY KEY, and may have removed records. Transaction markers leave gaps too, so
-/// only the partition's leader can tell.
-class UncompactedCursor final : public contract::Cursor {
+/// Scans a log. Fails if compaction has passed the range's `compacted_end`, as after ADD PRIMARY
+/// KEY, and may have removed records. Transaction markers leave gaps too, so only the partition's
+/// leader can tell.
+class CompactionCheckCursor final : public contract::Cursor {
   public:
-    UncompactedCursor(contract::Log& log, contract::Scan scan,
-                      std::unique_ptr<contract::Cursor> records)
-        : log_(log), scan_(std::move(scan)), records_(std::move(records)) {}
+    CompactionCheckCursor(contract::Log& log, contract::Scan scan,
+                          std::unique_ptr<contract::Cursor> records)
+        : log_(log),
+          scan_(std::move(scan)),
+          records_(std::move(records)),
+          next_(scan_.range.first) {}
 
     contract::Result<contract::RecordsPtr> next() override {
         DLOG_TRY_ASSIGN(contract::RecordsPtr records, records_->next());
         const contract::OffsetRange& range = scan_.range;
-        // A reader that wants only the first record does not get to the end.
-        const bool has_gap = records
-                                 ? count_ == 0 && records->all().front().offset > range.first
-                                 : count_ < range.record_count.value_or(range.end - range.first);
-        if (records) count_ += std::ssize(records->all());
-        if (!has_gap) return records;
+        // Each batch is checked, because a reader with a LIMIT does not get to the end.
+        const std::int64_t end = records ? records->all().back().offset + 1 : range.end;
+        const std::int64_t first = std::exchange(next_, end);
+        const std::int64_t count = records ? std::ssize(records->all()) : 0;
+        count_ += count;
+        if (count == end - first || count_ == range.record_count) return records;
         DLOG_TRY_ASSIGN(const contract::OffsetRange now, present_range(log_, scan_));
-        if (now.compacted_end <= range.first) return records;
-        return contract::fail(sqlstate::kSnapshotTooOld,
-                              "snapshot too old: compaction has removed records of \"" +
-                                  scan_.topic->name + "\" before they were read",
-                              "Run the transaction again.");
+        if (now.compacted_end <= std::max(first, range.compacted_end)) return records;
+        return contract::fail(
+            sqlstate::kSnapshotTooOld,
+            "snapshot too old: compaction has removed records of \"" + scan_.topic->name +
+                "\" before they were read",
+            "Run the transaction again, or use a later point in AT. The topic setting "
+            "min.compaction.lag.ms controls how long superseded records are kept.");
     }
 
   private:
     contract::Log& log_;
     const contract::Scan scan_;
     const std::unique_ptr<contract::Cursor> records_;
+    std::int64_t next_;
     std::int64_t count_ = 0;
 };
 
@@ -365,9 +371,9 @@ contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::
 std::unique_ptr<contract::Cursor> RemoteLog::read(contract::Scan scan) {
     auto cursor = open_cursor(link_, session_, ++last_number_, scan);
     // Row stores watch compaction themselves.
-    if (!scan.must_be_complete || scan.topic->is_keyed() || scan.range.compacted_end > 0)
+    if (!scan.must_be_complete || scan.topic->is_keyed() || scan.range.compacted_end == INT64_MAX)
         return cursor;
-    return std::make_unique<UncompactedCursor>(*this, std::move(scan), std::move(cursor));
+    return std::make_unique<CompactionCheckCursor>(*this, std::move(scan), std::move(cursor));
 }
 
 contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std::int32_t partition,
