@@ -61,6 +61,7 @@ nav:
           - proofs.md
       - Write applications:
           - python.md
+          - tensors.md
           - go.md
           - java.md
           - client.md
@@ -95,6 +96,7 @@ nav:
           - formats/between-nodes.md
           - formats/column-files.md
           - formats/table-file.md
+          - formats/dataset.md
           - formats/backup.md
           - formats/mirror-journal.md
           - formats/tree.md
@@ -146,4 +148,5 @@ nav:
           - decisions/0041-snapshots.md
           - decisions/0042-copies-at-a-snapshot.md
           - decisions/0043-column-ids.md
+          - decisions/0046-tensors.md
   - FAQ: faq.md

@@ -29,6 +29,9 @@ from ._table import Table
 if TYPE_CHECKING:
     import polars
 
+    from .tensors import Dataset
+    from .tensors._connection import Connection
+
 
 def connect(
     address: str | None = None,
@@ -83,6 +86,7 @@ class Client(Resource):
         self._config = config
         self._log_keys = log_keys
         self._producers: set[Producer] = set()
+        self._datasets: Connection | None = None
         self._sessions = Pool(self, lambda: Session(self, config))
         # A query cannot write, so it is always safe to abandon or retry.
         self._readers = Pool(self, lambda: Session(self, config, read_only=True))
@@ -197,6 +201,21 @@ class Client(Resource):
     def facts(self, name: str = "facts") -> Facts:
         """Returns a table of facts, which its first transaction creates."""
         return Facts(self, name)
+
+    def dataset(
+        self, name: str, *, bucket: str | None = None, create: bool = True, chunk_bytes_max: int = 128 << 20
+    ) -> "Dataset":
+        """Opens a dataset of versioned Zarr arrays. It needs the extra `tensors`.
+
+        Args:
+            name: Up to 50 lowercase letters, digits, "_", "-" and ".". Its topics start with "NAME.".
+            bucket: A URI for `pyarrow.fs`, such as "s3://bucket/prefix", if the chunks are not kept in a topic.
+            create: Creates a missing dataset, instead of raising NotFoundError.
+            chunk_bytes_max: The largest chunk or shard that this handle writes, after compression. At most 2 GiB.
+        """
+        from .tensors import Dataset
+
+        return Dataset(self, name, bucket, create, chunk_bytes_max)
 
     # Queries
 

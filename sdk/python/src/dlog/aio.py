@@ -296,6 +296,7 @@ class Client(_Closing[dlog.Client]):
     consumer = _wrapped(dlog.Client.consumer, Consumer)
     table = _wrapped(dlog.Client.table, Table)
     facts = _wrapped(dlog.Client.facts, Facts)
+    dataset = _threaded(dlog.Client.dataset)  # The dataset's own methods block, but its stores are asynchronous.
     execute = _wrapped(dlog.Client.execute, Result)
     query_sql = _wrapped(dlog.Client.query_sql, Result)
     query_cypher = _wrapped(dlog.Client.query_cypher, Result)

@@ -1,0 +1,30 @@
+"""Versioned, transactional arrays. Start with `client.dataset(name)`; docs/tensors.md is the guide."""
+
+try:
+    import zarr as _zarr  # noqa: F401
+except ImportError as error:
+    raise ImportError("datasets need the extra `tensors`: pip install './sdk/python[tensors]'") from error
+
+from ._dataset import Collected, Dataset, Difference, Snapshot, Transaction
+from ._files import digest, export_npy, export_safetensors, export_zarr, import_npy, import_safetensors, import_zarr
+from ._manifest import Version
+from ._store import Store
+from ._tensor import Tensor
+
+__all__ = [
+    "Collected",
+    "Dataset",
+    "Difference",
+    "Snapshot",
+    "Store",
+    "Tensor",
+    "Transaction",
+    "Version",
+    "digest",
+    "export_npy",
+    "export_safetensors",
+    "export_zarr",
+    "import_npy",
+    "import_safetensors",
+    "import_zarr",
+]

@@ -1,0 +1,332 @@
+"""Datasets, their snapshots and their transactions. Start reading here."""
+
+import contextlib
+import json
+import re
+import secrets
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Any, Literal, NamedTuple, Self
+
+import numpy as np
+import numpy.typing as npt
+import zarr
+import zarr.errors
+
+from .._admin import Setting
+from .._client import Client
+from .._receipt import Receipt
+from ..errors import AlreadyExistsError, NotFoundError, PermissionDeniedError, UsageError
+from ._blobs import Blobs, BucketBlobs, TopicBlobs
+from ._connection import MESSAGE_BYTES_MAX, Connection
+from ._format import VALUE_BYTES_MAX, Head, blob_base, content_digest, is_metadata, require_key, same_content
+from ._manifest import Manifest, Version
+from ._store import Store
+from ._tensor import Tensor, as_array, default_chunks, storage_options
+from ._view import Draft, Storage, View
+
+_NAME = re.compile(r"[a-z0-9][a-z0-9_.-]{0,49}")
+_TAG = re.compile(r"[\w.-]{1,200}")
+_MESSAGE_CHARACTERS_MAX = 4096
+_CHUNK_TOPIC: dict[str, Setting] = {
+    "cleanup.policy": "compact",
+    "max.message.bytes": MESSAGE_BYTES_MAX,
+    # Compaction frees only closed segments.
+    "segment.ms": 86_400_000,
+}
+_RECEIPT_TOPIC: dict[str, Setting] = {"verification": True, "retention.ms": -1}
+
+
+class Difference(NamedTuple):
+    """A key whose content differs between two versions."""
+
+    key: str
+    kind: Literal["added", "changed", "deleted"]
+
+
+class Collected(NamedTuple):
+    """What garbage collection has removed: versions, and chunks that no remaining version uses."""
+
+    versions: int
+    chunks: int
+
+
+class _Arrays:
+    """Access by name, which snapshots and transactions share."""
+
+    def __init__(self, view: View) -> None:
+        self._view = view
+        self.store = Store(view, read_only=not isinstance(view, Draft))
+
+    def __getitem__(self, name: str) -> Tensor:
+        """Returns the array at a path such as "group/array", or raises NotFoundError."""
+        try:
+            return Tensor(
+                zarr.open_array(self.store, path=name, mode="r" if self.store.read_only else "r+"), self._view
+            )
+        except (FileNotFoundError, zarr.errors.NodeTypeValidationError, zarr.errors.ContainsGroupError):
+            raise NotFoundError(f"dataset {self._view.storage.manifest.name!r} has no array {name!r}") from None
+
+    def __contains__(self, name: str) -> bool:
+        """Tells whether an array or a group has this path."""
+        key = f"{name}/zarr.json"
+        require_key(key)
+        return self._view.pointers([key])[key] is not None
+
+    def arrays(self, group: str = "") -> list[str]:
+        """Returns the sorted paths of all arrays in a group and its subgroups."""
+        documents = self._view.pointers(list(filter(is_metadata, self._view.keys(f"{group}/" if group else ""))))
+        return sorted(key.rpartition("/")[0] for key, each in documents.items() if each and each.layout != "group")
+
+
+class Snapshot(_Arrays):
+    """One immutable version of a dataset. `store` is its Zarr store.
+
+    Reads raise NotFoundError once garbage collection has removed the version, and VerificationError for a corrupt
+    chunk. They never return other data.
+    """
+
+    @property
+    def version(self) -> int:
+        return self._view.version
+
+    def __repr__(self) -> str:
+        return f"<dlog.tensors.Snapshot {self._view.storage.manifest.name!r}, version {self.version}>"
+
+    def digest(self) -> str:
+        """Returns the BLAKE3 hash of all keys and their content, in hexadecimal. It reads no chunk."""
+        return content_digest((key, each.hashes) for key, each in self._view.storage.manifest.pointers(self.version))
+
+
+class Transaction(_Arrays):
+    """Changes that become visible together. It reads its base version and its own writes. `store` is its Zarr store.
+
+    As a context manager, it commits at the end of the block, or aborts on an exception. Threads may write to it, but
+    not to the same chunk at once.
+    """
+
+    def __init__(self, draft: Draft, message: str) -> None:
+        super().__init__(draft)
+        self._draft = draft
+        self._message = message
+        self.version: int | None = None
+        """The version that the commit has created."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if error is not None:
+            self.abort()
+        elif not self._draft._ended:
+            self.commit()
+
+    def commit(self) -> int:
+        """Commits, and returns the new version. Without changes, it returns the base version.
+
+        Raises:
+            ConflictError: A concurrent commit has written the same chunk, or has resized or deleted an array that
+                this one writes, or garbage collection has expired the base version. Nothing was written.
+            OutcomeUnknownError: The cluster stayed unreachable for the client's timeout. Call this method again.
+        """
+        if self.version is None:
+            self.version = self._draft.commit(self._message)
+        return self.version
+
+    def abort(self) -> None:
+        """Discards the changes, unless the transaction has already ended."""
+        self._draft.abort()
+
+    def share(self) -> str:
+        """Returns a token with which other processes can `join` this transaction. Pickling also shares it."""
+        self._draft.share()
+        return f"{self._draft.version}-{self._draft.writer}"
+
+    def create(
+        self,
+        name: str,
+        shape: Sequence[int],
+        dtype: npt.DTypeLike,
+        *,
+        chunks: Sequence[int] | None = None,
+        dims: Sequence[str] | None = None,
+        **options: Any,
+    ) -> Tensor:
+        """Creates an array that reads as its fill value, and any missing groups above it.
+
+        Args:
+            shape: An axis for appends may have the length 0.
+            chunks: The shape of a chunk, the unit of I/O and of conflicts. Defaults to about 1 MiB.
+            dims: The dimension names, which xarray needs.
+            options: Those of `zarr.create_array`, such as `fill_value`, `shards`, `attributes` or `overwrite`.
+        """
+        require_key(f"{name}/zarr.json")
+        try:
+            kind = np.dtype(dtype)
+            options = storage_options(kind, options | {"chunks": tuple(chunks or default_chunks(shape, kind.itemsize))})
+            array = zarr.create_array(self.store, name=name, shape=tuple(shape), dimension_names=dims, **options)
+        except (zarr.errors.ContainsArrayError, zarr.errors.ContainsGroupError) as error:
+            raise AlreadyExistsError(f"{name!r} already exists; pass overwrite=True to replace it") from error
+        except (ValueError, TypeError) as error:
+            if options.get("overwrite"):  # The old array may have been deleted.
+                self._draft.fail(error)
+            raise UsageError(f"cannot create the array {name!r}: {error}") from error
+        return Tensor(array, self._draft)
+
+    def put(self, name: str, value: Any, **options: Any) -> Tensor:
+        """Creates or replaces an array with the shape, type and elements of `value`. Options are those of `create`."""
+        array = as_array(value)
+        tensor = self.create(name, array.shape, array.dtype, overwrite=True, **options)
+        tensor[...] = array
+        return tensor
+
+    def __setitem__(self, name: str, value: Any) -> None:
+        self.put(name, value)
+
+    def __delitem__(self, name: str) -> None:
+        """Deletes an array, or a group and all that it contains."""
+        if name not in self:
+            raise NotFoundError(f"there is no array or group {name!r}")
+        self._draft.write([(key, None) for key in self._draft.keys(f"{name}/")])
+
+
+class Dataset:
+    """A versioned Zarr hierarchy, opened by `client.dataset`. It is thread-safe, and can be pickled."""
+
+    def __init__(self, client: Client, name: str, bucket: str | None, create: bool, chunk_bytes_max: int) -> None:
+        if not _NAME.fullmatch(name):
+            raise UsageError(f"invalid dataset name {name!r}: use up to 50 lowercase letters, digits, '_', '-' and '.'")
+        if not 0 < chunk_bytes_max <= VALUE_BYTES_MAX:
+            raise UsageError(f"chunk_bytes_max must be between 1 and {VALUE_BYTES_MAX}")
+        self.name = name
+        connection = Connection.of(client)
+        manifest = self._manifest = Manifest(connection, name)
+        if (head := manifest.open()) is None and create:
+            proposed = Head(secrets.token_hex(16), in_bucket=bucket is not None)
+            if bucket is None:
+                client.admin.create_topic(f"{name}.chunks", partitions=1, settings=_CHUNK_TOPIC, exist_ok=True)
+            else:
+                BucketBlobs(bucket, proposed.id).mark()
+            manifest.create(proposed)
+            head = manifest.open()
+        if head is None:
+            raise NotFoundError(f"dataset {name!r} does not exist")
+        # The URI is not stored: a writer could otherwise direct the credentials of all readers to any address.
+        if head.in_bucket != (bucket is not None):
+            place = "a bucket; pass its URI as bucket=" if head.in_bucket else "a topic; omit bucket="
+            raise UsageError(f"dataset {name!r} keeps its chunks in {place}")
+        blobs: Blobs = BucketBlobs(bucket, head.id) if bucket else TopicBlobs(connection, f"{name}.chunks", head.id)
+        if isinstance(blobs, BucketBlobs) and not blobs.is_marked():
+            raise NotFoundError(f"{bucket!r} is not the bucket of dataset {name!r}: it lacks the directory {head.id}")
+        self._storage = Storage(manifest, blobs, chunk_bytes_max)
+
+    def __repr__(self) -> str:
+        return f"<dlog.tensors.Dataset {self.name!r}>"
+
+    def commit(self, message: str = "") -> Transaction:
+        """Begins a transaction at the latest version: `with dataset.commit() as transaction`. It holds no lock."""
+        if len(message) > _MESSAGE_CHARACTERS_MAX or "\0" in message:
+            raise UsageError(f"a commit message has at most {_MESSAGE_CHARACTERS_MAX} characters, and no NUL")
+        return Transaction(Draft(self._storage, self._manifest.latest()), message)
+
+    def join(self, token: str) -> Transaction:
+        """Returns the transaction that another process has shared. Only that process can commit it."""
+        if (base := blob_base(token)) is None:
+            raise UsageError(f"{token!r} is not a token from Transaction.share()")
+        return Transaction(Draft(self._storage, base, token.partition("-")[2]), "")
+
+    def snapshot(self, version: int | None = None, *, tag: str | None = None, at: datetime | None = None) -> Snapshot:
+        """Returns the latest version, or the one with this number, with this tag, or that was current at this time."""
+        if sum(each is not None for each in (version, tag, at)) > 1:
+            raise UsageError("pass only one of version, tag and at")
+        if tag is not None and (version := self.tags().get(tag)) is None:
+            raise NotFoundError(f"dataset {self.name!r} has no tag {tag!r}")
+        if at is not None:
+            version = self._manifest.version_at(at)
+        if version is None:
+            return Snapshot(View(self._storage, self._manifest.latest()))
+        if not isinstance(version, int | np.integer):
+            raise UsageError(f"a version is an integer, not {version!r}; pass a tag as tag=")
+        self._manifest.require(int(version))
+        return Snapshot(View(self._storage, int(version)))
+
+    def store(self, version: int | None = None, *, tag: str | None = None, at: datetime | None = None) -> Store:
+        """Returns the read-only Zarr store of a snapshot."""
+        return self.snapshot(version, tag=tag, at=at).store
+
+    def __getitem__(self, name: str) -> Tensor:
+        """Returns an array of the latest version. To read several from one version, use `snapshot`."""
+        return self.snapshot()[name]
+
+    def __contains__(self, name: str) -> bool:
+        return name in self.snapshot()
+
+    def history(self, limit: int = 1000) -> list[Version]:
+        """Returns the versions that can be read, newest first. Version 0 is the empty dataset."""
+        return self._manifest.history(limit)
+
+    def diff(self, old: int, new: int | None = None) -> list[Difference]:
+        """Returns the keys whose content differs between two versions, sorted. `new` defaults to the latest."""
+        changes = self._manifest.differences(self.snapshot(old).version, self.snapshot(new).version)
+        return [
+            Difference(key, "added" if before is None else "deleted" if after is None else "changed")
+            for key, before, after in changes
+            if not same_content(before, after)
+        ]
+
+    def tag(self, name: str, version: int | None = None) -> int:
+        """Names a version, by default the latest, and exempts it from garbage collection. Returns the version."""
+        if not _TAG.fullmatch(name):
+            raise UsageError(f"invalid tag {name!r}: use up to 200 letters, digits, '_', '-' and '.'")
+        number = self.snapshot(version).version
+        self._manifest.tag(name, number)
+        return number
+
+    def tags(self) -> dict[str, int]:
+        """Maps each tag to its version."""
+        return self._manifest.tags()
+
+    def delete_tag(self, name: str) -> None:
+        """Deletes a tag. Garbage collection may then remove its version."""
+        if not self._manifest.delete_tag(name):
+            raise NotFoundError(f"dataset {self.name!r} has no tag {name!r}")
+
+    def receipt(self, version: int | None = None) -> Receipt:
+        """Has the log sign the content of a version. The receipt's value is JSON with the version and its digest."""
+        snapshot, client, topic = self.snapshot(version), self._manifest.client, f"{self.name}.receipts"
+        statement = {"dataset": self.name, "version": snapshot.version, "digest": snapshot.digest()}
+        with contextlib.suppress(PermissionDeniedError):  # Writing to an existing topic may still be allowed.
+            client.admin.create_topic(topic, partitions=1, settings=_RECEIPT_TOPIC, exist_ok=True)
+        return client.write_with_proof(topic, json.dumps(statement))
+
+    def collect_garbage(self, keep: timedelta = timedelta(days=7)) -> Collected:
+        """Removes the untagged versions that were superseded more than `keep` ago, and the chunks that only they use.
+
+        It also removes the chunks of failed transactions that began at such a version. It is safe beside readers,
+        writers and other collections, and can be interrupted. A transaction that has been open for longer than
+        `keep` may fail with ConflictError.
+        """
+        if keep < timedelta(0):
+            raise UsageError("keep must not be negative")
+        # A blob is named after the base version of its writer. Once the horizon has passed that version, the writer
+        # cannot commit, so an unreferenced blob stays unreferenced. No clock is involved.
+        horizon, versions = self._manifest.expire(keep)
+        self._manifest.sweep(horizon)
+        referenced = self._manifest.referenced_blobs()
+        entries = [entry for entry, blob, base in self._entries() if base < horizon and blob not in referenced]
+        self._storage.blobs.delete(entries)
+        return Collected(versions, len({entry.partition(".")[0] for entry in entries}))
+
+    def _entries(self) -> Iterator[tuple[str, str, int]]:
+        for entry in self._storage.blobs.entries():
+            blob = entry.partition(".")[0]
+            if (base := blob_base(blob)) is not None:
+                yield entry, blob, base
+
+    def drop(self) -> None:
+        """Deletes the dataset with all its versions, tags and chunks. Receipts remain."""
+        self._manifest.horizon()  # The name may belong to another dataset by now.
+        for suffix in ("manifest", "staging", "chunks"):
+            self._manifest.client.admin.delete_topic(f"{self.name}.{suffix}", missing_ok=True)
+        if isinstance(self._storage.blobs, BucketBlobs):
+            self._storage.blobs.delete(list(self._storage.blobs.entries()))

@@ -1,0 +1,262 @@
+"""The keys of a dataset at one version, with or without a transaction's changes on top. All calls block."""
+
+import dataclasses
+import os
+import secrets
+import threading
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ..errors import (
+    ConflictError,
+    ForkError,
+    NotFoundError,
+    OutcomeUnknownError,
+    UnavailableError,
+    UsageError,
+    VerificationError,
+)
+from ._blobs import Blobs
+from ._format import PIECE_BYTES, Pointer, Write, is_metadata, piece_hash, plan_writes, require_key, split
+from ._manifest import Manifest, Staging
+
+_CACHED_POINTERS_MAX = 16_384
+
+
+@dataclass(frozen=True)
+class Storage:
+    """The two halves of a dataset."""
+
+    manifest: Manifest
+    blobs: Blobs
+    chunk_bytes_max: int
+
+
+class View:
+    """One immutable version. It is thread-safe, and can be pickled."""
+
+    writer: str | None = None
+
+    def __init__(self, storage: Storage, version: int) -> None:
+        self.storage = storage
+        self.version = version
+        self._cache: dict[str, Pointer | None] = {}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return View, (self.storage, self.version)
+
+    @property
+    def identity(self) -> tuple[str, int, str | None]:
+        return self.storage.manifest.id, self.version, self.writer
+
+    def committed_pointers(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
+        cache = self._cache  # Another thread may replace it, but never removes a key.
+        found = {key: cache[key] for key in keys if key in cache}
+        if missing := [key for key in dict.fromkeys(keys) if key not in found]:
+            found |= self.storage.manifest.look_up(missing, self.version)
+            if len(cache) > _CACHED_POINTERS_MAX:
+                self._cache = {}
+            self._cache.update(found)
+        return found
+
+    def pointers(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
+        return self.committed_pointers(keys)
+
+    def keys(self, prefix: str) -> list[str]:
+        return sorted(self.storage.manifest.keys(prefix, self.version))
+
+    def children(self, prefix: str) -> list[str]:
+        return sorted(self.storage.manifest.children(prefix, self.version))
+
+    def read(self, requests: Sequence[tuple[str, slice]]) -> list[memoryview | None]:
+        """Returns each (key, byte range), or None for a key without a value. Every byte is verified."""
+        pointers = self.pointers([key for key, _ in requests])
+        wanted: dict[tuple[str, int], Pointer] = {}
+        for key, span in requests:
+            if pointer := pointers[key]:
+                wanted |= {(key, number): pointer for number in _piece_numbers(pointer, span)}
+        pieces = self._read_pieces(wanted)
+        values: list[memoryview | None] = []
+        for key, span in requests:
+            if pointer := pointers[key]:
+                numbers = _piece_numbers(pointer, span)
+                start, stop, _ = span.indices(pointer.size)
+                skipped = numbers.start * PIECE_BYTES
+                joined = b"".join([pieces[key, number] for number in numbers])  # One piece is not copied.
+                values.append(memoryview(joined)[start - skipped : stop - skipped])
+            else:
+                values.append(None)
+        return values
+
+    def _read_pieces(self, wanted: Mapping[tuple[str, int], Pointer]) -> dict[tuple[str, int], bytes]:
+        remote = [(pointer, number) for (_, number), pointer in wanted.items() if pointer.inline is None]
+        fetched = iter(self.storage.blobs.get(remote) if remote else ())
+        pieces = {}
+        for (key, number), pointer in wanted.items():
+            piece = next(fetched) if pointer.inline is None else bytes(split(pointer.inline)[number])
+            if piece is None or piece_hash(piece) != pointer.hashes[number]:
+                self.storage.manifest.require(self.version)
+                raise VerificationError(
+                    f"{key!r} in version {self.version} of dataset {self.storage.manifest.name!r} is corrupt: piece "
+                    f"{number} of {pointer.blob or 'its entry'} {'is missing' if piece is None else 'has a wrong hash'}"
+                    ". Write the chunk again, or read another version."
+                )
+            pieces[key, number] = piece
+        return pieces
+
+
+def _piece_numbers(pointer: Pointer, span: slice) -> range:
+    start, stop, _ = span.indices(pointer.size)
+    return range(start // PIECE_BYTES, -(-stop // PIECE_BYTES)) if start < stop else range(0)
+
+
+class Draft(View):
+    """A base version and the uncommitted changes of one transaction.
+
+    Values are uploaded at once, and only their pointers wait for the commit. They are kept in memory until the draft
+    is shared, as pickling does, and in the staging table from then on.
+    """
+
+    writer: str
+
+    def __init__(self, storage: Storage, version: int, joined: str | None = None) -> None:
+        super().__init__(storage, version)
+        self.writer = joined or secrets.token_hex(16)
+        self._owner = None if joined else os.getpid()
+        self._lock = threading.Lock()
+        self._changes: dict[str, Pointer | None] = {}
+        self._staging = Staging(storage.manifest, self.writer, version) if joined else None
+        self._failure: BaseException | None = None
+        self._ended = False
+        self._is_in_doubt = False
+        self._writes: list[Write] = []
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        self.share()
+        return Draft, (self.storage, self.version, self.writer)
+
+    def share(self) -> None:
+        """Makes the transaction available to other processes."""
+        self._check()
+        with self._lock:
+            if self._staging is None:
+                staging = Staging(self.storage.manifest, self.writer, self.version)
+                staging.open(self._changes)
+                self._staging, self._changes = staging, {}
+
+    def _check(self) -> None:
+        if self._ended:
+            raise UsageError("the transaction has ended; read from dataset.snapshot(), or begin another")
+        if self._staging is None and self._owner != os.getpid():
+            raise ForkError("a forked process cannot use this transaction; call its share() before the fork")
+
+    def pointers(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
+        self._check()
+        with self._lock:
+            staging, changed = self._staging, {key: self._changes[key] for key in keys if key in self._changes}
+        if staging:
+            changed = staging.look_up(keys)
+        return self.committed_pointers([key for key in keys if key not in changed]) | changed
+
+    def _changed_below(self, prefix: str) -> dict[str, Pointer | None]:
+        self._check()
+        with self._lock:
+            if self._staging is None:
+                return {key: pointer for key, pointer in self._changes.items() if key.startswith(prefix)}
+        return self._staging.scan(prefix)
+
+    def keys(self, prefix: str) -> list[str]:
+        changed = self._changed_below(prefix)
+        unchanged = [key for key in super().keys(prefix) if key not in changed]
+        return sorted(unchanged + [key for key, pointer in changed.items() if pointer])
+
+    def children(self, prefix: str) -> list[str]:
+        changed = self._changed_below(prefix)
+        # A deletion may have removed the last key of a child, which only a complete listing shows.
+        known, keys = ([], self.keys(prefix)) if None in changed.values() else (super().children(prefix), list(changed))
+        return sorted({*known, *(key[len(prefix) :].partition("/")[0] for key in keys)})
+
+    def fail(self, error: BaseException) -> None:
+        """Forbids the commit. One failed chunk leaves an array half written, even if the caller catches the error."""
+        self._failure = self._failure or error
+
+    def write(self, values: Sequence[tuple[str, bytes | None]]) -> list[None]:
+        """Sets each key, or deletes it if the value is None."""
+        self._check()
+        try:
+            changes = self._upload(dict(values))
+            with self._lock:
+                self._check()
+                staging = self._staging
+                if staging is None:
+                    self._changes |= changes
+            if staging:
+                staging.put(changes)
+        except BaseException as error:
+            self.fail(error)
+            raise
+        return [None] * len(values)
+
+    def _upload(self, values: Mapping[str, bytes | None]) -> dict[str, Pointer | None]:
+        changes: dict[str, Pointer | None] = dict.fromkeys(values)
+        uploads = []
+        for key, data in values.items():
+            require_key(key)
+            if data is None:
+                continue
+            if len(data) > self.storage.chunk_bytes_max:
+                raise UsageError(
+                    f"{key!r} has {len(data):,} bytes, and the limit is {self.storage.chunk_bytes_max:,}; "
+                    "use smaller chunks, or pass a larger chunk_bytes_max to client.dataset()"
+                )
+            pointer = changes[key] = Pointer.describe(key, data, self.version)
+            if pointer.blob:
+                uploads.append((key, pointer, (pointer.blob, data)))
+        locations = self.storage.blobs.put([blob for _, _, blob in uploads]) if uploads else []
+        for (key, pointer, _), offsets in zip(uploads, locations, strict=True):
+            changes[key] = dataclasses.replace(pointer, offsets=offsets)
+        return changes
+
+    def commit(self, message: str) -> int:
+        """Returns the new version, or the base version if nothing has changed."""
+        if self._owner != os.getpid():
+            raise UsageError("only the process that began a transaction can commit it")
+        if not self._is_in_doubt:
+            self._prepare()
+        manifest = self.storage.manifest
+        try:
+            version = manifest.commit(self.writer, self.version, self._writes, message) if self._writes else None
+        except (OutcomeUnknownError, KeyboardInterrupt) as error:
+            self._is_in_doubt = True
+            error.add_note("Call commit() on the transaction again: it succeeds at most once.")
+            raise
+        except UnavailableError as error:
+            if self._is_in_doubt:
+                raise OutcomeUnknownError(f"it is still unknown whether the commit has succeeded: {error}") from error
+            raise
+        return self.version if version is None else version
+
+    def _prepare(self) -> None:
+        with self._lock:
+            self._check()
+            self._ended = True
+        try:
+            if self._failure:
+                raise UsageError(f"cannot commit, because an earlier write failed: {self._failure}") from self._failure
+            changes = self._staging.seal() if self._staging else self._changes
+            self._writes = plan_writes(changes, self.committed_pointers(list(filter(is_metadata, changes))))
+        except NotFoundError as error:
+            raise ConflictError(f"cannot commit: {error}") from error
+        except OutcomeUnknownError as error:
+            raise UnavailableError(f"cannot read the staged changes, so nothing was committed: {error}") from error
+        finally:
+            self.abort()
+
+    def abort(self) -> None:
+        """Ends the transaction. Garbage collection deletes the values that it has uploaded."""
+        with self._lock:
+            self._ended = True
+            staging, self._staging, self._changes = self._staging, None, {}
+        if staging and self._owner == os.getpid():
+            staging.discard()
