@@ -223,12 +223,21 @@ def test_a_slice_of_a_large_shard_reads_only_its_pieces(any_dataset):
 
 
 def test_a_commit_of_many_keys_and_odd_names_is_stored_exactly(dataset):
-    values = {f"it's \"%s\" $1\t\n{number}é": b"%d" % number for number in range(1100)}
+    values = {f'it\'s "%s" $1\t\n{number}é': b"%d" % number for number in range(1100)}
     with dataset.commit("it's 100%") as transaction:
         transaction._draft.write(list(values.items()))
     view = dataset.snapshot()._view
     assert view.keys("it's") == sorted(values) and dataset.history(1)[0][2:] == ("it's 100%", 1100)
     assert list(map(bytes, view.read([(key, slice(None)) for key in values]))) == list(values.values())
+
+
+def test_read_ahead_that_ends_among_the_versions_of_a_key_returns_the_newest(dataset, monkeypatch):
+    monkeypatch.setattr("dlog.tensors._manifest._READ_AHEAD_ROWS", 3)
+    for value in (b"old", b"new"):
+        with dataset.commit() as transaction:
+            transaction._draft.write([(key, value) for key in "abcd"])
+    view = dataset.snapshot()._view
+    assert [view.pointers([*keys])[keys[0]].inline for keys in ("ab", "b", "c", "d")] == [b"new"] * 4
 
 
 def test_a_corrupt_or_missing_chunk_is_an_error_that_spares_the_others(client, name, tmp_path):

@@ -62,7 +62,8 @@ class TestStore(StoreTests):
 
 @pytest.mark.parametrize("examples", [3, pytest.param(40, marks=pytest.mark.full)])
 @pytest.mark.parametrize(
-    ("base", "wrap"), [(ZarrHierarchyStateMachine, lambda store: store), (ZarrStoreStateMachine, SyncStoreWrapper)],
+    ("base", "wrap"),
+    [(ZarrHierarchyStateMachine, lambda store: store), (ZarrStoreStateMachine, SyncStoreWrapper)],
     ids=["hierarchy", "store"],
 )
 def test_a_state_machine_of_zarr_passes_across_commits(dataset, base, wrap, examples):
@@ -87,8 +88,13 @@ def test_a_state_machine_of_zarr_passes_across_commits(dataset, base, wrap, exam
             self.transaction.commit()
 
     options = settings(
-        max_examples=examples, stateful_step_count=20, deadline=None, database=None, derandomize=True,
-        suppress_health_check=list(HealthCheck), phases=[Phase.generate],
+        max_examples=examples,
+        stateful_step_count=20,
+        deadline=None,
+        database=None,
+        derandomize=True,
+        suppress_health_check=list(HealthCheck),
+        phases=[Phase.generate],
     )
     run_state_machine_as_test(Machine, settings=options)
     dataset.collect_garbage(timedelta(0))

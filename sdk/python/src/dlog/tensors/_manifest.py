@@ -26,12 +26,13 @@ from .._client import Client
 from .._resource import WAKE_INTERVAL_S
 from .._sql import Session, identifier, literal
 from ._connection import Connection
-from ._format import Head, Pointer, Write, decode_pointer, encode_pointer, find_conflict
+from ._format import Head, Pointer, Write, decode_pointer, encode_pointer, find_conflict, is_metadata
 
 T = TypeVar("T")
 Row = tuple[str, int, str | None, bool]
 
 _BATCH_ROWS = 1000
+_READ_AHEAD_ROWS = 512
 # Versions are explicit rows, so the tables need none of the log's own history.
 _OPTIONS = 'WITH (partitions = 1, "min.compaction.lag.ms" = 3600000)'
 _UNIQUE_VIOLATION = "23505"
@@ -147,17 +148,34 @@ class Manifest:
                 f"version {version} of dataset {self.name!r} does not exist, or garbage collection has removed it"
             )
 
-    def look_up(self, keys: Sequence[str], version: int) -> dict[str, Pointer | None]:
-        """Returns the pointer of each key, or None if it has no value at this version."""
-        found: dict[str, Pointer | None] = {}
+    def look_up(self, keys: Sequence[str], version: int) -> dict[str, str | None]:
+        """Returns the entry of each key, or None if it has no value at this version.
+
+        A request for several chunks is probably part of a scan, so the result then also has the following keys.
+        """
+        if len(keys) == 1:
+            # The index serves this query without reading the key's other versions, such as those of many appends.
+            query = f"SELECT entry FROM {self.table} WHERE path = $1 AND version <= $2 ORDER BY version DESC LIMIT 1"
+            rows = self.client._look_up(query, keys[0], version)
+            if version < self.horizon():
+                self.require(version)
+            return {keys[0]: rows[0][0] if rows else None}
+        # The statements below also show that the version still existed after this one.
+        found = self._read_ahead(min(keys), version) if keys and not any(map(is_metadata, keys)) else {}
         for batch in _batches(keys):
             query = f"""SELECT DISTINCT ON (path) path, entry FROM {self.table}
                 WHERE path IN ('/head', {_placeholders(len(batch), 2)}) AND version <= $1 ORDER BY path, version DESC"""
             entries = dict(self.client._look_up(query, version, *batch))
             if version < self._head(entries.get("/head")).horizon:
                 self.require(version)
-            found |= {key: decode_pointer(key, entries.get(key)) for key in batch}
+            found |= {key: entries.get(key) for key in batch}
         return found
+
+    def _read_ahead(self, start: str, version: int) -> dict[str, str | None]:
+        query = f"SELECT path, entry FROM {self.table} WHERE path > $1 AND version <= $2 ORDER BY path, version"
+        rows = self.client._look_up(f"{query} LIMIT {_READ_AHEAD_ROWS}", start, version)
+        # The limit may have cut off the newest rows of the last key.
+        return {path: entry for path, entry in rows if len(rows) < _READ_AHEAD_ROWS or path != rows[-1][0]}
 
     def _visible(self, prefix: str, version: int) -> str:
         return f"""SELECT * FROM (SELECT DISTINCT ON (path) path, entry FROM {self.table}

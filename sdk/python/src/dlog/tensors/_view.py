@@ -18,7 +18,17 @@ from ..errors import (
     VerificationError,
 )
 from ._blobs import Blobs
-from ._format import PIECE_BYTES, Pointer, Write, is_metadata, piece_hash, plan_writes, require_key, split
+from ._format import (
+    PIECE_BYTES,
+    Pointer,
+    Write,
+    decode_pointer,
+    is_metadata,
+    piece_hash,
+    plan_writes,
+    require_key,
+    split,
+)
 from ._manifest import Manifest, Staging
 
 _CACHED_POINTERS_MAX = 16_384
@@ -41,7 +51,7 @@ class View:
     def __init__(self, storage: Storage, version: int) -> None:
         self.storage = storage
         self.version = version
-        self._cache: dict[str, Pointer | None] = {}
+        self._cache: dict[str, str | None] = {}
 
     def __reduce__(self) -> tuple[Any, ...]:
         return View, (self.storage, self.version)
@@ -58,7 +68,7 @@ class View:
             if len(cache) > _CACHED_POINTERS_MAX:
                 self._cache = {}
             self._cache.update(found)
-        return found
+        return {key: decode_pointer(key, found[key]) for key in keys}
 
     def pointers(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
         return self.committed_pointers(keys)
