@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh build|package|test|sanitize|full|bench: installs the dependencies of that level on Debian 12.
+# setup.sh build|package|test|sanitize|full|bench|ml: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
@@ -7,11 +7,11 @@
 # console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of those lists and of the
 # machine's id: while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
-# package and test include build; sanitize and bench include test; full includes all but bench.
+# package and test include build; sanitize, bench and ml include test; full includes all but bench and ml.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|package|test|sanitize|full|bench}
+level=${1:?usage: setup.sh build|package|test|sanitize|full|bench|ml}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -101,6 +101,17 @@ pip_install() { # FILE: the wheels that it lists
         die "pip could not install the wheels of tools/setup/$1"
 }
 
+install_frameworks() { # ml-requirements.txt into .cache/ml, and one pretrained model into .cache/models
+    local target=$root/.cache/ml
+    local pip=("$target/bin/pip" install -q --disable-pip-version-check --no-cache-dir)
+    "$target/bin/pip" --version &>/dev/null || "$root/.venv/bin/python" -m venv --clear "$target" || return
+    "${pip[@]}" -r "$setup/ml-requirements.txt" || return
+    # MLflow finds its plug-ins through the entry points of an installed package.
+    "${pip[@]}" --no-deps --no-build-isolation --editable "$root/sdk/python" || return
+    HF_HUB_DISABLE_TELEMETRY=1 "$target/bin/hf" download --quiet --cache-dir "$root/.cache/models" \
+        sentence-transformers/all-MiniLM-L6-v2 config.json model.safetensors tokenizer.json tokenizer_config.json
+}
+
 install_jars() { # copy|unpack NAME...: NAME.pom.xml's dependencies into .cache/jars/NAME
     local name target goal=$1-dependencies
     shift
@@ -132,6 +143,7 @@ flock -n 8 || step "waiting for another setup" flock 8
 case $level in
 build) install_apt build ;;
 package | test) install_apt build "$level" ;;
+ml) install_apt build test ;;
 sanitize | bench) install_apt build test "$level" ;;
 full) install_apt build package test sanitize full ;;
 *) die "unknown level '$level'" ;;
@@ -158,4 +170,8 @@ esac
 [ "$level" != full ] || install_jars copy spark sql-frameworks
 [ "$level" != full ] || install_npm
 [ "$level" != bench ] || install_jars copy models
+if [ "$level" = ml ] && ! step "installing the wheels of ml-requirements.txt" install_frameworks; then
+    echo "setup: the machine learning frameworks are incomplete; tests that need a missing part are skipped" >&2
+    exit 0
+fi
 echo "$stamp" >"$stamps/$level"

@@ -185,11 +185,12 @@ def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> O
     return in_parallel(run, jobs)
 
 
-def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, **environment: str) -> Outcome:
+def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, python: str = sys.executable,
+           **environment: str) -> Outcome:
     """Runs pytest, `workers` files at a time. A failure is "FILE::TEST - MESSAGE", FILE relative to pytest.ini."""
     report = log_path.with_suffix(".xml")
     report.unlink(missing_ok=True)
-    command = [sys.executable, "-m", "pytest", "-q", "--no-header", "-p", "no:cacheprovider", f"--junitxml={report}"]
+    command = [python, "-m", "pytest", "-q", "--no-header", "-p", "no:cacheprovider", f"--junitxml={report}"]
     if workers:
         command += [f"--numprocesses={workers}", "--dist=loadfile"]
     code, output = execute([*command, *arguments], timeout_s, DLOG_BUILD=str(BUILD), **environment)

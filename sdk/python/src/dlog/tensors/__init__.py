@@ -7,14 +7,19 @@ except ImportError as error:
 
 from ._dataset import Collected, Dataset, Difference, Snapshot, Transaction
 from ._files import digest, export_npy, export_safetensors, export_zarr, import_npy, import_safetensors, import_zarr
+from ._frameworks import read, read_into
+from ._kinds import Distribution, Media, put_distribution, put_media
 from ._manifest import Version
 from ._store import Store
+from ._tables import from_query, to_table
 from ._tensor import Tensor
 
 __all__ = [
     "Collected",
     "Dataset",
     "Difference",
+    "Distribution",
+    "Media",
     "Snapshot",
     "Store",
     "Tensor",
@@ -24,7 +29,13 @@ __all__ = [
     "export_npy",
     "export_safetensors",
     "export_zarr",
+    "from_query",
     "import_npy",
     "import_safetensors",
     "import_zarr",
+    "put_distribution",
+    "put_media",
+    "read",
+    "read_into",
+    "to_table",
 ]
