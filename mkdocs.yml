@@ -62,6 +62,7 @@ nav:
       - Write applications:
           - python.md
           - tensors.md
+          - training.md
           - go.md
           - java.md
           - client.md

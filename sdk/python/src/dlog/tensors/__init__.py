@@ -9,20 +9,25 @@ from ._dataset import Collected, Dataset, Difference, Snapshot, Transaction
 from ._files import digest, export_npy, export_safetensors, export_zarr, import_npy, import_safetensors, import_zarr
 from ._frameworks import read, read_into
 from ._kinds import Distribution, Media, put_distribution, put_media
+from ._loader import ArraySource, Loader, Source, TopicSource
 from ._manifest import Version
 from ._store import Store
 from ._tables import from_query, to_table
 from ._tensor import Tensor
 
 __all__ = [
+    "ArraySource",
     "Collected",
     "Dataset",
     "Difference",
     "Distribution",
+    "Loader",
     "Media",
     "Snapshot",
+    "Source",
     "Store",
     "Tensor",
+    "TopicSource",
     "Transaction",
     "Version",
     "digest",
