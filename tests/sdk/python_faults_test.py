@@ -3,6 +3,7 @@
 import dataclasses
 import os
 import select
+import signal
 import socket
 import sys
 from datetime import datetime
@@ -119,6 +120,17 @@ def test_a_program_that_closes_nothing_flushes_and_exits(node, client, run, name
         client.producer({{"linger.ms": 10000}}).send("{name}", "last")"""
     run(sys.executable, "-c", script)
     assert [record.value() for record in client.consume(name)] == [b"first", b"last"]
+
+
+def test_a_test_node_that_is_not_closed_ends_with_its_program(run):
+    script = f"""if True:
+        from dlog.testing import Node
+        node = Node(program="{BINARY}", timeout={PATIENCE_S})
+        print(node.process.pid, node.directory)"""
+    pid, directory = run(sys.executable, "-c", script).split()
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(pid), signal.SIGKILL)
+    assert not os.path.exists(directory)
 
 
 def test_a_crash_makes_commits_unknown_and_reads_unavailable(own_node):

@@ -59,8 +59,8 @@ class Node(Resource):
         environment = {key: value for key, value in os.environ.items() if not key.startswith("DLOG_")}
         with (self.directory / "node.log").open("wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
-        self._destroy = weakref.finalize(self, _destroy, self.process, self.directory, os.getpid())
-        self._destroy.atexit = False  # close() runs at exit, and closes the clients first.
+        self._finalizer = weakref.finalize(self, _destroy, self.process, self.directory, os.getpid())
+        self._finalizer.atexit = False  # close() runs at exit, and closes the clients first.
         try:
             ready = self._wait_until_ready(timeout)
         except BaseException:
@@ -98,4 +98,6 @@ class Node(Resource):
         return client
 
     def _release(self) -> None:
-        self._destroy()
+        # Calling the finalizer would do nothing at exit, once weakref's own exit handler has run.
+        self._finalizer.detach()
+        _destroy(self.process, self.directory, os.getpid())
