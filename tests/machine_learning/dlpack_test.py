@@ -66,6 +66,19 @@ def test_read_into_fills_the_callers_tensor_or_says_why_not(stored):
         tensors.read(stored["double"], "jax")
 
 
+def test_read_into_respects_autograd_and_rejects_overlapping_memory(stored):
+    torch = pytest.importorskip("torch")
+    weights = torch.ones(6, requires_grad=True)
+    loss = (weights * weights).sum()
+    tensors.read_into(stored["single"], weights, 0)
+    with pytest.raises(RuntimeError, match="modified by an inplace operation"):
+        loss.backward()
+    with torch.inference_mode():
+        tensors.read_into(stored["single"], torch.empty(6), 0)
+    with pytest.raises(dlog.UsageError, match="share memory"):
+        tensors.read_into(stored["single"], torch.zeros(6).expand(4, 6))
+
+
 def test_pinned_memory_comes_from_the_allocator_of_pytorch(stored, monkeypatch):
     torch = pytest.importorskip("torch")
     memory, requests = torch.zeros(4, 6), []

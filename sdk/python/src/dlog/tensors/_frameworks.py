@@ -1,6 +1,6 @@
 """Hands decoded arrays to other frameworks through DLPack. Each framework is imported on first use."""
 
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, get_args
 
 import numpy as np
 
@@ -64,6 +64,8 @@ def read(
         device: A device in the framework's own notation. The framework allocates there and copies.
         pin_memory: Decodes into page-locked memory from PyTorch's allocator.
     """
+    if framework not in get_args(Framework):
+        raise UsageError(f"unknown framework {framework!r}: expected one of {get_args(Framework)}")
     if pin_memory and framework != "torch":
         raise UsageError('pin_memory needs the framework "torch"')
     if framework == "numpy" and device in (None, "cpu"):
@@ -113,4 +115,11 @@ def read_into(tensor: Tensor, out: Any, selection: Selection = ...) -> None:
         raise UsageError(
             f"the selection of {tensor.name!r} is {shape} {tensor.dtype}, but `out` is {target.shape} {target.dtype}"
         )
+    if target.size and any(length > 1 and not stride for length, stride in zip(shape, target.strides, strict=True)):
+        raise UsageError("cannot read into an expanded view, whose elements share memory; pass a copy of it")
+    if is_torch:
+        import torch
+
+        # Autograd must notice the change, or a pending backward pass would compute gradients from the new values.
+        torch.autograd.graph.increment_version(out)
     tensor._decode_into(target, selectors)
