@@ -3,8 +3,9 @@
 import contextlib
 import itertools
 import math
+import numbers
 import posixpath
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, MutableMapping, Sequence
 from typing import Any, TypeAlias
 
 import ml_dtypes
@@ -19,7 +20,7 @@ from ._view import Draft, View
 
 Array: TypeAlias = npt.NDArray[Any]
 Selection: TypeAlias = Any
-"""An integer, a slice, a list of integers, `...`, or a tuple of these. Each list selects along its own axis."""
+"""An integer, a slice, `...`, or a tuple of these. One axis can instead have a list of integers or booleans."""
 
 CHUNK_BYTES = 1 << 20
 _ALIGNMENT = 64
@@ -50,6 +51,8 @@ def default_chunks(shape: Sequence[int], item_bytes: int, budget: int = CHUNK_BY
 
 def as_array(value: Any) -> Array:
     """Returns a NumPy array for any framework's tensor, without a copy if it is in main memory."""
+    if isinstance(value, np.ma.MaskedArray) and np.ma.is_masked(value):
+        raise UsageError("an array cannot store a mask; replace the masked elements with filled(), such as by NaN")
     if type(value).__module__.partition(".")[0] != "numpy" and hasattr(value, "detach"):
         import torch
 
@@ -59,6 +62,15 @@ def as_array(value: Any) -> Array:
         else:
             value = tensor.numpy()
     return np.asarray(value)
+
+
+def _is_exact(array: Array, converted: Array) -> bool:
+    """NumPy calls two casts safe that are not: from 64-bit integers to floats, and to a finer unit of time."""
+    may_round = array.dtype.kind in "iu" and array.itemsize == 8 and converted.dtype.kind in "fc"
+    if array.dtype == converted.dtype or not (may_round or array.dtype.kind in "mM"):
+        return True
+    with np.errstate(all="ignore"):
+        return np.array_equal(converted.real.astype(array.dtype), array, equal_nan=True)
 
 
 def storage_options(dtype: np.dtype[Any], options: dict[str, Any]) -> dict[str, Any]:
@@ -101,6 +113,25 @@ class Tensor:
         return self.zarr.shape
 
     @property
+    def ndim(self) -> int:
+        return len(self.shape)
+
+    @property
+    def size(self) -> int:
+        return math.prod(self.shape)
+
+    @property
+    def chunks(self) -> tuple[int, ...]:
+        """The shape of the unit of writes and of conflicts: a shard if the array has shards, and else a chunk."""
+        return self.zarr.shards or self.zarr.chunks
+
+    @property
+    def attrs(self) -> MutableMapping[str, Any]:
+        """The attributes, which are JSON values. A transaction can change them."""
+        self._refresh()
+        return self.zarr.attrs
+
+    @property
     def dtype(self) -> np.dtype[Any]:
         stored: np.dtype[Any] = self.zarr.dtype
         extended = EXTENDED_DTYPES.get(str(self.zarr.attrs.get(_DTYPE_ATTRIBUTE)))
@@ -114,6 +145,19 @@ class Tensor:
 
     def __repr__(self) -> str:
         return f"<dlog.tensors.Tensor {self.name!r} {self.shape} {self.dtype}>"
+
+    def __len__(self) -> int:
+        if not self.shape:
+            raise TypeError(f"{self.name!r} has no axes")
+        return self.shape[0]
+
+    def __eq__(self, other: object) -> bool:
+        # `labels == 3` would otherwise be False, which looks like a result.
+        if isinstance(other, numbers.Number):
+            raise TypeError(f"read {self.name!r} before you compare it, as in `array[:] == {other}`")
+        return NotImplemented
+
+    __hash__ = object.__hash__
 
     def _select(self, selection: Selection) -> tuple[tuple[Any, ...], tuple[int, ...]]:
         """Returns a selector for each axis, and the shape of the selection."""
@@ -132,12 +176,23 @@ class Tensor:
                 selectors.append(selector)
                 continue
             indices = np.asarray(selector)
+            if indices.dtype == bool and indices.shape == (length,):
+                indices = np.flatnonzero(indices)
             if indices.ndim > 1 or (indices.dtype.kind not in "iu" and indices.size):
-                raise IndexError(f"select from {self.name!r} with integers, slices and lists of integers")
+                raise IndexError(
+                    f"select from {self.name!r} with integers, slices, and a list of integers or of a boolean for "
+                    "each index of its axis"
+                )
             if indices.size and not -length <= indices.min() <= indices.max() < length:
                 raise IndexError(f"an index is out of bounds for an axis of {self.name!r} with length {length}")
             shape += indices.shape
             selectors.append(indices.astype(np.intp) if indices.ndim else int(indices))
+        # NumPy pairs the elements of several lists, and xarray combines them, so either result would surprise.
+        if sum(isinstance(selector, np.ndarray) for selector in selectors) > 1:
+            raise IndexError(
+                f"a selection of {self.name!r} can have only one list; use its zarr.vindex[] for points, "
+                "or its zarr.oindex[] for all combinations"
+            )
         return tuple(selectors), tuple(shape)
 
     def _decode_into(self, out: Array, selectors: tuple[Any, ...]) -> None:
@@ -159,7 +214,7 @@ class Tensor:
 
     def blocks(self) -> Iterator[tuple[slice, ...]]:
         """Yields selections of whole chunks that cover the array, each of about 32 MiB or one chunk."""
-        chunks = self.zarr.shards or self.zarr.chunks
+        chunks = self.chunks
         grid = [-(-length // chunk) for length, chunk in zip(self.shape, chunks, strict=True)]
         counts = default_chunks(grid, math.prod(chunks) * self.dtype.itemsize, _BLOCK_BYTES)
         axes = [
@@ -174,6 +229,10 @@ class Tensor:
             array = as_array(value)
             if np.can_cast(array.dtype, self.dtype, "safe"):
                 converted = array.astype(self.dtype, copy=False)
+                if hasattr(value, "dtype") and not _is_exact(array, converted):
+                    raise ValueError(
+                        f"an element does not fit; convert {array.dtype} with astype() if that is intended"
+                    )
             elif hasattr(value, "dtype") or array.dtype.kind not in "biuf":
                 raise ValueError(f"it has type {array.dtype}; convert it with astype() if the loss is intended")
             else:
@@ -218,11 +277,26 @@ class Tensor:
         Two concurrent appends conflict, and the one that commits second must be run again.
         """
         self._refresh()
-        if axis not in self.dims and axis not in range(len(self.shape)):
+        if axis not in self.dims and axis not in range(-self.ndim, self.ndim):
             raise UsageError(f"{self.name!r} has the axes {self.dims}, and no axis {axis!r}")
-        number = self.dims.index(axis) if isinstance(axis, str) else axis
+        number = self.dims.index(axis) if isinstance(axis, str) else axis % self.ndim
         array = self._convert(value)
         if array.ndim != len(self.shape) or any(np.delete(array.shape, number) != np.delete(self.shape, number)):
             raise UsageError(f"cannot append shape {array.shape} to {self.name!r} {self.shape} along axis {axis!r}")
         with self._writing():
             self.zarr.append(array, number)
+
+    def resize(self, shape: Sequence[int]) -> None:
+        """Changes the lengths of the axes. Elements keep their indices, and new ones have the fill value."""
+        self._refresh()
+        before = self.shape
+        if np.shape(shape) != (self.ndim,) or not all(
+            isinstance(each, int | np.integer) and each >= 0 for each in shape
+        ):
+            raise UsageError(f"cannot resize {self.name!r} {before} to {shape}: pass a length for each axis")
+        with self._writing():
+            self.zarr.resize(tuple(map(int, shape)))
+            # zarr leaves the elements that an earlier resize has cut off in the last chunk, where they would reappear.
+            for axis, (old, new, chunk) in enumerate(zip(before, self.shape, self.chunks, strict=True)):
+                if new > old and old % chunk:
+                    self.zarr[(slice(None),) * axis + (slice(old, old + -old % chunk),)] = self.zarr.fill_value
