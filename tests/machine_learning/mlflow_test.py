@@ -58,3 +58,19 @@ def test_models_have_versions_aliases_and_tags(tracking, name):
     tracking.delete_registered_model(renamed)
     with pytest.raises(mlflow.MlflowException, match="not found"):
         tracking.get_registered_model(renamed)
+
+
+def test_hostile_names_reach_neither_sql_nor_other_directories(tracking, client, name, tmp_path):
+    model = f"{name}'; DROP TABLE registered_models; --\\ %s \""
+    tracking.create_registered_model(model, {"key": model})
+    assert tracking.get_registered_model(model).tags == {"key": model}
+    dataset = client.dataset(name)
+    with dataset.commit() as transaction:
+        for path in ("r/file", "r/%2E%2E/escaped", "r/..%2Fescaped"):
+            dlog.tensors.put_media(transaction, path, b"x", "text/plain")
+    table = dataset._manifest.table
+    for path in ("r//zarr.json", "r/../zarr.json"):
+        client.execute(f"INSERT INTO {table} SELECT %s, 1, entry, false FROM {table} WHERE path = 'zarr.json'", [path])
+    (target := tmp_path / "out/inner").mkdir(parents=True)
+    dlog.tensors.mlflow.Artifacts(f"dlog:///{name}/r").download_artifacts("", str(target))
+    assert files(target.parent) == {"inner/file": b"x"}

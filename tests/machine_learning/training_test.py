@@ -86,6 +86,23 @@ def test_a_checkpoint_keeps_every_kind_of_value_and_runs_no_code(dataset, monkey
         dcp.load({"value": 0}, storage_reader=CheckpointReader(dataset.snapshot()))
 
 
+@pytest.mark.parametrize(
+    ("entry", "problem"),
+    [
+        ({"place": [0, 0, 2**40]}, "the limit is"),
+        ({"dtype": "torch.uint8", "shape": [1, 1], "shards": [[[0, 0], [1, 2**40], [0, 0, 2**40]]]}, "outside"),
+    ],
+)
+def test_a_forged_index_cannot_make_a_reader_allocate_without_bound(dataset, entry, problem):
+    with dataset.commit() as transaction:
+        index = json.dumps({"entries": {"value": entry}, "paths": None}).encode()
+        dlog.tensors.put_media(transaction, "checkpoint/index", index, "application/json")
+        transaction.create("checkpoint/0", (2**40,), "u1", attributes={"media_type": "application/octet-stream"})
+    state = {"value": 0 if "place" in entry else torch.zeros(1, 1, dtype=torch.uint8)}
+    with pytest.raises(dcp.CheckpointException, match=problem):
+        dcp.load(state, storage_reader=CheckpointReader(dataset.snapshot()))
+
+
 def test_the_rendezvous_store_behaves_like_the_one_of_pytorch(client, name):
     def exercise(store):
         store = torch.distributed.PrefixStore("p", store)

@@ -23,6 +23,8 @@ from ._tensor import Array
 
 Batch: TypeAlias = dict[str, Array]
 
+_BLOCKS_MAX = 1 << 24
+
 
 class Source(Protocol):
     """Samples that do not change once the source is opened."""
@@ -53,6 +55,8 @@ class ArraySource:
             raise UsageError(f"the arrays {self._names} must have first axes of one length")
         ((count,),) = lengths
         self._rows = min(tensor.zarr.chunks[0] for tensor in self._tensors.values())
+        if count > self._rows * _BLOCKS_MAX:
+            raise UsageError(f"the arrays {self._names} have more than {_BLOCKS_MAX:,} chunks; use larger chunks")
         sizes = [min(self._rows, count - start) for start in range(0, count, self._rows)]
         return {"arrays": identity, "version": snapshot.version}, sizes
 

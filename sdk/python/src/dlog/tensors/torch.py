@@ -111,10 +111,10 @@ class CheckpointWriter(StorageWriter):
         self.version = self._transaction.commit()
 
 
-def _require_plain(name: str, data: bytes) -> None:
+def _require_plain(name: str, data: bytes) -> Any:
     """PyTorch's planner unpickles without restriction, which would let a dataset's writers run code in its readers."""
     try:
-        torch.load(io.BytesIO(data), weights_only=True)
+        return torch.load(io.BytesIO(data), weights_only=True)
     except pickle.UnpicklingError as error:
         raise UsageError(
             f"{name!r} in the checkpoint is not plain data; allow its class with torch.serialization.add_safe_globals"
@@ -142,7 +142,22 @@ class CheckpointReader(StorageReader):
     def read_metadata(self) -> model.Metadata:
         if f"{self._group}/index" not in self._snapshot:
             raise NotFoundError(f"{self._snapshot} has no checkpoint {self._group!r}")
-        index = json.load(Media(self._snapshot[f"{self._group}/index"]))
+        file = Media(self._snapshot[f"{self._group}/index"])
+        try:
+            return self._parse_index(json.loads(self._read_bytes("index", file, file.size)))
+        except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
+            raise VerificationError(f"the index of the checkpoint {self._group!r} is corrupt: {error!r}") from error
+
+    def _read_bytes(self, name: str, file: Media, size: int) -> bytes:
+        """An array of any length can consist of fill values, so its length is no bound."""
+        if size > (limit := self._snapshot._view.storage.chunk_bytes_max):
+            raise UsageError(
+                f"{name!r} in the checkpoint has {size:,} bytes, and the limit is {limit:,}; "
+                "pass a larger chunk_bytes_max to client.dataset()"
+            )
+        return file.read(size)
+
+    def _parse_index(self, index: Any) -> model.Metadata:
         entries: dict[str, Any] = {}
         for name, entry in index["entries"].items():
             if "place" in entry:
@@ -154,6 +169,10 @@ class CheckpointReader(StorageReader):
                 raise VerificationError(f"{name!r} in the checkpoint has the unknown type {entry['dtype']!r}")
             chunks = []
             for offsets, sizes, place in entry["shards"]:
+                # The planner compares the shape with the caller's tensor, which therefore bounds each allocation.
+                axes = zip(offsets, sizes, entry["shape"], strict=True)
+                if math.prod(sizes) and not all(0 <= start < start + size <= end for start, size, end in axes):
+                    raise ValueError(f"a shard of {name!r} is outside the tensor")
                 chunks.append(model.ChunkStorageMetadata(torch.Size(offsets), torch.Size(sizes)))
                 self._shards[model.MetadataIndex(name, offsets)] = (place, dtype, sizes)
             entries[name] = model.TensorStorageMetadata(
@@ -184,8 +203,10 @@ class CheckpointReader(StorageReader):
                 raise VerificationError(f"the checkpoint's index has a wrong range for {item.storage_index.fqn!r}")
             file.seek(start)
             if item.type == LoadItemType.BYTE_IO:
-                _require_plain(item.storage_index.fqn, data := file.read(size))
-                planner.load_bytes(item, io.BytesIO(data))
+                # The planner's unpickler never gets the stored bytes, which it might parse differently.
+                name = item.storage_index.fqn
+                torch.save(_require_plain(name, self._read_bytes(name, file, size)), plain := io.BytesIO())
+                planner.load_bytes(item, io.BytesIO(plain.getvalue()))
             else:
                 target = planner.resolve_tensor(item).detach()
                 target.copy_(self._read_tensor(file, item))
