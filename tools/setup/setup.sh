@@ -2,7 +2,7 @@
 # setup.sh build|package|test|sanitize|full|bench|ml: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
-# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
+# *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
 # unpacked.txt (packages that are not installed, into .cache/unpacked). The console lists its own, in
 # console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of those lists and of the
 # machine's id: while it is unchanged a call costs a few milliseconds.
@@ -101,14 +101,17 @@ pip_install() { # FILE: the wheels that it lists
         die "pip could not install the wheels of tools/setup/$1"
 }
 
-install_frameworks() { # ml-requirements.txt into .cache/ml, and one pretrained model into .cache/models
+install_frameworks() { # ml-requirements.txt into .cache/ml
     local target=$root/.cache/ml
     local pip=("$target/bin/pip" install -q --disable-pip-version-check --no-cache-dir)
     "$target/bin/pip" --version &>/dev/null || "$root/.venv/bin/python" -m venv --clear "$target" || return
     "${pip[@]}" -r "$setup/ml-requirements.txt" || return
     # MLflow finds its plug-ins through the entry points of an installed package.
-    "${pip[@]}" --no-deps --no-build-isolation --editable "$root/sdk/python" || return
-    HF_HUB_DISABLE_TELEMETRY=1 "$target/bin/hf" download --quiet --cache-dir "$root/.cache/models" \
+    "${pip[@]}" --no-deps --no-build-isolation --editable "$root/sdk/python"
+}
+
+fetch_model() { # into .cache/models
+    HF_HUB_DISABLE_TELEMETRY=1 "$root/.cache/ml/bin/hf" download --quiet --cache-dir "$root/.cache/models" \
         sentence-transformers/all-MiniLM-L6-v2 config.json model.safetensors tokenizer.json tokenizer_config.json
 }
 
@@ -170,8 +173,12 @@ esac
 [ "$level" != full ] || install_jars copy spark sql-frameworks
 [ "$level" != full ] || install_npm
 [ "$level" != bench ] || install_jars copy models
-if [ "$level" = ml ] && ! step "installing the wheels of ml-requirements.txt" install_frameworks; then
-    echo "setup: the machine learning frameworks are incomplete; tests that need a missing part are skipped" >&2
-    exit 0
+if [ "$level" = ml ]; then
+    step "installing the wheels of ml-requirements.txt" install_frameworks ||
+        die "pip could not install the wheels of tools/setup/ml-requirements.txt, which need 8 GB"
+    if ! step "fetching a pretrained model" fetch_model; then
+        echo "setup: cannot fetch the model from Hugging Face, so its test is skipped; the next call tries again" >&2
+        exit 0
+    fi
 fi
 echo "$stamp" >"$stamps/$level"

@@ -10,6 +10,7 @@ import programs
 from outcome import Outcome
 
 HISTORY = programs.ROOT / "tests/full.md"
+ML_PYTHON = str(programs.ROOT / ".cache/ml/bin/python")
 SLICE_MINUTES_MAX = 15
 
 
@@ -83,13 +84,6 @@ def new_seeds() -> Outcome:
 
 def python_slice(purpose: str, minutes: float, *arguments: str, setup: str = "full", **options) -> Group:
     return Group(purpose, minutes, lambda: programs.pytest(*arguments, **options), build=EVERYTHING, setup=setup)
-
-
-def machine_learning() -> Outcome:
-    # Without that environment, the tests report themselves as skipped.
-    tools = programs.ROOT / ".cache/ml/bin"
-    python = str(tools / "python") if (tools / "pytest").exists() else sys.executable
-    return programs.pytest("tests/machine_learning", python=python)
 
 
 def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **options: str) -> Group:
@@ -172,7 +166,7 @@ GROUPS = {
     "more_tensors": python_slice("datasets: longer state machines, Dask processes, a real bucket and failovers", 5,
                                  "tests/tensors", "-m", "full", workers=2),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
-                              machine_learning, setup="ml"),
+                              lambda: programs.pytest("tests/machine_learning", python=ML_PYTHON), setup="ml"),
     "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
                              "tests/identity"),
     "endurance_java": python_slice("exactly-once copies by Java and Kafka Streams while processes are killed", 10,
