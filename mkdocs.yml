@@ -149,5 +149,5 @@ nav:
           - decisions/0041-snapshots.md
           - decisions/0042-copies-at-a-snapshot.md
           - decisions/0043-column-ids.md
-          - decisions/0046-tensors.md
+          - decisions/0045-tensors.md
   - FAQ: faq.md
