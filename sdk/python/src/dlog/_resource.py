@@ -123,6 +123,12 @@ class Pool(Generic[Member]):
             return member
         return self._create()
 
+    def clear(self) -> None:
+        """Closes the members that are not borrowed."""
+        with contextlib.suppress(IndexError):
+            while True:
+                self._idle.pop().close()
+
     @contextlib.contextmanager
     def borrow(self) -> Iterator[Member]:
         member = self._take()

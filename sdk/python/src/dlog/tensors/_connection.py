@@ -26,6 +26,8 @@ MESSAGE_BYTES_MAX = 2 * PIECE_BYTES
 _SECRET = re.compile(r"password|secret|key\.pem|passphrase")
 _RECENT_RECORDS = 16
 _IDLE_S = 2.0
+# Each fetcher has threads and sockets of its own, so only the most recently read datasets keep theirs.
+_FETCHER_POOLS_MAX = 16
 
 
 class Uploader(Producer):
@@ -159,6 +161,7 @@ class Connection:
         self.committers = Pool(client, self._open_committer)
         self.uploaders = Pool(client, lambda: Uploader(client))
         self._fetchers: dict[tuple[str, str], Pool[Fetcher]] = {}
+        self._fetchers_lock = threading.Lock()
         public = {name: value for name, value in client._config.settings.items() if not _SECRET.search(name)}
         self._public_config = dataclasses.replace(client._config, settings=public)
         _by_identity[_identity(self._public_config)] = self
@@ -175,7 +178,14 @@ class Connection:
 
     def fetchers(self, topic: str, dataset_id: str) -> Pool[Fetcher]:
         """The id keeps the records of a dropped dataset from a new one with the same name."""
-        return self._fetchers.setdefault((topic, dataset_id), Pool(self.client, lambda: Fetcher(self.client, topic)))
+        with self._fetchers_lock:
+            pools, key = self._fetchers, (topic, dataset_id)
+            pool = pools.pop(key) if key in pools else Pool(self.client, lambda: Fetcher(self.client, topic))
+            pools[key] = pool
+            evicted = pools.pop(next(iter(pools))) if len(pools) > _FETCHER_POOLS_MAX else None
+        if evicted:
+            evicted.clear()
+        return pool
 
     def _open_committer(self) -> Session:
         session = Session(self.client, self.client._config)
