@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import posixpath
 import re
 import secrets
 from collections.abc import Iterator, Sequence
@@ -12,28 +13,24 @@ import numpy as np
 import numpy.typing as npt
 import zarr
 import zarr.errors
+import zarr.storage
 
 from .._admin import Setting
 from .._client import Client
+from .._kafka import translating
 from .._receipt import Receipt
 from ..errors import AlreadyExistsError, NotFoundError, PermissionDeniedError, UsageError
-from ._blobs import Blobs, BucketBlobs, TopicBlobs
-from ._connection import MESSAGE_BYTES_MAX, Connection
+from ._blobs import Blobs, BucketBlobs, TopicBlobs, create_topic
+from ._connection import Connection
 from ._format import VALUE_BYTES_MAX, Head, blob_base, content_digest, is_metadata, require_key, same_content
 from ._manifest import Manifest, Version
 from ._store import Store
 from ._tensor import Tensor, as_array, default_chunks, storage_options
-from ._view import Draft, Storage, View
+from ._view import Draft, Drafts, Storage, View
 
 _NAME = re.compile(r"[a-z0-9][a-z0-9_.-]{0,49}")
 _TAG = re.compile(r"[\w.-]{1,200}")
 _MESSAGE_CHARACTERS_MAX = 4096
-_CHUNK_TOPIC: dict[str, Setting] = {
-    "cleanup.policy": "compact",
-    "max.message.bytes": MESSAGE_BYTES_MAX,
-    # Compaction frees only closed segments.
-    "segment.ms": 86_400_000,
-}
 _RECEIPT_TOPIC: dict[str, Setting] = {"verification": True, "retention.ms": -1}
 
 
@@ -51,6 +48,17 @@ class Collected(NamedTuple):
     chunks: int
 
 
+def node_path(name: str) -> str:
+    """Returns the path of an array or group as keys have it. The root is the empty string."""
+    if not isinstance(name, str):
+        raise UsageError(f'select an array by its name first, as in dataset["name"][0], and not by {name!r}')
+    path = name.strip("/")
+    require_key(posixpath.join(path, "zarr.json"))
+    if "zarr.json" in path.split("/"):
+        raise UsageError(f"invalid name {name!r}: Zarr reserves 'zarr.json' for metadata")
+    return path
+
+
 class _Arrays:
     """Access by name, which snapshots and transactions share."""
 
@@ -60,23 +68,38 @@ class _Arrays:
 
     def __getitem__(self, name: str) -> Tensor:
         """Returns the array at a path such as "group/array", or raises NotFoundError."""
+        path, mode = node_path(name), "r" if self.store.read_only else "r+"
         try:
-            return Tensor(
-                zarr.open_array(self.store, path=name, mode="r" if self.store.read_only else "r+"), self._view
-            )
+            return Tensor(zarr.open_array(self.store, path=path, mode=mode), self._view)
         except (FileNotFoundError, zarr.errors.NodeTypeValidationError, zarr.errors.ContainsGroupError):
-            raise NotFoundError(f"dataset {self._view.storage.manifest.name!r} has no array {name!r}") from None
+            hint = f"it is a group, and arrays({name!r}) lists its arrays" if name in self else "arrays() lists them"
+            dataset = f"version {self._view.version} of dataset {self._view.storage.manifest.name!r}"
+            raise NotFoundError(f"{dataset} has no array {name!r}; {hint}") from None
+
+    def _kind(self, name: str) -> Literal["array", "group"] | None:
+        key = posixpath.join(node_path(name), "zarr.json")
+        document = self._view.pointers([key])[key]
+        return None if document is None else "group" if document.layout == "group" else "array"
 
     def __contains__(self, name: str) -> bool:
         """Tells whether an array or a group has this path."""
-        key = f"{name}/zarr.json"
-        require_key(key)
-        return self._view.pointers([key])[key] is not None
+        return self._kind(name) is not None
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.arrays())
 
     def arrays(self, group: str = "") -> list[str]:
         """Returns the sorted paths of all arrays in a group and its subgroups."""
-        documents = self._view.pointers(list(filter(is_metadata, self._view.keys(f"{group}/" if group else ""))))
+        keys = self._view.keys(posixpath.join(node_path(group), ""))
+        documents = self._view.pointers(list(filter(is_metadata, keys)))
         return sorted(key.rpartition("/")[0] for key, each in documents.items() if each and each.layout != "group")
+
+
+def _lengths(shape: Sequence[int] | int) -> tuple[int, ...]:
+    lengths = np.atleast_1d(shape)
+    if lengths.size and (lengths.dtype.kind not in "iu" or lengths.ndim > 1):
+        raise TypeError(f"expected an integer for each axis, not {shape!r}")
+    return tuple(lengths.tolist())
 
 
 class Snapshot(_Arrays):
@@ -102,7 +125,7 @@ class Transaction(_Arrays):
     """Changes that become visible together. It reads its base version and its own writes. `store` is its Zarr store.
 
     As a context manager, it commits at the end of the block, or aborts on an exception. Threads may write to it, but
-    not to the same chunk at once.
+    not to the same chunk at once. The block of a joined transaction does not commit.
     """
 
     def __init__(self, draft: Draft, message: str) -> None:
@@ -118,7 +141,7 @@ class Transaction(_Arrays):
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if error is not None:
             self.abort()
-        elif not self._draft._ended:
+        elif not self._draft._ended and self._draft._owner is not None:
             self.commit()
 
     def commit(self) -> int:
@@ -145,10 +168,10 @@ class Transaction(_Arrays):
     def create(
         self,
         name: str,
-        shape: Sequence[int],
+        shape: Sequence[int] | int,
         dtype: npt.DTypeLike,
         *,
-        chunks: Sequence[int] | None = None,
+        chunks: Sequence[int] | int | None = None,
         dims: Sequence[str] | None = None,
         **options: Any,
     ) -> Tensor:
@@ -160,23 +183,40 @@ class Transaction(_Arrays):
             dims: The dimension names, which xarray needs.
             options: Those of `zarr.create_array`, such as `fill_value`, `shards`, `attributes` or `overwrite`.
         """
-        require_key(f"{name}/zarr.json")
+        if not (name := node_path(name)):
+            raise UsageError("an array needs a name")
+        if (existing := self._kind(name)) == "group":
+            raise AlreadyExistsError(
+                f"{name!r} is a group; to replace it and all its arrays, delete it with `del` first"
+            )
+        if existing and not options.get("overwrite"):
+            raise AlreadyExistsError(f"{name!r} already exists; pass overwrite=True to replace it")
         try:
             kind = np.dtype(dtype)
-            options = storage_options(kind, options | {"chunks": tuple(chunks or default_chunks(shape, kind.itemsize))})
-            array = zarr.create_array(self.store, name=name, shape=tuple(shape), dimension_names=dims, **options)
-        except (zarr.errors.ContainsArrayError, zarr.errors.ContainsGroupError) as error:
-            raise AlreadyExistsError(f"{name!r} already exists; pass overwrite=True to replace it") from error
+            if kind.kind == "O":
+                raise TypeError('it would hold Python objects; convert them with astype(), as astype("T") for strings')
+            shape = _lengths(shape)
+            chunks = default_chunks(shape, kind.itemsize) if chunks is None else _lengths(chunks)
+            if 0 in chunks:
+                raise ValueError("a chunk cannot have the length 0")
+            names = (dims,) if isinstance(dims, str) else dims
+            options = storage_options(kind, options | {"shape": shape, "chunks": chunks, "dimension_names": names})
+            if existing:  # zarr deletes the old array before it checks the options.
+                zarr.create_array(zarr.storage.MemoryStore(), **options)
+            array = zarr.create_array(self.store, name=name, **options)
         except (ValueError, TypeError) as error:
-            if options.get("overwrite"):  # The old array may have been deleted.
-                self._draft.fail(error)
             raise UsageError(f"cannot create the array {name!r}: {error}") from error
         return Tensor(array, self._draft)
 
     def put(self, name: str, value: Any, **options: Any) -> Tensor:
-        """Creates or replaces an array with the shape, type and elements of `value`. Options are those of `create`."""
+        """Creates or replaces an array with the shape, type and elements of `value`. Options are those of `create`.
+
+        An `xarray.DataArray` also gives its dimension names. Nothing remains of a replaced array, not even attributes.
+        """
         array = as_array(value)
-        tensor = self.create(name, array.shape, array.dtype, overwrite=True, **options)
+        dims = getattr(value, "dims", None)
+        defaults: dict[str, Any] = {"overwrite": True, "dims": dims if isinstance(dims, tuple) else None}
+        tensor = self.create(name, array.shape, array.dtype, **defaults | options)
         tensor[...] = array
         return tensor
 
@@ -185,9 +225,21 @@ class Transaction(_Arrays):
 
     def __delitem__(self, name: str) -> None:
         """Deletes an array, or a group and all that it contains."""
-        if name not in self:
+        if not node_path(name) or name not in self:
             raise NotFoundError(f"there is no array or group {name!r}")
-        self._draft.write([(key, None) for key in self._draft.keys(f"{name}/")])
+        self._draft.write([(key, None) for key in self._draft.keys(posixpath.join(node_path(name), ""))])
+
+
+def _bucket_owner(client: Client, name: str) -> str:
+    with translating("identify the cluster"):
+        cluster = client.admin.kafka.describe_cluster(request_timeout=client._config.timeout).result()
+    return f"{cluster.cluster_id}/{name}"
+
+
+def draft_of(transaction: object) -> Draft:
+    if not isinstance(transaction, Transaction):
+        raise UsageError(f"cannot write to {transaction!r}; write to the transaction of `with dataset.commit() as ...`")
+    return transaction._draft
 
 
 class Dataset:
@@ -201,12 +253,16 @@ class Dataset:
         self.name = name
         connection = Connection.of(client)
         manifest = self._manifest = Manifest(connection, name)
+        owner = "" if bucket is None else _bucket_owner(client, name)
         if (head := manifest.open()) is None and create:
             proposed = Head(secrets.token_hex(16), in_bucket=bucket is not None)
-            if bucket is None:
-                client.admin.create_topic(f"{name}.chunks", partitions=1, settings=_CHUNK_TOPIC, exist_ok=True)
-            else:
-                BucketBlobs(bucket, proposed.id).mark()
+            if bucket is not None:
+                BucketBlobs(bucket, proposed.id, owner).mark()
+            elif not create_topic(client.admin, f"{name}.chunks") and manifest.open() is None:
+                raise AlreadyExistsError(
+                    f"dataset {name!r} has chunks but no manifest; undrop, rename or restore the table "
+                    f"{manifest.table}, or delete the topic {name}.chunks to begin again"
+                )
             manifest.create(proposed)
             head = manifest.open()
         if head is None:
@@ -215,10 +271,13 @@ class Dataset:
         if head.in_bucket != (bucket is not None):
             place = "a bucket; pass its URI as bucket=" if head.in_bucket else "a topic; omit bucket="
             raise UsageError(f"dataset {name!r} keeps its chunks in {place}")
-        blobs: Blobs = BucketBlobs(bucket, head.id) if bucket else TopicBlobs(connection, f"{name}.chunks", head.id)
-        if isinstance(blobs, BucketBlobs) and not blobs.is_marked():
+        blobs: Blobs = (
+            BucketBlobs(bucket, head.id, owner) if bucket else TopicBlobs(connection, f"{name}.chunks", head.id)
+        )
+        if isinstance(blobs, BucketBlobs) and blobs.read_owner() is None:
             raise NotFoundError(f"{bucket!r} is not the bucket of dataset {name!r}: it lacks the directory {head.id}")
         self._storage = Storage(manifest, blobs, chunk_bytes_max)
+        self._drafts = Drafts(self._storage)
 
     def __repr__(self) -> str:
         return f"<dlog.tensors.Dataset {self.name!r}>"
@@ -227,7 +286,7 @@ class Dataset:
         """Begins a transaction at the latest version: `with dataset.commit() as transaction`. It holds no lock."""
         if len(message) > _MESSAGE_CHARACTERS_MAX or "\0" in message:
             raise UsageError(f"a commit message has at most {_MESSAGE_CHARACTERS_MAX} characters, and no NUL")
-        return Transaction(Draft(self._storage, self._manifest.latest()), message)
+        return Transaction(self._drafts.begin(), message)
 
     def join(self, token: str) -> Transaction:
         """Returns the transaction that another process has shared. Only that process can commit it."""
@@ -244,7 +303,7 @@ class Dataset:
         if at is not None:
             version = self._manifest.version_at(at)
         if version is None:
-            return Snapshot(View(self._storage, self._manifest.latest()))
+            return Snapshot(View(self._storage, self._manifest.latest().version))
         if not isinstance(version, int | np.integer):
             raise UsageError(f"a version is an integer, not {version!r}; pass a tag as tag=")
         self._manifest.require(int(version))
@@ -260,6 +319,16 @@ class Dataset:
 
     def __contains__(self, name: str) -> bool:
         return name in self.snapshot()
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.snapshot())
+
+    def arrays(self, group: str = "") -> list[str]:
+        """Returns the sorted paths of the latest version's arrays in a group and its subgroups."""
+        return self.snapshot().arrays(group)
+
+    def __setitem__(self, name: str, value: Any) -> None:
+        draft_of(self)
 
     def history(self, limit: int = 1000) -> list[Version]:
         """Returns the versions that can be read, newest first. Version 0 is the empty dataset."""
@@ -308,12 +377,16 @@ class Dataset:
         """
         if keep < timedelta(0):
             raise UsageError("keep must not be negative")
+        if isinstance(self._storage.blobs, BucketBlobs):
+            self._storage.blobs.require_owner()
         # A blob is named after the base version of its writer. Once the horizon has passed that version, the writer
         # cannot commit, so an unreferenced blob stays unreferenced. No clock is involved.
         horizon, versions = self._manifest.expire(keep)
         self._manifest.sweep(horizon)
+        # The blobs are listed first, because reading the references also checks that the dataset is still this one.
+        candidates = [(entry, blob) for entry, blob, base in self._entries() if base < horizon]
         referenced = self._manifest.referenced_blobs()
-        entries = [entry for entry, blob, base in self._entries() if base < horizon and blob not in referenced]
+        entries = [entry for entry, blob in candidates if blob not in referenced]
         self._storage.blobs.delete(entries)
         return Collected(versions, len({entry.partition(".")[0] for entry in entries}))
 
@@ -323,10 +396,19 @@ class Dataset:
             if (base := blob_base(blob)) is not None:
                 yield entry, blob, base
 
+    def adopt_bucket(self) -> None:
+        """Lets a restored, mirrored or renamed dataset write and collect in its bucket, instead of the original.
+
+        Stop the clients of the original first. Garbage collection then deletes the chunks that only the original uses.
+        """
+        if not isinstance(self._storage.blobs, BucketBlobs):
+            raise UsageError(f"dataset {self.name!r} keeps its chunks in a topic, and has no bucket")
+        self._storage.blobs.mark()
+
     def drop(self) -> None:
-        """Deletes the dataset with all its versions, tags and chunks. Receipts remain."""
+        """Deletes the dataset with all its versions, tags and chunks. Receipts remain, as does another's bucket."""
         self._manifest.horizon()  # The name may belong to another dataset by now.
         for suffix in ("manifest", "staging", "chunks"):
             self._manifest.client.admin.delete_topic(f"{self.name}.{suffix}", missing_ok=True)
-        if isinstance(self._storage.blobs, BucketBlobs):
+        if isinstance(self._storage.blobs, BucketBlobs) and self._storage.blobs.is_owner():
             self._storage.blobs.delete(list(self._storage.blobs.entries()))

@@ -21,12 +21,16 @@ PIECE_BYTES = 1 << 20
 """A value is stored and hashed in pieces of this size, so that a range can be verified without the rest."""
 VALUE_BYTES_MAX = 2 << 30
 KEY_BYTES_MAX = 1024
+METADATA_BYTES_MAX = 16 << 20
 
 _INLINE_CHUNK_BYTES = 512
 _INLINE_METADATA_BYTES = 8192
 _METADATA = "zarr.json"
 _VERSION_2_FILES = {".zarray", ".zgroup", ".zattrs", ".zmetadata"}
 _GROUP = "group"
+# These attributes decode the stored numbers: DLog's own, and those of the CF conventions, which xarray applies.
+_ENCODING_ATTRIBUTES = ("dlog_dtype", "scale_factor", "add_offset", "_FillValue", "missing_value", "units", "calendar")
+_HASH = re.compile("[0-9a-f]{64}")
 _BLOB = re.compile(r"([0-9]{1,18})-[0-9a-f]{32}")
 
 
@@ -49,6 +53,27 @@ def require_key(key: str) -> None:
 
 def is_metadata(key: str) -> bool:
     return key.rpartition("/")[2] == _METADATA
+
+
+def document_problem(document: bytes) -> str | None:
+    """Returns why zarr must not parse this metadata document, or None.
+
+    zarr also accepts version 2 in a zarr.json, whose codecs include pickle.
+    """
+    try:
+        nodes = [json.loads(document)]
+    except ValueError:
+        return None  # zarr rejects it too.
+    except RecursionError:
+        return "it is nested too deeply"
+    while nodes:
+        if isinstance(node := nodes.pop(), dict):
+            if node.get("zarr_format", 3) != 3:
+                return "datasets store only Zarr version 3"
+            consolidated = node.get("consolidated_metadata")
+            if isinstance(consolidated, dict) and isinstance(children := consolidated.get("metadata"), dict):
+                nodes += children.values()
+    return None
 
 
 def new_blob(base: int) -> str:
@@ -74,7 +99,9 @@ def piece_hash(piece: bytes | memoryview) -> str:
 def _layout(document: bytes) -> str:
     """Fingerprints everything in a metadata document that determines how chunks are interpreted."""
     try:
-        fields = {name: value for name, value in json.loads(document).items() if name != "attributes"}
+        fields = json.loads(document)
+        attributes = fields.get("attributes") or {}
+        fields["attributes"] = {name: value for name, value in attributes.items() if name in _ENCODING_ATTRIBUTES}
     except (ValueError, AttributeError, RecursionError):
         return piece_hash(document)
     return _GROUP if fields.get("node_type") == "group" else piece_hash(json.dumps(fields, sort_keys=True).encode())
@@ -101,6 +128,11 @@ class Pointer:
             return cls(len(data), hashes, inline=data, layout=layout)
         return cls(len(data), hashes, blob=new_blob(base), layout=layout)
 
+    def matches(self, number: int, piece: bytes) -> bool:
+        """A digest covers the hashes but not the size, so a forged size could otherwise truncate the value."""
+        size = min(PIECE_BYTES, self.size - number * PIECE_BYTES)
+        return len(piece) == size and piece_hash(piece) == self.hashes[number]
+
     def encode(self) -> str:
         inline = None if self.inline is None else base64.b64encode(self.inline).decode()
         fields = {name: getattr(self, name) for name in self.__slots__} | {"inline": inline}
@@ -117,7 +149,7 @@ class Pointer:
                 type(size) is int
                 and 0 <= size <= VALUE_BYTES_MAX
                 and len(hashes) == -(-size // PIECE_BYTES)
-                and all(type(each) is str for each in hashes)
+                and all(map(_HASH.fullmatch, hashes))
                 and len(offsets) in (0, len(hashes))
                 and all(type(offset) is int and 0 <= offset < 2**63 for offset in offsets)
                 and (blob_base(blob) is not None if inline is None else len(inline) == size and blob is None)
@@ -181,6 +213,7 @@ class Write(NamedTuple):
     pointer: Pointer | None
     restructures: bool
     """The key is a metadata document, and its change invalidates concurrent writes below its array or group."""
+    creates_group: bool = False
 
 
 def plan_writes(changes: Mapping[str, Pointer | None], before: Mapping[str, Pointer | None]) -> list[Write]:
@@ -194,7 +227,8 @@ def plan_writes(changes: Mapping[str, Pointer | None], before: Mapping[str, Poin
             writes.append(Write(key, new, False))
         elif not same_content(old := before[key], new):
             layouts = (old and old.layout, new and new.layout)
-            writes.append(Write(key, new, layouts[0] != layouts[1] and layouts != (None, _GROUP)))
+            creates_group = layouts == (None, _GROUP)
+            writes.append(Write(key, new, layouts[0] != layouts[1] and not creates_group, creates_group))
     return writes
 
 
@@ -210,6 +244,8 @@ def find_conflict(ours: Iterable[Write], theirs: Iterable[Write]) -> str | None:
 
     1. Both have written one key. Creating the same group twice is no conflict.
     2. One has restructured an array or group, and the other has written below it.
+
+    The pointers of `theirs` matter only for the groups that `ours` creates.
     """
     written = {write.key: write for write in ours}
     restructured = {key for key, write in written.items() if write.restructures}
@@ -218,8 +254,7 @@ def find_conflict(ours: Iterable[Write], theirs: Iterable[Write]) -> str | None:
         if other.restructures and other.key in enclosing:
             return f"another commit has resized, replaced or deleted {_node_name(other.key)}"
         if own := written.get(other.key):
-            is_group = own.pointer is not None and own.pointer.layout == _GROUP
-            if not (is_group and same_content(own.pointer, other.pointer)):
+            if not (own.creates_group and same_content(own.pointer, other.pointer)):
                 return f"another commit has written {other.key!r}"
         elif restructured and (nodes := restructured.intersection(_enclosing_metadata(other.key))):
             return f"another commit has written {other.key!r}, and this one restructures {_node_name(min(nodes))}"

@@ -3,7 +3,7 @@
 The value of a key at version V is its row with the greatest version up to V. Paths that start with "/" are not keys:
 "/head" is the lock, "/commit" has a row for each version that can be read, and "/tag/NAME" names one.
 
-A commit (docs/decisions/0046-tensors.md):
+A commit (docs/decisions/0045-tensors.md):
 1. locks the head row, and fails if its base version is below the horizon;
 2. reads the rows after its base version. If its own id is among them, an earlier attempt has succeeded;
 3. fails if those rows conflict with its writes;
@@ -26,17 +26,20 @@ from .._client import Client
 from .._resource import WAKE_INTERVAL_S
 from .._sql import Session, identifier, literal
 from ._connection import Connection
-from ._format import Head, Pointer, Write, decode_pointer, encode_pointer, find_conflict, is_metadata
+from ._format import Head, Pointer, Write, decode_pointer, encode_pointer, find_conflict, is_metadata, key_problem
 
 T = TypeVar("T")
 Row = tuple[str, int, str | None, bool]
 
 _BATCH_ROWS = 1000
 _READ_AHEAD_ROWS = 512
-# Versions are explicit rows, so the tables need none of the log's own history.
-_OPTIONS = 'WITH (partitions = 1, "min.compaction.lag.ms" = 3600000)'
+# A statement that deletes more than 20,000 rows locks the table, and would deadlock with the waiting commits.
+_EXPIRED_VERSIONS_MAX = 10_000
+# The tables keep the default history period, on which UNDROP and point-in-time recovery depend.
+_OPTIONS = "WITH (partitions = 1)"
 _UNIQUE_VIOLATION = "23505"
 _IDLE_TIMEOUT = "25P03"
+_OBJECT_IN_USE = "55006"
 _OPEN = "/open"
 
 
@@ -47,6 +50,13 @@ class Version(NamedTuple):
     time: datetime
     message: str
     changes: int
+
+
+class CommitRow(NamedTuple):
+    """A "/commit" row. Its entry has a random id, which tells it from the same version after a restore or a drop."""
+
+    version: int
+    entry: str
 
 
 class _RejectedError(Exception):
@@ -73,6 +83,21 @@ def _run(session: Session, statements: str, *, commits: bool = False) -> list[li
     """Runs statements in one round trip, and returns the rows of those that are queries."""
     with session.using(commits=commits):
         return [each.fetchall() for each in session.connection.execute(statements).results() if each.description]
+
+
+def create_if_missing(client: Client, statement: str) -> None:
+    """Runs an idempotent statement that all ranks of a job may run at once. The node rejects all but one of them."""
+    deadline = time.monotonic() + client._config.timeout
+    while True:
+        try:
+            with contextlib.suppress(errors.AlreadyExistsError):
+                client.execute(statement)
+            return
+        except errors.Error as error:
+            is_contended = isinstance(error, errors.ConflictError) or error.code == _OBJECT_IN_USE
+            if not is_contended or time.monotonic() > deadline:
+                raise
+        time.sleep(WAKE_INTERVAL_S)
 
 
 class Manifest:
@@ -113,8 +138,7 @@ class Manifest:
             f"CREATE INDEX IF NOT EXISTS {identifier(f'{self.name}.versions')} ON {self.table} (version)",
             f"INSERT INTO {self.table} VALUES {_values(rows)} ON CONFLICT DO NOTHING",
         ):
-            with contextlib.suppress(errors.AlreadyExistsError, errors.ConflictError):
-                self.client.execute(statement)
+            create_if_missing(self.client, statement)
 
     def _head(self, entry: str | None) -> Head:
         head = Head.decode(self.name, entry) if entry else None
@@ -124,11 +148,23 @@ class Manifest:
 
     # Reads
 
-    def latest(self) -> int:
-        query = f"SELECT version FROM {self.table} WHERE path = '/commit' ORDER BY version DESC LIMIT 1"
-        for (version,) in self.client._look_up(query):
-            return int(version)
+    def latest(self) -> CommitRow:
+        query = f"SELECT version, entry FROM {self.table} WHERE path = '/commit' ORDER BY version DESC LIMIT 1"
+        for row in self.client._look_up(query):
+            return CommitRow(*row)
         raise errors.NotFoundError(f"dataset {self.name!r} was dropped after it was opened")
+
+    def changes_since(self, known: CommitRow) -> tuple[CommitRow, set[str]] | None:
+        """Returns the latest commit and the keys that changed after `known`, or None if they are many or unknown.
+
+        While the row of `known` exists, garbage collection keeps its values, and so keeps the rows that hide them.
+        """
+        query = f"SELECT path, version, entry FROM {self.table} WHERE version >= $1 LIMIT {_READ_AHEAD_ROWS}"
+        rows = self.client._look_up(query, known.version)
+        commits = [CommitRow(version, entry) for path, version, entry in rows if path == "/commit"]
+        if len(rows) == _READ_AHEAD_ROWS or known not in commits:
+            return None
+        return max(commits), {path for path, version, _ in rows if version > known.version}
 
     def horizon(self) -> int:
         rows = self.client._look_up(f"SELECT entry FROM {self.table} WHERE path = '/head' AND version = 0")
@@ -140,10 +176,10 @@ class Manifest:
         Garbage collection deletes a version's "/commit" row before any of its other rows. So a read is complete if
         this check succeeds after it. Without the check, a collected chunk would be read as the fill value.
         """
-        query = f"SELECT path, entry FROM {self.table} WHERE path IN ('/head', '/commit') AND version IN (0, $1)"
-        rows = self.client._look_up(f"{query} AND (path = '/head' OR version = $1)", version)
-        self._head(dict(rows).get("/head"))
-        if len(rows) < 2:
+        # Two lookups by the whole primary key cost less than one query that must be planned.
+        rows = self.client._look_up(f"SELECT entry FROM {self.table} WHERE path = '/commit' AND version = $1", version)
+        self.horizon()  # The row may belong to a new dataset of the same name.
+        if not rows:
             raise errors.NotFoundError(
                 f"version {version} of dataset {self.name!r} does not exist, or garbage collection has removed it"
             )
@@ -157,18 +193,16 @@ class Manifest:
             # The index serves this query without reading the key's other versions, such as those of many appends.
             query = f"SELECT entry FROM {self.table} WHERE path = $1 AND version <= $2 ORDER BY version DESC LIMIT 1"
             rows = self.client._look_up(query, keys[0], version)
-            if version < self.horizon():
-                self.require(version)
+            self.require(version)
             return {keys[0]: rows[0][0] if rows else None}
-        # The statements below also show that the version still existed after this one.
         found = self._read_ahead(min(keys), version) if keys and not any(map(is_metadata, keys)) else {}
         for batch in _batches(keys):
             query = f"""SELECT DISTINCT ON (path) path, entry FROM {self.table}
-                WHERE path IN ('/head', {_placeholders(len(batch), 2)}) AND version <= $1 ORDER BY path, version DESC"""
+                WHERE path IN ({_placeholders(len(batch), 2)}) AND version <= $1 ORDER BY path, version DESC"""
             entries = dict(self.client._look_up(query, version, *batch))
-            if version < self._head(entries.get("/head")).horizon:
-                self.require(version)
             found |= {key: entries.get(key) for key in batch}
+        if keys:
+            self.require(version)
         return found
 
     def _read_ahead(self, start: str, version: int) -> dict[str, str | None]:
@@ -191,18 +225,20 @@ class Manifest:
             self.require(version)
 
     def keys(self, prefix: str, version: int) -> list[str]:
-        return [key for (key,) in self._scan(f"SELECT path FROM ({self._visible(prefix, version)}) AS keys", version)]
+        """Like all listings, it omits forged rows whose path is not a valid key. They cannot be read either."""
+        rows = self._scan(f"SELECT path FROM ({self._visible(prefix, version)}) AS keys", version)
+        return [key for (key,) in rows if not key_problem(key)]
 
     def children(self, prefix: str, version: int) -> list[str]:
         """Returns the distinct path segments that follow `prefix`."""
         segment = f"split_part(substr(path, {len(prefix) + 1}), '/', 1)"
         query = f"SELECT DISTINCT {segment} AS child FROM ({self._visible(prefix, version)}) AS keys"
-        return [child for (child,) in self._scan(query, version)]
+        return [child for (child,) in self._scan(query, version) if child not in ("", ".", "..")]
 
     def pointers(self, version: int) -> Iterator[tuple[str, Pointer]]:
         """Streams all keys in byte order."""
         rows = self._scan(f"{self._visible('', version)} ORDER BY path", version)
-        return ((key, Pointer.decode(key, entry)) for key, entry in rows)
+        return ((key, Pointer.decode(key, entry)) for key, entry in rows if not key_problem(key))
 
     def differences(self, old: int, new: int) -> list[tuple[str, Pointer | None, Pointer | None]]:
         """Returns the old and the new pointer of each key whose entries differ, sorted by key."""
@@ -275,10 +311,14 @@ class Manifest:
         def change(session: Session, head: Head, rows: list[Any]) -> int:
             commits = {version: entry for path, version, entry, _ in rows if path == "/commit"}
             for version, entry in commits.items():
-                if commit_id in entry and json.loads(entry)["id"] == commit_id:
+                if entry and commit_id in entry and json.loads(entry)["id"] == commit_id:
                     return int(version)
             if base < head.horizon:
                 raise _RejectedError(self._expired(base, attempted=commit_id in self._attempted))
+            base_row = f"SELECT entry FROM {self.table} WHERE path = '/commit' AND version = {base}"
+            if not commits and _run(session, base_row) == [[]]:
+                cause = f"a restore or failover has removed version {base} of dataset {self.name!r}"
+                raise _RejectedError(errors.ConflictError(f"{cause}; nothing was written, so run the commit again"))
             theirs = (Write(path, decode_pointer(path, entry), flag) for path, _, entry, flag in rows if path[0] != "/")
             if reason := find_conflict(writes, theirs):
                 message_text = f"cannot commit to dataset {self.name!r}: {reason} since version {base}"
@@ -296,7 +336,7 @@ class Manifest:
             return version
 
         # Conflicts depend on the content of metadata only.
-        entry = "CASE WHEN path = '/commit' OR ends_with(path, '/zarr.json') OR path = 'zarr.json' THEN entry END"
+        entry = "CASE WHEN path = '/commit' OR ends_with(path, 'zarr.json') THEN entry END"
         query = f"SELECT path, version, {entry}, restructures FROM {self.table} WHERE version > {base}"
         version = self._locked(query, change)
         self._attempted.discard(commit_id)
@@ -332,17 +372,24 @@ class Manifest:
         """Advances the horizon to the version that was current `keep` ago. Returns it, and how many have expired."""
         tagged = f"SELECT entry::BIGINT FROM {self.table} WHERE path LIKE '/tag/%'"
 
-        def change(session: Session, head: Head, rows: list[Any]) -> tuple[int, int]:
-            horizon = max(head.horizon, rows[0][0] or 0)
+        def change(session: Session, head: Head, rows: list[Any]) -> tuple[int, int, bool]:
+            limit = head.horizon + _EXPIRED_VERSIONS_MAX
+            horizon = min(max(head.horizon, rows[0][0] or 0), limit)
             expired = f"FROM {self.table} WHERE path = '/commit' AND version < {horizon} AND version NOT IN ({tagged})"
             (((count,),),) = _run(session, f"SELECT count(*) {expired}")
             entry = literal(dataclasses.replace(head, horizon=horizon).encode())
             self._finish(session, f"DELETE {expired}; UPDATE {self.table} SET entry = {entry} WHERE path = '/head'")
-            return horizon, count
+            return horizon, count, horizon == limit
 
         old = f"_timestamp <= clock_timestamp() - to_milliseconds({keep // timedelta(milliseconds=1)})"
         newest = "true" if keep == timedelta(0) else old
-        return self._locked(f"SELECT max(version) FROM {self.table} WHERE path = '/commit' AND {newest}", change)
+        query = f"SELECT max(version) FROM {self.table} WHERE path = '/commit' AND {newest}"
+        total = 0
+        while True:
+            horizon, count, has_more = self._locked(query, change)
+            total += count
+            if not has_more:
+                return horizon, total
 
     def sweep(self, horizon: int) -> None:
         """Deletes the rows that no remaining version shows. It can be interrupted, and can run beside anything."""
@@ -356,18 +403,20 @@ class Manifest:
         hiding_nothing = f"""SELECT path, version FROM (SELECT path, version, entry IS NULL AS deleted,
                 lag(entry IS NULL, 1, true) OVER (PARTITION BY path ORDER BY version) AS follows_deletion {keys}) AS old
             WHERE deleted AND follows_deletion"""
+        # The name may belong to a new dataset by the time of a deletion.
+        own = f"SELECT 1 FROM {self.table} AS head WHERE head.path = '/head' AND contains(head.entry, '{self.id}')"
+        rows = "SELECT unnest(%s::VARCHAR[]), unnest(%s::BIGINT[])"
+        delete = f"DELETE FROM {self.table} WHERE (path, version) IN ({rows}) AND EXISTS ({own})"
         for query in (superseded, hiding_nothing):
             for batch in _batches(list(self._scan(query))):
-                paths, versions = map(list, zip(*batch, strict=True))
-                rows = "SELECT unnest(%s::VARCHAR[]), unnest(%s::BIGINT[])"
-                self.client.execute(f"DELETE FROM {self.table} WHERE (path, version) IN ({rows})", [paths, versions])
+                self.client.execute(delete, [list(column) for column in zip(*batch, strict=True)])
         self.client.execute(f"DELETE FROM {identifier(f'{self.name}.staging')} WHERE base < {horizon}")
 
     def referenced_blobs(self) -> set[str]:
         """A corrupt entry raises VerificationError, because its blob would otherwise be deleted."""
         query = f"SELECT path, entry FROM {self.table} WHERE entry IS NOT NULL AND NOT starts_with(path, '/')"
         blobs = {blob for key, entry in self._scan(query) if (blob := Pointer.decode(key, entry).blob)}
-        self.require(self.latest())
+        self.horizon()  # The rows may belong to a new dataset of the same name.
         return blobs
 
 
@@ -405,6 +454,8 @@ class Staging:
 
     def look_up(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
         """Returns those of the keys that the transaction has changed."""
+        if len(keys) > _BATCH_ROWS:
+            return {key: pointer for batch in _batches(keys) for key, pointer in self.look_up(batch).items()}
         query = f"SELECT path, entry {self._own} AND path IN ({_placeholders(len(keys) + 1, 1)})"
         return self._decode(dict(self._manifest.client._look_up(query, _OPEN, *keys)))
 
@@ -414,11 +465,15 @@ class Staging:
 
     def seal(self) -> dict[str, Pointer | None]:
         """Rejects further writes, and returns all changes."""
-        self._manifest.client.execute(f"DELETE {self._own} AND path = {literal(_OPEN)}")
+        was_open = self._manifest.client.execute(f"DELETE {self._own} AND path = {literal(_OPEN)}").rowcount
         rows = list(self._manifest._scan(f"SELECT path, entry {self._own}"))
         # Garbage collection may have deleted all rows, which must not look like a transaction without changes.
         if self._base < self._manifest.horizon():
             raise self._manifest._expired(self._base, attempted=False)
+        if not was_open:
+            raise errors.ConflictError(
+                f"the transaction's rows were deleted from {self._table}; nothing was written, so run it again"
+            )
         return {key: decode_pointer(key, entry) for key, entry in rows}
 
     def discard(self) -> None:

@@ -4,6 +4,7 @@ import dataclasses
 import os
 import secrets
 import threading
+import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -19,17 +20,18 @@ from ..errors import (
 )
 from ._blobs import Blobs
 from ._format import (
+    METADATA_BYTES_MAX,
     PIECE_BYTES,
     Pointer,
     Write,
     decode_pointer,
+    document_problem,
     is_metadata,
-    piece_hash,
     plan_writes,
     require_key,
     split,
 )
-from ._manifest import Manifest, Staging
+from ._manifest import CommitRow, Manifest, Staging
 
 _CACHED_POINTERS_MAX = 16_384
 
@@ -41,6 +43,14 @@ class Storage:
     manifest: Manifest
     blobs: Blobs
     chunk_bytes_max: int
+
+    def require_size(self, key: str, size: int) -> None:
+        """Readers check it too, because a forged pointer can list one stored piece thousands of times."""
+        limit, remedy = self.chunk_bytes_max, "use smaller chunks, or pass a larger chunk_bytes_max to client.dataset()"
+        if is_metadata(key):
+            limit, remedy = METADATA_BYTES_MAX, "store large attributes as arrays"
+        if size > limit:
+            raise UsageError(f"{key!r} has {size:,} bytes, and the limit is {limit:,}; {remedy}")
 
 
 class View:
@@ -85,6 +95,7 @@ class View:
         wanted: dict[tuple[str, int], Pointer] = {}
         for key, span in requests:
             if pointer := pointers[key]:
+                self.storage.require_size(key, len(range(pointer.size)[span]))
                 wanted |= {(key, number): pointer for number in _piece_numbers(pointer, span)}
         pieces = self._read_pieces(wanted)
         values: list[memoryview | None] = []
@@ -94,6 +105,8 @@ class View:
                 start, stop, _ = span.indices(pointer.size)
                 skipped = numbers.start * PIECE_BYTES
                 joined = b"".join([pieces[key, number] for number in numbers])  # One piece is not copied.
+                if is_metadata(key) and (problem := document_problem(joined)):
+                    raise VerificationError(f"{key!r} is unsafe to read: {problem}; write it again, or delete it")
                 values.append(memoryview(joined)[start - skipped : stop - skipped])
             else:
                 values.append(None)
@@ -105,8 +118,13 @@ class View:
         pieces = {}
         for (key, number), pointer in wanted.items():
             piece = next(fetched) if pointer.inline is None else bytes(split(pointer.inline)[number])
-            if piece is None or piece_hash(piece) != pointer.hashes[number]:
-                self.storage.manifest.require(self.version)
+            if piece is not None and pointer.matches(number, piece):
+                pieces[key, number] = piece
+                continue
+            self.storage.manifest.require(self.version)
+            if pointer.inline is None:  # After a restore, the records that were read ahead are those of the old topic.
+                (piece,) = self.storage.blobs.get([(pointer, number)], uncached=True)
+            if piece is None or not pointer.matches(number, piece):
                 raise VerificationError(
                     f"{key!r} in version {self.version} of dataset {self.storage.manifest.name!r} is corrupt: piece "
                     f"{number} of {pointer.blob or 'its entry'} {'is missing' if piece is None else 'has a wrong hash'}"
@@ -145,6 +163,15 @@ class Draft(View):
     def __reduce__(self) -> tuple[Any, ...]:
         self.share()
         return Draft, (self.storage, self.version, self.writer)
+
+    def __del__(self) -> None:
+        if self._owner == os.getpid() and not self._ended and (self._changes or self._staging):
+            warnings.warn(
+                f"a transaction on dataset {self.storage.manifest.name!r} was never committed, so its writes are lost; "
+                "use `with dataset.commit() as transaction`, or call the transaction's commit() or abort()",
+                RuntimeWarning,
+                stacklevel=1,
+            )
 
     def share(self) -> None:
         """Makes the transaction available to other processes."""
@@ -215,11 +242,9 @@ class Draft(View):
             require_key(key)
             if data is None:
                 continue
-            if len(data) > self.storage.chunk_bytes_max:
-                raise UsageError(
-                    f"{key!r} has {len(data):,} bytes, and the limit is {self.storage.chunk_bytes_max:,}; "
-                    "use smaller chunks, or pass a larger chunk_bytes_max to client.dataset()"
-                )
+            self.storage.require_size(key, len(data))
+            if is_metadata(key) and (problem := document_problem(data)):
+                raise UsageError(f"cannot store {key!r}: {problem}")
             pointer = changes[key] = Pointer.describe(key, data, self.version)
             if pointer.blob:
                 uploads.append((key, pointer, (pointer.blob, data)))
@@ -270,3 +295,25 @@ class Draft(View):
             staging, self._staging, self._changes = self._staging, None, {}
         if staging and self._owner == os.getpid():
             staging.discard()
+
+
+class Drafts:
+    """Begins transactions. Each inherits the cached metadata of the last one, as far as it is still current."""
+
+    def __init__(self, storage: Storage) -> None:
+        self._storage = storage
+        self._last: tuple[CommitRow, dict[str, str | None]] | None = None
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Drafts, (self._storage,)
+
+    def begin(self) -> Draft:
+        manifest, last = self._storage.manifest, self._last
+        if last and (changes := manifest.changes_since(last[0])):
+            base, changed = changes
+            cache = {key: entry for key, entry in last[1].copy().items() if is_metadata(key) and key not in changed}
+        else:
+            base, cache = manifest.latest(), {}
+        draft = Draft(self._storage, base.version)
+        draft._cache, self._last = cache, (base, cache)
+        return draft

@@ -5,7 +5,6 @@ into one transaction, so a checkpoint is complete or absent. PyTorch's planners 
 """
 
 import base64
-import contextlib
 import dataclasses
 import io
 import json
@@ -27,9 +26,10 @@ from torch.futures import Future
 
 from .._client import Client
 from .._sql import identifier, literal
-from ..errors import AlreadyExistsError, NotFoundError, UsageError, VerificationError
+from ..errors import NotFoundError, UsageError, VerificationError
 from ._dataset import Dataset, Snapshot, Transaction
 from ._kinds import Media, MediaWriter, put_media
+from ._manifest import create_if_missing
 
 __all__ = ["CheckpointReader", "CheckpointWriter", "RendezvousStore"]
 
@@ -251,9 +251,8 @@ class RendezvousStore(torch.distributed.Store):
         try:
             self.num_keys()
         except NotFoundError:
-            with contextlib.suppress(AlreadyExistsError):
-                columns = "run VARCHAR, name VARCHAR, data VARCHAR, PRIMARY KEY (run, name)"
-                client.execute(f"CREATE TABLE IF NOT EXISTS {self._table} ({columns}) WITH (partitions = 1)")
+            columns = "run VARCHAR, name VARCHAR, data VARCHAR, PRIMARY KEY (run, name)"
+            create_if_missing(client, f"CREATE TABLE IF NOT EXISTS {self._table} ({columns}) WITH (partitions = 1)")
         # PyTorch keeps only the C++ half of a store alive.
         _stores.append(self)
 
