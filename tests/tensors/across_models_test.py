@@ -40,8 +40,8 @@ def test_rows_that_are_not_an_array_are_rejected(dataset):
         ("(0.5, 1)", {}, "integer indices"),
         ("(0, 1)", {"shape": [2, 2]}, "does not fit"),
     ]:
-        with pytest.raises(dlog.UsageError, match=message):
-            tensors.from_query(dataset.commit(), "a", f"SELECT * FROM (VALUES {rows}) AS t (i, v)", **options)
+        with pytest.raises(dlog.UsageError, match=message), dataset.commit() as transaction:
+            tensors.from_query(transaction, "a", f"SELECT * FROM (VALUES {rows}) AS t (i, v)", **options)
 
 
 def test_media_is_a_seekable_file_with_its_type(dataset, monkeypatch):

@@ -21,8 +21,8 @@ from zarr.core.buffer import default_buffer_prototype
 from zarr.core.sync import sync
 
 from ..errors import AlreadyExistsError, NotFoundError, UsageError
-from ._dataset import Snapshot, Transaction
-from ._format import content_digest, piece_hash, split
+from ._dataset import Dataset, Snapshot, Transaction, draft_of, node_path
+from ._format import content_digest, is_metadata, piece_hash, split
 from ._tensor import EXTENDED_DTYPES, Tensor
 
 Progress: TypeAlias = Callable[[int, int], object] | None
@@ -62,6 +62,8 @@ def _published(path: FilePath) -> Iterator[Path]:
     """Yields a temporary path that gets the name `path` once it is complete."""
     if os.path.lexists(path):
         raise AlreadyExistsError(f"{os.fspath(path)!r} already exists; export to a new path")
+    if not Path(path).parent.is_dir():
+        raise NotFoundError(f"cannot export to {os.fspath(path)!r}: its directory does not exist")
     directory = tempfile.mkdtemp(prefix=".dlog-export-", dir=Path(path).parent)
     try:
         yield Path(directory, "export")
@@ -72,10 +74,11 @@ def _published(path: FilePath) -> Iterator[Path]:
 
 @contextlib.contextmanager
 def _importing(transaction: Transaction, source: object) -> Iterator[None]:
+    draft = draft_of(transaction)
     try:
         yield
     except BaseException as error:
-        transaction._draft.fail(error)
+        draft.fail(error)
         if isinstance(error, OSError | ValueError | EOFError | safetensors.SafetensorError):
             raise UsageError(f"cannot import {source}: {error}") from error
         raise
@@ -85,7 +88,15 @@ def _importing(transaction: Transaction, source: object) -> Iterator[None]:
 
 
 def _open_store(source: ZarrSource) -> zarr.abc.store.Store:
-    return source if isinstance(source, zarr.abc.store.Store) else zarr.storage.LocalStore(Path(source), read_only=True)
+    if isinstance(source, zarr.abc.store.Store):
+        return source
+    if not os.path.isdir(source):
+        raise UsageError(f"{os.fspath(source)!r} is not a directory; for a URL or a zip file, pass a store of zarr")
+    # An archive from a stranger could otherwise copy the importer's own files into a dataset that others read.
+    for directory, subdirectories, files in os.walk(source):
+        for link in filter(os.path.islink, (os.path.join(directory, name) for name in subdirectories + files)):
+            raise UsageError(f"{link!r} is a symbolic link; to follow it, pass zarr.storage.LocalStore(path)")
+    return zarr.storage.LocalStore(Path(source), read_only=True)
 
 
 async def _list(store: zarr.abc.store.Store) -> list[str]:
@@ -98,9 +109,20 @@ async def _get(store: zarr.abc.store.Store, key: str) -> Any:
     return value
 
 
+def _without_consolidated_metadata(document: Any) -> Any:
+    """No commit updates this copy of the arrays' metadata, so the readers of a later export would see old shapes."""
+    fields = json.loads(document.to_bytes())
+    if not isinstance(fields, dict) or not fields.pop("consolidated_metadata", None):
+        return document
+    return default_buffer_prototype().buffer.from_bytes(json.dumps(fields, indent=2).encode())
+
+
 def _copy_keys(source: zarr.abc.store.Store, target: zarr.abc.store.Store, group: str, progress: Progress) -> None:
     async def copy(key: str) -> None:
-        await target.set(_join(group, key), await _get(source, key))
+        value = await _get(source, key)
+        if is_metadata(key) and not target.supports_consolidated_metadata:
+            value = _without_consolidated_metadata(value)
+        await target.set(_join(group, key), value)
 
     async def copy_all(batch: list[str]) -> None:
         for outcome in await asyncio.gather(*map(copy, batch), return_exceptions=True):
@@ -115,7 +137,8 @@ def _copy_keys(source: zarr.abc.store.Store, target: zarr.abc.store.Store, group
 
 
 def import_zarr(transaction: Transaction, source: ZarrSource, group: str = "", *, progress: Progress = None) -> None:
-    """Copies a Zarr version 3 directory or store, byte for byte, to a path that must not exist yet."""
+    """Copies a Zarr version 3 directory or store to a new path, byte for byte except for consolidated metadata."""
+    group = node_path(group)
     with _importing(transaction, source):
         store = _open_store(source)
         if zarr.open(store, mode="r").metadata.zarr_format != 3:
@@ -127,8 +150,9 @@ def import_zarr(transaction: Transaction, source: ZarrSource, group: str = "", *
         _copy_keys(store, transaction.store, group, progress)
 
 
-def export_zarr(snapshot: Snapshot, target: ZarrSource, *, progress: Progress = None) -> None:
+def export_zarr(snapshot: Snapshot | Dataset, target: ZarrSource, *, progress: Progress = None) -> None:
     """Writes a version as plain Zarr, to an empty store or to a new directory that appears once it is complete."""
+    snapshot = snapshot.snapshot() if isinstance(snapshot, Dataset) else snapshot
     if isinstance(target, zarr.abc.store.Store):
         if not sync(target.is_empty("")):
             raise AlreadyExistsError(f"cannot export to {target}: it is not empty")
@@ -184,6 +208,7 @@ def _map_safetensors(path: FilePath, header: Mapping[str, Any], start: int, *, w
 
 def import_safetensors(transaction: Transaction, path: FilePath, group: str = "", *, progress: Progress = None) -> None:
     """Creates an array in `group` for each tensor of a file. The file's metadata becomes a group attribute."""
+    group = node_path(group)
     with _importing(transaction, path):
         with safetensors.safe_open(os.fspath(path), "numpy"), open(path, "rb") as file:  # It validates the header.
             (size,) = struct.unpack("<Q", file.read(8))
@@ -199,8 +224,13 @@ def import_safetensors(transaction: Transaction, path: FilePath, group: str = ""
         _copy_arrays(pairs, progress)
 
 
-def export_safetensors(snapshot: Snapshot, path: FilePath, group: str = "", *, progress: Progress = None) -> None:
+def export_safetensors(
+    snapshot: Snapshot | Dataset, path: FilePath, group: str = "", *, progress: Progress = None
+) -> None:
     """Writes all arrays of a group to a new safetensors file, which appears once it is complete."""
+    snapshot, group = snapshot.snapshot() if isinstance(snapshot, Dataset) else snapshot, node_path(group)
+    if snapshot._kind(group) != "group":
+        raise NotFoundError(f"{snapshot!r} has no group {group or '/'!r}; pass the group that contains the arrays")
     metadata = zarr.open_group(snapshot.store, path=group, mode="r").attrs.get("safetensors")
     tensors = {name[len(group) :].lstrip("/"): snapshot[name] for name in snapshot.arrays(group)}
     codes = {dtype: code for code, dtype in _SAFETENSORS_DTYPES.items()}

@@ -7,8 +7,8 @@ from typing import IO, Any
 import numpy as np
 import zarr
 
-from ..errors import UsageError
-from ._dataset import Snapshot, Transaction
+from ..errors import AlreadyExistsError, UsageError
+from ._dataset import Dataset, Snapshot, Transaction, draft_of
 from ._tensor import CHUNK_BYTES, Array, Selection, Tensor, as_array
 
 _MEDIA_TYPE = re.compile(r"[\w.+-]+/[\w.+-]+(;[ -~]*)?", re.ASCII)
@@ -41,14 +41,17 @@ class MediaWriter:
 
 
 def put_media(transaction: Transaction, name: str, content: bytes | IO[bytes], media_type: str) -> None:
-    """Stores an encoded image, video or other file as an array of bytes. It replaces what has this name."""
-    file = io.BytesIO(content) if isinstance(content, bytes) else content
+    """Stores an encoded image, video or other file as an array of bytes. It replaces an array with this name."""
+    draft = draft_of(transaction)
+    file = io.BytesIO(content) if isinstance(content, bytes | bytearray | memoryview) else content
+    if not hasattr(file, "read") or isinstance(file.read(0), str):
+        raise UsageError(f'expected encoded bytes or a file from open(path, "rb"), not {type(content).__name__}')
     writer = MediaWriter(transaction, name, media_type, overwrite=True)
     try:
         while data := file.read(_COPY_BYTES):
             writer.write(data)
     except BaseException as error:
-        transaction._draft.fail(error)
+        draft.fail(error)
         raise
     writer.finish()
 
@@ -102,6 +105,10 @@ def _family(name: object) -> Any:
     return family
 
 
+def _attributes(source: Snapshot | Transaction, name: str) -> Any:
+    return zarr.open(source.store, path=name, mode="r").attrs if name in source else {}
+
+
 def put_distribution(transaction: Transaction, name: str, family: str, **parameters: Any) -> None:
     """Stores an array of independent distributions, as a group with an array for each parameter.
 
@@ -109,6 +116,9 @@ def put_distribution(transaction: Transaction, name: str, family: str, **paramet
         family: The name of a univariate distribution in `scipy.stats`.
         parameters: Its parameters, such as `loc` and `scale`. They are broadcast to one shape.
     """
+    draft_of(transaction)
+    if transaction._kind(name) == "group" and "distribution" not in _attributes(transaction, name):
+        raise AlreadyExistsError(f"{name!r} is a group; to replace it and all its arrays, delete it with `del` first")
     try:
         arrays = dict(zip(parameters, np.broadcast_arrays(*map(as_array, parameters.values())), strict=True))
         is_valid = bool(arrays) and not np.isnan(_family(family).support(**arrays)).any()
@@ -125,8 +135,9 @@ def put_distribution(transaction: Transaction, name: str, family: str, **paramet
 class Distribution:
     """An array of independent distributions from `put_distribution`. Each call reads only the selected parameters."""
 
-    def __init__(self, source: Snapshot | Transaction, name: str) -> None:
-        attributes: Any = zarr.open(source.store, path=name, mode="r").attrs if name in source else {}
+    def __init__(self, source: Dataset | Snapshot | Transaction, name: str) -> None:
+        source = source.snapshot() if isinstance(source, Dataset) else source
+        attributes = _attributes(source, name)
         if "distribution" not in attributes:
             raise UsageError(f"{name!r} was not stored by put_distribution()")
         self.family: str = attributes["distribution"]

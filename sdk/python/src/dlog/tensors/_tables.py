@@ -10,7 +10,7 @@ import pyarrow.parquet
 
 from .._sql import Parameters, identifier
 from ..errors import UsageError
-from ._dataset import Transaction
+from ._dataset import Transaction, draft_of
 from ._tensor import Tensor, default_chunks
 
 _ROWS_AT_ONCE = 1 << 19
@@ -52,6 +52,8 @@ def to_table(tensor: Tensor, table: str, *, value: str = "value") -> int:
     if tensor.dtype.name not in _SQL_TYPES:
         raise UsageError(f"a table cannot hold {tensor.name!r} of type {tensor.dtype}; use one of {list(_SQL_TYPES)}")
     columns = [*tensor.dims, value]
+    if len({column.lower() for column in columns}) < len(columns):
+        raise UsageError(f"the columns {columns} must differ; pass another value=, or rename the dimensions")
     types = ["BIGINT"] * len(tensor.dims) + [_SQL_TYPES[tensor.dtype.name]]
     definition = ", ".join(f"{identifier(name)} {kind}" for name, kind in zip(columns, types, strict=True))
     statement, count = f"COPY {identifier(table)} FROM STDIN (FORMAT parquet)", 0
@@ -98,13 +100,16 @@ def from_query(
         UsageError: An index is repeated, negative or outside the shape, or a column is NULL or has an unsupported
             type. The transaction then cannot commit.
     """
-    client = transaction._draft.storage.manifest.client
+    client, query = draft_of(transaction).storage.manifest.client, query.rstrip("; \t\r\n")
     schema = client.query_sql(f"SELECT * FROM ({query}\n) AS given LIMIT 0", parameters).schema
     *dims, value = schema.names
     *index_types, value_type = schema.types
     is_number = pa.types.is_integer(value_type) or pa.types.is_floating(value_type) or pa.types.is_boolean(value_type)
     if not is_number or not all(map(pa.types.is_integer, index_types)):
-        raise UsageError(f"expected integer indices and then a number or boolean, not {schema.types}; add a cast")
+        found = ", ".join(f"{field.name} {field.type}" for field in schema)
+        raise UsageError(
+            f"expected integer indices and then a number or boolean, not ({found}); add a cast, such as ::DOUBLE"
+        )
     if shape is not None and len(shape) != len(dims):
         raise UsageError(f"the shape {tuple(shape)} does not fit the index columns {dims}")
     quoted = [identifier(dim).replace("%", "%" if parameters is None else "%%") for dim in dims]
@@ -129,7 +134,7 @@ def from_query(
     except BaseException as error:
         transaction._draft.fail(error)
         raise
-    return tensor or create([0] * len(dims))
+    return create([0] * len(dims)) if tensor is None else tensor
 
 
 def _scatter(tensor: Tensor, indices: Sequence[Any], values: Any, last: int) -> int:
