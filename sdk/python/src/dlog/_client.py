@@ -211,7 +211,7 @@ class Client(Resource):
             name: Up to 50 lowercase letters, digits, "_", "-" and ".". Its topics start with "NAME.".
             bucket: A URI for `pyarrow.fs`, such as "s3://bucket/prefix", if the chunks are not kept in a topic.
             create: Creates a missing dataset, instead of raising NotFoundError.
-            chunk_bytes_max: The largest chunk or shard that this handle writes, after compression. At most 2 GiB.
+            chunk_bytes_max: The largest chunk or shard that this handle reads or writes, compressed. At most 2 GiB.
         """
         from .tensors import Dataset
 
