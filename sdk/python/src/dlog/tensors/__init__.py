@@ -11,6 +11,7 @@ from ._frameworks import read, read_into
 from ._kinds import Distribution, Media, put_distribution, put_media
 from ._loader import ArraySource, Loader, Source, TopicSource
 from ._manifest import Version
+from ._receipts import verify_receipt
 from ._store import Store
 from ._tables import from_query, to_table
 from ._tensor import Tensor
@@ -43,4 +44,5 @@ __all__ = [
     "read",
     "read_into",
     "to_table",
+    "verify_receipt",
 ]
