@@ -61,6 +61,8 @@ nav:
           - proofs.md
       - Write applications:
           - python.md
+          - tensors.md
+          - training.md
           - go.md
           - java.md
           - client.md
@@ -95,6 +97,7 @@ nav:
           - formats/between-nodes.md
           - formats/column-files.md
           - formats/table-file.md
+          - formats/dataset.md
           - formats/backup.md
           - formats/mirror-journal.md
           - formats/tree.md
@@ -147,4 +150,5 @@ nav:
           - decisions/0042-copies-at-a-snapshot.md
           - decisions/0043-column-ids.md
           - decisions/0044-versioned-catalog.md
+          - decisions/0045-tensors.md
   - FAQ: faq.md

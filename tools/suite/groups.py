@@ -10,6 +10,7 @@ import programs
 from outcome import Outcome
 
 HISTORY = programs.ROOT / "tests/full.md"
+ML_PYTHON = str(programs.ROOT / ".cache/ml/bin/python")
 SLICE_MINUTES_MAX = 15
 
 
@@ -122,6 +123,8 @@ GROUPS = {
     "e2e": Group("every capability end to end, and the documentation", 7, end_to_end(*END_TO_END), Tier.DEFAULT),
     "sdk": Group("the Python, Go and Java clients, their guides and the test vectors", 2, end_to_end("sdk"),
                  Tier.DEFAULT),
+    "tensors": Group("datasets in the Python client, with zarr's own tests, xarray and Dask", 1, end_to_end("tensors"),
+                     Tier.DEFAULT),
     "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
     **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},
     "seeds": Group("the other 900 fixed seeds of the simulator", 7, other_seeds, Tier.CI),
@@ -161,6 +164,10 @@ GROUPS = {
                                 "tests/copies", "-m", "full", workers=2),
     "more_sdk": python_slice("the clients: types, Maven, races, frozen nodes, failovers and a 10 GB result", 10,
                              "tests/sdk", "-m", "full", workers=2, setup="test"),
+    "more_tensors": python_slice("datasets: longer state machines, Dask processes, a real bucket and failovers", 5,
+                                 "tests/tensors", "-m", "full", workers=2),
+    "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
+                              lambda: programs.pytest("tests/machine_learning", python=ML_PYTHON), setup="ml"),
     "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
                              "tests/identity"),
     "endurance_java": python_slice("exactly-once copies by Java and Kafka Streams while processes are killed", 10,
