@@ -154,10 +154,11 @@ Task<Result<void>> TopicReader::check_shape() {
 Task<Result<void>> TopicReader::check_epochs(Instant deadline) {
     std::vector<LeaderEpoch> epochs;
     for (const tablefile::Position& one : progress_.partitions) epochs.push_back(one.epoch);
-    const auto ends = co_await client::list_epoch_ends(cluster_, address_, epochs, deadline);
+    // By name: once that denotes another topic, the file is rebuilt whatever the result.
+    const auto ends = co_await client::list_epoch_ends(cluster_, topic_, epochs, deadline);
     // Apache Kafka does not support this request.
     if (!ends && ends.error().kind == client::ErrorKind::kUnsupported) co_return {};
-    if (!ends) co_return unexpected(error_of(named(ends.error())));
+    if (!ends) co_return unexpected(error_of(ends.error()));
     for (std::size_t i = 0; i < epochs.size() && i < ends->size(); ++i) {
         const bool is_kept = (*ends)[i].epoch_end > progress_.partitions[i].last.value;
         if (epochs[i] != kNoEpoch && !is_kept) co_return outdated("has lost records");

@@ -36,8 +36,7 @@ const access::Rules& rules_of(const Request& request) {
 bool is_table_file_request(const Request& request) {
     using enum protocol::ApiKey;
     const auto key = static_cast<protocol::ApiKey>(request.api->key);
-    return key == kMetadata || key == kFetch || key == kListOffsets ||
-           key == kOffsetForLeaderEpoch || key == kDescribeConfigs;
+    return key == kMetadata || key == kFetch || key == kListOffsets || key == kDescribeConfigs;
 }
 
 bool reaches_hidden_topics(const Request& request) {
