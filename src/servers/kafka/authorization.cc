@@ -30,8 +30,6 @@ const access::Rules& rules_of(const Request& request) {
     return request.core->view->state().rules();
 }
 
-/// Hidden topics exist only for the requests with which SQL and backups read them, and for SQL
-/// commits. Fetch also requires a cut.
 /// Table files share their program's client id, so any client may send these by reserved name.
 bool is_table_file_request(const Request& request) {
     using enum protocol::ApiKey;
@@ -39,6 +37,8 @@ bool is_table_file_request(const Request& request) {
     return key == kMetadata || key == kFetch || key == kListOffsets || key == kDescribeConfigs;
 }
 
+/// Hidden topics exist only for the requests with which SQL and backups read them, and for SQL
+/// commits. Fetch also requires a cut.
 bool reaches_hidden_topics(const Request& request) {
     using protocol::ApiKey;
     switch (static_cast<ApiKey>(request.api->key)) {
