@@ -8,6 +8,7 @@ import pickle
 import dlog
 import numpy as np
 import pytest
+import safetensors.numpy
 import zarr
 from dlog import tensors
 from dlog.tensors._format import Pointer
@@ -90,6 +91,14 @@ def test_a_forged_manifest_cannot_keep_the_digest_and_show_other_content(dataset
         insert = f"INSERT INTO {dataset._manifest.table} VALUES ({path}, 1, %s, false)"
         dataset._manifest.client.execute(insert, [second.encode()])
         assert dataset.snapshot().digest() != honest
+
+
+def test_a_forged_layout_does_not_hide_an_array(dataset, tmp_path):
+    fill(dataset)
+    document = dataset.snapshot()._view.pointers(["a/zarr.json"])["a/zarr.json"]
+    forge(dataset, {"a/zarr.json": dataclasses.replace(document, layout="group")})
+    tensors.export_safetensors(dataset, tmp_path / "export")
+    assert dataset.arrays() == list(safetensors.numpy.load_file(tmp_path / "export")) == ["a"]
 
 
 def test_a_receipt_from_another_log_or_for_other_content_is_rejected(client, dataset):

@@ -1,5 +1,7 @@
 """Datasets beside DDL, Kafka transactions, backups and mirrors."""
 
+import contextlib
+import pickle
 import subprocess
 from datetime import timedelta
 
@@ -31,6 +33,16 @@ def test_a_missing_manifest_is_not_replaced_by_an_empty_one(client, dataset, nam
         client.dataset(name)
 
 
+@pytest.mark.parametrize("values, lost", [(ROWS, ["manifest", "staging"]), (ROWS[:, :1], ["manifest"])])
+def test_a_bucket_or_a_small_dataset_without_its_manifest_does_not_reopen_empty(client, name, tmp_path, values, lost):
+    with client.dataset(name, bucket=tmp_path.as_uri()).commit() as transaction:
+        transaction["a"] = values
+    for suffix in lost:
+        client.admin.delete_topic(f"{name}.{suffix}")
+    with pytest.raises(dlog.AlreadyExistsError, match="undrop"):
+        client.dataset(name, bucket=tmp_path.as_uri())
+
+
 def test_a_topic_with_retention_is_not_adopted_for_chunks(client, name):
     client.admin.create_topic(f"{name}.chunks")
     with pytest.raises(dlog.AlreadyExistsError, match="retention"):
@@ -54,6 +66,41 @@ def test_a_version_that_a_restore_has_removed_can_neither_be_read_nor_extended(c
             array[selection]
     with pytest.raises(dlog.ConflictError, match="restore"):
         transaction.commit()
+
+
+def test_a_reused_version_number_is_not_taken_for_the_old_version(client, dataset):
+    fill(dataset), fill(dataset, ROWS + 1)
+    snapshot, array, transaction = dataset.snapshot(), dataset["a"], dataset.commit()
+    source = dlog.tensors.ArraySource(dataset, ["a"])
+    pin, _ = source.open(None)
+    transaction["a"][0] = 5
+    client.execute(f"DELETE FROM {dataset._manifest.table} WHERE version = 2")
+    fill(dataset, ROWS + 2)
+    for read in (lambda: array[1], lambda: pickle.loads(pickle.dumps(array))[1], snapshot.arrays, snapshot.digest):
+        with pytest.raises(dlog.NotFoundError, match="restore"):
+            read()
+    with pytest.raises(dlog.UsageError, match="restore"):
+        source.open(pin)
+    with pytest.raises(dlog.ConflictError, match="restore"):
+        transaction.commit()
+
+
+def test_a_transaction_cannot_commit_what_a_restore_of_its_base_version_has_removed(node, client, dataset, tmp_path):
+    fill(dataset)
+    snapshot, local, shared = dataset.snapshot(), dataset.commit(), dataset.commit()
+    token = shared.share()
+    run("backup", "create", tmp_path, "--pattern", rf"{dataset.name}\..*", "--bootstrap", node.address)
+    local["a"][0] = ROWS[1]
+    dataset.join(token)["b"] = [1]
+    dataset.drop()
+    run("backup", "restore", tmp_path, "--bootstrap", node.address)
+    for transaction in (local, shared):
+        with pytest.raises(dlog.ConflictError, match="restore"):
+            transaction.commit()
+    with contextlib.suppress(dlog.RequestError):  # The producer's sequence is ahead of the restored topic.
+        fill(dataset, ROWS + 1)
+    fill(dataset, ROWS + 1)
+    assert (snapshot["a"][:] == ROWS).all() and (dataset["a"][:] == ROWS + 1).all()
 
 
 def test_only_one_copy_of_a_manifest_writes_and_deletes_in_a_bucket(client, name, tmp_path):

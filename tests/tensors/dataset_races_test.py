@@ -1,9 +1,11 @@
 """Concurrent changes that must not be lost, and the bounds of long-running clients."""
 
+import asyncio
 import concurrent.futures
 import operator
 from datetime import timedelta
 
+import dask.array
 import dlog
 import ml_dtypes
 import numpy as np
@@ -50,6 +52,72 @@ def test_a_shared_transaction_whose_staged_rows_were_deleted_fails(client, datas
     client.execute(f'TRUNCATE "{dataset.name}.staging"')
     with pytest.raises(dlog.ConflictError, match="rows were deleted"):
         transaction.commit()
+
+
+@pytest.mark.parametrize("shards", [None, (4,)])
+@pytest.mark.parametrize("writers", ["threads", "shared threads", "workers"])
+def test_parallel_writers_of_one_chunk_fail_instead_of_losing_an_update(dataset, monkeypatch, writers, shards):
+    transaction = dataset.commit()
+    arrays = [transaction.create("a", (4,), "i4", chunks=(2,), shards=shards).zarr] * 2
+    if writers != "threads":
+        token = transaction.share()
+    if writers == "workers":
+        arrays = [dataset.join(token)["a"].zarr for _ in arrays]
+    arrays[0][:] = 9
+    submit, both_have_read = dlog.tensors.Store._write, asyncio.Barrier(2)
+
+    async def write_after_both_reads(*arguments):
+        await both_have_read.wait()
+        await submit(*arguments)
+
+    monkeypatch.setattr(dlog.tensors.Store, "_write", write_after_both_reads)
+    with concurrent.futures.ThreadPoolExecutor(2) as threads:
+        errors = [each.exception() for each in [threads.submit(arrays[i].__setitem__, i, i + 1) for i in range(2)]]
+    assert any(isinstance(error, dlog.ConflictError) and "'a/c/0' at once" in str(error) for error in errors)
+    with pytest.raises(dlog.UsageError, match="lose an update"):
+        transaction.commit()
+
+
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_a_stale_chunk_does_not_replace_a_newer_one_but_writers_can_take_turns(dataset, is_shared):
+    transaction = dataset.commit()
+    first = transaction.create("a", (4,), "i4", chunks=(2,))
+    second = dataset.join(transaction.share())["a"] if is_shared else transaction["a"]
+    assert not first[:].any() and not second[:].any()
+    first[0], second[1], first[1:3], second[:2], first[3] = 1, 2, 3, 0, 4
+    dask.array.ones(2, dtype="i4", chunks=1).store(second, regions=(slice(0, 2),), lock=True, scheduler="threads")
+    assert first[:].tolist() == [1, 1, 3, 4]
+    seen = transaction._draft.pointers(["a/c/0"])
+    second[0] = 5
+    with pytest.raises(dlog.ConflictError, match="lose an update"):
+        transaction._draft.write([("a/c/0", None), ("a/c/1", None)], seen)
+    transaction.abort()
+
+
+def test_parallel_appends_of_one_transaction_do_not_overwrite_each_other(dataset, monkeypatch):
+    transaction = dataset.commit()
+    first = transaction.put("a", [1])
+    second = dataset.join(transaction.share())["a"]
+    monkeypatch.setattr(first, "_convert", lambda value: second.append([2]) or np.array(value))
+    with pytest.raises(dlog.ConflictError, match="lose an update"):
+        first.append([3])
+    transaction.abort()
+
+
+@pytest.mark.parametrize("failure", ["write", "block"])
+def test_the_owner_cannot_commit_after_a_worker_has_swallowed_its_failure(client, dataset, failure):
+    transaction = dataset.commit()
+    worker = client.dataset(dataset.name, chunk_bytes_max=1000).join(transaction.share())
+    if failure == "write":
+        with pytest.raises(dlog.UsageError, match="the limit"):
+            worker["a"] = np.random.default_rng(0).random(400)
+    else:
+        with pytest.raises(KeyError), worker:
+            worker["a"] = [1]
+            raise KeyError
+    with pytest.raises(dlog.UsageError, match=r"a worker has failed: .*(the limit|aborted)"):
+        transaction.commit()
+    assert dataset.arrays() == []
 
 
 def test_versions_expire_in_bounded_steps(dataset, monkeypatch):

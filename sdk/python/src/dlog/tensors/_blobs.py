@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import contextlib
+import copy
 import itertools
+import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol, TypeVar
 from urllib.parse import urlsplit
@@ -150,6 +152,20 @@ class BucketBlobs:
         owner = None if marker is None else marker[:_MARKER_BYTES_MAX].decode(errors="replace")
         self._was_owner = owner == self._owner
         return owner
+
+    def predecessors(self) -> list[str]:
+        """Returns the other directories under the URI that have the same owner, and have blobs."""
+        selector = pyarrow.fs.FileSelector(self._root.rpartition("/")[0], allow_not_found=True)
+        with self._translating():
+            directories = [info for info in self._files.get_file_info(selector) if not info.is_file]
+
+        def is_predecessor(path: str) -> bool:
+            other = copy.copy(self)
+            other._root = path
+            return other.is_owner() and any(entry != _MARKER for entry in other.entries())
+
+        paths = [info.path for info in directories if re.fullmatch("[0-9a-f]{32}", info.base_name)]
+        return list(itertools.compress(paths, self._each(is_predecessor, paths)))
 
     def is_owner(self) -> bool:
         return self.read_owner() == self._owner

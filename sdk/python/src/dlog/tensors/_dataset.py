@@ -91,8 +91,8 @@ class _Arrays:
     def arrays(self, group: str = "") -> list[str]:
         """Returns the sorted paths of all arrays in a group and its subgroups."""
         keys = self._view.keys(posixpath.join(node_path(group), ""))
-        documents = self._view.pointers(list(filter(is_metadata, keys)))
-        return sorted(key.rpartition("/")[0] for key, each in documents.items() if each and each.layout != "group")
+        types = self._view.node_types(list(filter(is_metadata, keys)))
+        return sorted(key.rpartition("/")[0] for key, each in types.items() if each == "array")
 
 
 def _lengths(shape: Sequence[int] | int) -> tuple[int, ...]:
@@ -118,14 +118,15 @@ class Snapshot(_Arrays):
 
     def digest(self) -> str:
         """Returns the BLAKE3 hash of all keys and their content, in hexadecimal. It reads no chunk."""
-        return content_digest((key, each.hashes) for key, each in self._view.storage.manifest.pointers(self.version))
+        return content_digest((key, each.hashes) for key, each in self._view.storage.manifest.pointers(self._view.base))
 
 
 class Transaction(_Arrays):
     """Changes that become visible together. It reads its base version and its own writes. `store` is its Zarr store.
 
-    As a context manager, it commits at the end of the block, or aborts on an exception. Threads may write to it, but
-    not to the same chunk at once. The block of a joined transaction does not commit.
+    As a context manager, it commits at the end of the block, or aborts on an exception. Threads and workers may write
+    to it, and get ConflictError if they change parts of one chunk at once. The block of a joined transaction does not
+    commit.
     """
 
     def __init__(self, draft: Draft, message: str) -> None:
@@ -157,7 +158,7 @@ class Transaction(_Arrays):
         return self.version
 
     def abort(self) -> None:
-        """Discards the changes, unless the transaction has already ended."""
+        """Discards the changes, unless the transaction has already ended. In a worker, it forbids the commit."""
         self._draft.abort()
 
     def share(self) -> str:
@@ -236,6 +237,25 @@ def _bucket_owner(client: Client, name: str) -> str:
     return f"{cluster.cluster_id}/{name}"
 
 
+def _create(manifest: Manifest, bucket: str | None, owner: str) -> None:
+    """Creates a dataset, unless one of this name has lost its manifest, and would then seem to be empty."""
+    name, head = manifest.name, Head(secrets.token_hex(16), in_bucket=bucket is not None)
+    blobs = None if bucket is None else BucketBlobs(bucket, head.id, owner)
+    remains = [f"the table {name}.staging"] if manifest.was_dropped() else []
+    if blobs:
+        remains += [f"the directory {each!r} in the bucket" for each in blobs.predecessors()]
+    elif not create_topic(manifest.client.admin, f"{name}.chunks"):
+        remains.append(f"the topic {name}.chunks")
+    if remains and manifest.open() is None:
+        raise AlreadyExistsError(
+            f"dataset {name!r} has lost its manifest; undrop, rename or restore the table {manifest.table}, "
+            f"or delete {' and '.join(remains)} to begin again"
+        )
+    if blobs:
+        blobs.mark()
+    manifest.create(head)
+
+
 def draft_of(transaction: object) -> Draft:
     if not isinstance(transaction, Transaction):
         raise UsageError(f"cannot write to {transaction!r}; write to the transaction of `with dataset.commit() as ...`")
@@ -255,15 +275,7 @@ class Dataset:
         manifest = self._manifest = Manifest(connection, name)
         owner = "" if bucket is None else _bucket_owner(client, name)
         if (head := manifest.open()) is None and create:
-            proposed = Head(secrets.token_hex(16), in_bucket=bucket is not None)
-            if bucket is not None:
-                BucketBlobs(bucket, proposed.id, owner).mark()
-            elif not create_topic(client.admin, f"{name}.chunks") and manifest.open() is None:
-                raise AlreadyExistsError(
-                    f"dataset {name!r} has chunks but no manifest; undrop, rename or restore the table "
-                    f"{manifest.table}, or delete the topic {name}.chunks to begin again"
-                )
-            manifest.create(proposed)
+            _create(manifest, bucket, owner)
             head = manifest.open()
         if head is None:
             raise NotFoundError(f"dataset {name!r} does not exist")
@@ -292,7 +304,7 @@ class Dataset:
         """Returns the transaction that another process has shared. Only that process can commit it."""
         if (base := blob_base(token)) is None:
             raise UsageError(f"{token!r} is not a token from Transaction.share()")
-        return Transaction(Draft(self._storage, base, token.partition("-")[2]), "")
+        return Transaction(Draft(self._storage, self._manifest.find(base), token.partition("-")[2]), "")
 
     def snapshot(self, version: int | None = None, *, tag: str | None = None, at: datetime | None = None) -> Snapshot:
         """Returns the latest version, or the one with this number, with this tag, or that was current at this time."""
@@ -303,11 +315,10 @@ class Dataset:
         if at is not None:
             version = self._manifest.version_at(at)
         if version is None:
-            return Snapshot(View(self._storage, self._manifest.latest().version))
+            return Snapshot(View(self._storage, self._manifest.latest()))
         if not isinstance(version, int | np.integer):
             raise UsageError(f"a version is an integer, not {version!r}; pass a tag as tag=")
-        self._manifest.require(int(version))
-        return Snapshot(View(self._storage, int(version)))
+        return Snapshot(View(self._storage, self._manifest.find(int(version))))
 
     def store(self, version: int | None = None, *, tag: str | None = None, at: datetime | None = None) -> Store:
         """Returns the read-only Zarr store of a snapshot."""
@@ -336,7 +347,7 @@ class Dataset:
 
     def diff(self, old: int, new: int | None = None) -> list[Difference]:
         """Returns the keys whose content differs between two versions, sorted. `new` defaults to the latest."""
-        changes = self._manifest.differences(self.snapshot(old).version, self.snapshot(new).version)
+        changes = self._manifest.differences(self.snapshot(old)._view.base, self.snapshot(new)._view.base)
         return [
             Difference(key, "added" if before is None else "deleted" if after is None else "changed")
             for key, before, after in changes

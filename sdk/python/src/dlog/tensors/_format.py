@@ -8,13 +8,13 @@ import base64
 import json
 import re
 import secrets
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, NamedTuple, Self
 
 from blake3 import blake3
 
-from ..errors import UsageError, VerificationError
+from ..errors import ConflictError, UsageError, VerificationError
 
 FORMAT = 1
 PIECE_BYTES = 1 << 20
@@ -107,6 +107,10 @@ def _layout(document: bytes) -> str:
     return _GROUP if fields.get("node_type") == "group" else piece_hash(json.dumps(fields, sort_keys=True).encode())
 
 
+def is_group(document: bytes) -> bool:
+    return _layout(document) == _GROUP
+
+
 @dataclass(frozen=True, slots=True)
 class Pointer:
     """The hashes and the location of one value, which is either `inline` or in the blob named `blob`."""
@@ -118,6 +122,7 @@ class Pointer:
     offsets: tuple[int, ...] = ()
     """The offset of each piece, if the blob is in a topic."""
     layout: str | None = None
+    """Decides conflicts. No digest covers it, so readers must take the type of a node from its document."""
 
     @classmethod
     def describe(cls, key: str, data: bytes, base: int) -> Self:
@@ -259,6 +264,15 @@ def find_conflict(ours: Iterable[Write], theirs: Iterable[Write]) -> str | None:
         elif restructured and (nodes := restructured.intersection(_enclosing_metadata(other.key))):
             return f"another commit has written {other.key!r}, and this one restructures {_node_name(min(nodes))}"
     return None
+
+
+def lost_update(keys: Sequence[str]) -> ConflictError:
+    """Returns the error for parallel writers of one transaction that have changed one of these keys."""
+    chunk = repr(keys[0]) if len(keys) == 1 else f"one of the keys from {min(keys)!r} to {max(keys)!r}"
+    return ConflictError(
+        f"two threads or workers of this transaction have changed {chunk} at once, which would lose an update; "
+        "align their regions with the chunks or shards of the array, or use a lock, and run the transaction again"
+    )
 
 
 def _node_name(metadata_key: str) -> str:

@@ -19,6 +19,7 @@ from .._client import Client
 from .._sql import identifier
 from ..errors import NotFoundError, UsageError
 from ._dataset import Dataset
+from ._format import piece_hash
 from ._tensor import Array
 
 Batch: TypeAlias = dict[str, Array]
@@ -49,6 +50,12 @@ class ArraySource:
         if pin is not None and pin["arrays"] != identity:
             raise UsageError(f"the loader's state is for other arrays than {self._names} of {self._dataset.name!r}")
         snapshot = self._dataset.snapshot(self._version if pin is None else pin["version"])
+        commit = piece_hash(snapshot._view.base.entry.encode())
+        if pin is not None and pin["commit"] != commit:
+            raise UsageError(
+                f"a restore or failover has replaced version {snapshot.version} of {self._dataset.name!r}, "
+                "which the loader's state is for; begin the epoch again without it"
+            )
         self._tensors = {name: snapshot[name] for name in self._names}
         lengths = {tensor.shape[:1] for tensor in self._tensors.values()}
         if len(lengths) != 1 or () in lengths:
@@ -58,7 +65,7 @@ class ArraySource:
         if count > self._rows * _BLOCKS_MAX:
             raise UsageError(f"the arrays {self._names} have more than {_BLOCKS_MAX:,} chunks; use larger chunks")
         sizes = [min(self._rows, count - start) for start in range(0, count, self._rows)]
-        return {"arrays": identity, "version": snapshot.version}, sizes
+        return {"arrays": identity, "version": snapshot.version, "commit": commit}, sizes
 
     def read(self, block: int) -> Batch:
         return {name: tensor[block * self._rows : (block + 1) * self._rows] for name, tensor in self._tensors.items()}

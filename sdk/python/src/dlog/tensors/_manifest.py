@@ -6,7 +6,7 @@ The value of a key at version V is its row with the greatest version up to V. Pa
 A commit (docs/decisions/0045-tensors.md):
 1. locks the head row, and fails if its base version is below the horizon;
 2. reads the rows after its base version. If its own id is among them, an earlier attempt has succeeded;
-3. fails if those rows conflict with its writes;
+3. fails if those rows conflict with its writes, or if a restore has replaced its base version or its uploads;
 4. inserts its rows and a "/commit" row with the next version, in the same SQL transaction.
 The "/commit" row's primary key admits one commit per version, even if a failover has lost the lock.
 """
@@ -19,14 +19,26 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple, TypeVar
 
+from confluent_kafka import TopicCollection
 from psycopg.pq import TransactionStatus
 
 from .. import errors
 from .._client import Client
+from .._kafka import translating
 from .._resource import WAKE_INTERVAL_S
 from .._sql import Session, identifier, literal
 from ._connection import Connection
-from ._format import Head, Pointer, Write, decode_pointer, encode_pointer, find_conflict, is_metadata, key_problem
+from ._format import (
+    Head,
+    Pointer,
+    Write,
+    decode_pointer,
+    encode_pointer,
+    find_conflict,
+    is_metadata,
+    key_problem,
+    lost_update,
+)
 
 T = TypeVar("T")
 Row = tuple[str, int, str | None, bool]
@@ -108,6 +120,8 @@ class Manifest:
         self.name = name
         self.table = identifier(f"{name}.manifest")
         self.id = ""
+        self._topics = [f"{name}.manifest"]
+        self._topic_ids: list[str] = []
         # The commits that were sent without a response.
         self._attempted: set[str] = set()
 
@@ -125,7 +139,29 @@ class Manifest:
             return None
         head = Head.decode(self.name, rows[0][0])
         self.id = head.id
+        self._topics[1:] = [] if head.in_bucket else [f"{self.name}.chunks"]
         return head
+
+    def was_dropped(self) -> bool:
+        """Tells whether only the staging table remains. `create` makes it after the manifest."""
+        return self._exists(identifier(f"{self.name}.staging")) and not self._exists(self.table)
+
+    def _exists(self, table: str) -> bool:
+        try:
+            self.client._look_up(f"SELECT 1 FROM {table} LIMIT 0")
+        except errors.NotFoundError:
+            return False
+        return True
+
+    def topic_ids(self, *, cached: bool) -> list[str]:
+        """A restore or a failover replaces the topics, and so changes their ids, even if it keeps all versions."""
+        if not (cached and self._topic_ids):
+            client = self.client
+            with translating(f"describe dataset {self.name!r}"):
+                topics = TopicCollection(self._topics)
+                found = client.admin.kafka.describe_topics(topics, request_timeout=client._config.timeout)
+                self._topic_ids = [str(found[topic].result().topic_id) for topic in self._topics]
+        return self._topic_ids
 
     def create(self, head: Head) -> None:
         """Creates what is missing. The head row is last, so an interrupted or concurrent call is harmless."""
@@ -133,8 +169,8 @@ class Manifest:
         staged = "writer VARCHAR, path VARCHAR, base BIGINT, entry VARCHAR, PRIMARY KEY (writer, path)"
         rows = [("/head", 0, head.encode(), False), _commit_row(0, "", "", 0)]
         for statement in (
-            f"CREATE TABLE IF NOT EXISTS {identifier(f'{self.name}.staging')} ({staged}) {_OPTIONS}",
             f"CREATE TABLE IF NOT EXISTS {self.table} ({columns}) {_OPTIONS}",
+            f"CREATE TABLE IF NOT EXISTS {identifier(f'{self.name}.staging')} ({staged}) {_OPTIONS}",
             f"CREATE INDEX IF NOT EXISTS {identifier(f'{self.name}.versions')} ON {self.table} (version)",
             f"INSERT INTO {self.table} VALUES {_values(rows)} ON CONFLICT DO NOTHING",
         ):
@@ -170,12 +206,8 @@ class Manifest:
         rows = self.client._look_up(f"SELECT entry FROM {self.table} WHERE path = '/head' AND version = 0")
         return self._head(rows[0][0] if rows else None).horizon
 
-    def require(self, version: int) -> None:
-        """Raises NotFoundError unless the version can be read.
-
-        Garbage collection deletes a version's "/commit" row before any of its other rows. So a read is complete if
-        this check succeeds after it. Without the check, a collected chunk would be read as the fill value.
-        """
+    def find(self, version: int) -> CommitRow:
+        """Raises NotFoundError unless the version can be read."""
         # Two lookups by the whole primary key cost less than one query that must be planned.
         rows = self.client._look_up(f"SELECT entry FROM {self.table} WHERE path = '/commit' AND version = $1", version)
         self.horizon()  # The row may belong to a new dataset of the same name.
@@ -183,17 +215,31 @@ class Manifest:
             raise errors.NotFoundError(
                 f"version {version} of dataset {self.name!r} does not exist, or garbage collection has removed it"
             )
+        return CommitRow(version, rows[0][0])
 
-    def look_up(self, keys: Sequence[str], version: int) -> dict[str, str | None]:
+    def require(self, commit: CommitRow) -> None:
+        """Raises NotFoundError unless the commit can still be read.
+
+        Garbage collection deletes a version's "/commit" row before any of its other rows. So a read is complete if
+        this check succeeds after it. Without the check, a collected chunk would be read as the fill value.
+        """
+        if self.find(commit.version) != commit:
+            raise errors.NotFoundError(
+                f"a restore or failover has replaced version {commit.version} of dataset {self.name!r}; "
+                "open a new snapshot or transaction"
+            )
+
+    def look_up(self, keys: Sequence[str], commit: CommitRow) -> dict[str, str | None]:
         """Returns the entry of each key, or None if it has no value at this version.
 
         A request for several chunks is probably part of a scan, so the result then also has the following keys.
         """
+        version = commit.version
         if len(keys) == 1:
             # The index serves this query without reading the key's other versions, such as those of many appends.
             query = f"SELECT entry FROM {self.table} WHERE path = $1 AND version <= $2 ORDER BY version DESC LIMIT 1"
             rows = self.client._look_up(query, keys[0], version)
-            self.require(version)
+            self.require(commit)
             return {keys[0]: rows[0][0] if rows else None}
         found = self._read_ahead(min(keys), version) if keys and not any(map(is_metadata, keys)) else {}
         for batch in _batches(keys):
@@ -202,7 +248,7 @@ class Manifest:
             entries = dict(self.client._look_up(query, version, *batch))
             found |= {key: entries.get(key) for key in batch}
         if keys:
-            self.require(version)
+            self.require(commit)
         return found
 
     def _read_ahead(self, start: str, version: int) -> dict[str, str | None]:
@@ -211,36 +257,37 @@ class Manifest:
         # The limit may have cut off the newest rows of the last key.
         return {path: entry for path, entry in rows if len(rows) < _READ_AHEAD_ROWS or path != rows[-1][0]}
 
-    def _visible(self, prefix: str, version: int) -> str:
+    def _visible(self, prefix: str, commit: CommitRow) -> str:
         return f"""SELECT * FROM (SELECT DISTINCT ON (path) path, entry FROM {self.table}
-                WHERE starts_with(path, {literal(prefix)}) AND NOT starts_with(path, '/') AND version <= {version}
+                WHERE starts_with(path, {literal(prefix)}) AND NOT starts_with(path, '/')
+                    AND version <= {commit.version}
                 ORDER BY path, version DESC) AS newest
             WHERE entry IS NOT NULL"""
 
-    def _scan(self, query: str, *versions: int) -> Iterator[tuple[Any, ...]]:
+    def _scan(self, query: str, *commits: CommitRow) -> Iterator[tuple[Any, ...]]:
         """Streams a query on these versions. The result is valid only once the iteration has ended."""
         with self.client.query_sql(query) as result:
             yield from (tuple(row.values()) for row in result)
-        for version in versions:
-            self.require(version)
+        for commit in commits:
+            self.require(commit)
 
-    def keys(self, prefix: str, version: int) -> list[str]:
+    def keys(self, prefix: str, commit: CommitRow) -> list[str]:
         """Like all listings, it omits forged rows whose path is not a valid key. They cannot be read either."""
-        rows = self._scan(f"SELECT path FROM ({self._visible(prefix, version)}) AS keys", version)
+        rows = self._scan(f"SELECT path FROM ({self._visible(prefix, commit)}) AS keys", commit)
         return [key for (key,) in rows if not key_problem(key)]
 
-    def children(self, prefix: str, version: int) -> list[str]:
+    def children(self, prefix: str, commit: CommitRow) -> list[str]:
         """Returns the distinct path segments that follow `prefix`."""
         segment = f"split_part(substr(path, {len(prefix) + 1}), '/', 1)"
-        query = f"SELECT DISTINCT {segment} AS child FROM ({self._visible(prefix, version)}) AS keys"
-        return [child for (child,) in self._scan(query, version) if child not in ("", ".", "..")]
+        query = f"SELECT DISTINCT {segment} AS child FROM ({self._visible(prefix, commit)}) AS keys"
+        return [child for (child,) in self._scan(query, commit) if child not in ("", ".", "..")]
 
-    def pointers(self, version: int) -> Iterator[tuple[str, Pointer]]:
+    def pointers(self, commit: CommitRow) -> Iterator[tuple[str, Pointer]]:
         """Streams all keys in byte order."""
-        rows = self._scan(f"{self._visible('', version)} ORDER BY path", version)
+        rows = self._scan(f"{self._visible('', commit)} ORDER BY path", commit)
         return ((key, Pointer.decode(key, entry)) for key, entry in rows if not key_problem(key))
 
-    def differences(self, old: int, new: int) -> list[tuple[str, Pointer | None, Pointer | None]]:
+    def differences(self, old: CommitRow, new: CommitRow) -> list[tuple[str, Pointer | None, Pointer | None]]:
         """Returns the old and the new pointer of each key whose entries differ, sorted by key."""
         query = f"""SELECT coalesce(a.path, b.path) AS changed, a.entry AS old_entry, b.entry AS new_entry
             FROM ({self._visible("", old)}) AS a FULL JOIN ({self._visible("", new)}) AS b ON a.path = b.path
@@ -269,8 +316,12 @@ class Manifest:
 
     # Writes
 
-    def _locked(self, query: str, change: Callable[[Session, Head, list[Any]], T]) -> T:
+    def _locked(
+        self, query: str, change: Callable[[Session, Head, list[Any]], T], prepare: Callable[[], object] = lambda: None
+    ) -> T:
         """Locks the head row, and calls `change` with the rows of `query`. Retries until the client's timeout.
+
+        Each attempt calls `prepare` once it is connected, and before it takes the lock.
 
         `change` ends the transaction with `_finish`. It must recognize the effect of an earlier attempt whose
         acknowledgement was lost, and raises _RejectedError for an error that is final.
@@ -282,7 +333,9 @@ class Manifest:
             try:
                 with self.connection.current().committers.borrow() as session:
                     try:
-                        heads, rows = _run(session, f"BEGIN ISOLATION LEVEL READ COMMITTED; {lock}; {query}")
+                        prepare()
+                        heads, *results = _run(session, f"BEGIN ISOLATION LEVEL READ COMMITTED; {lock}; {query}")
+                        rows = [row for result in results for row in result]
                         return change(session, self._head(heads[0][0] if heads else None), rows)
                     finally:
                         if session.status in (TransactionStatus.INTRANS, TransactionStatus.INERROR):
@@ -304,8 +357,14 @@ class Manifest:
     def _finish(self, session: Session, statements: str) -> None:
         _run(session, f"{statements}; COMMIT", commits=True)
 
-    def commit(self, commit_id: str, base: int, writes: Sequence[Write], message: str) -> int:
-        """Returns the new version. Calling it again with the same id does not commit twice."""
+    def commit(
+        self, commit_id: str, parent: CommitRow, writes: Sequence[Write], message: str, topic_ids: list[str] | None
+    ) -> int:
+        """Returns the new version. Calling it again with the same id does not commit twice.
+
+        `topic_ids` are those from before the transaction, if it has stored chunks or pointers in the cluster.
+        """
+        base = parent.version
         entries = [(write.key, encode_pointer(write.pointer), write.restructures) for write in writes]
 
         def change(session: Session, head: Head, rows: list[Any]) -> int:
@@ -315,15 +374,14 @@ class Manifest:
                     return int(version)
             if base < head.horizon:
                 raise _RejectedError(self._expired(base, attempted=commit_id in self._attempted))
-            base_row = f"SELECT entry FROM {self.table} WHERE path = '/commit' AND version = {base}"
-            if not commits and _run(session, base_row) == [[]]:
-                cause = f"a restore or failover has removed version {base} of dataset {self.name!r}"
+            if commits.get(base) != parent.entry or topic_ids not in (None, self._topic_ids):
+                cause = f"a restore or failover may have removed the base version or the chunks in {self.name!r}"
                 raise _RejectedError(errors.ConflictError(f"{cause}; nothing was written, so run the commit again"))
             theirs = (Write(path, decode_pointer(path, entry), flag) for path, _, entry, flag in rows if path[0] != "/")
             if reason := find_conflict(writes, theirs):
                 message_text = f"cannot commit to dataset {self.name!r}: {reason} since version {base}"
                 raise _RejectedError(errors.ConflictError(f"{message_text}; nothing was written, so run it again"))
-            version = max(commits, default=base) + 1
+            version = int(max(commits)) + 1
             own: list[Row] = [(key, version, entry, flag) for key, entry, flag in entries]
             if len(own) > _BATCH_ROWS:
                 with session.using(), session.connection.cursor().copy(f"COPY {self.table} FROM STDIN") as copy:
@@ -337,8 +395,9 @@ class Manifest:
 
         # Conflicts depend on the content of metadata only.
         entry = "CASE WHEN path = '/commit' OR ends_with(path, 'zarr.json') THEN entry END"
-        query = f"SELECT path, version, {entry}, restructures FROM {self.table} WHERE version > {base}"
-        version = self._locked(query, change)
+        query = f"""SELECT path, version, {entry}, restructures FROM {self.table} WHERE version > {base};
+            SELECT path, version, entry, restructures FROM {self.table} WHERE path = '/commit' AND version = {base}"""
+        version = self._locked(query, change, lambda: topic_ids and self.topic_ids(cached=False))
         self._attempted.discard(commit_id)
         return version
 
@@ -424,7 +483,8 @@ class Staging:
     """The uncommitted changes of a transaction that several processes write.
 
     The row "/open" exists until the owner commits or aborts. A worker checks it after each write, and the owner
-    deletes it before it reads the changes. So a write either fails or is part of the commit.
+    deletes it before it reads the changes. So a write either fails or is part of the commit. A worker whose write has
+    failed puts the reason in that row.
     """
 
     def __init__(self, manifest: Manifest, writer: str, base: int) -> None:
@@ -434,11 +494,19 @@ class Staging:
         self._table = identifier(f"{manifest.name}.staging")
         self._own = f"FROM {self._table} WHERE writer = {literal(writer)}"
 
-    def _write(self, entries: Sequence[tuple[str, str | None]]) -> None:
+    def _write(self, entries: Sequence[tuple[str, str | None]], seen: Mapping[str, Pointer | None]) -> None:
         for batch in _batches(entries):
             rows = (f"({literal(self._writer)}, {literal(key)}, {self._base}, {literal(text)})" for key, text in batch)
             upsert = "ON CONFLICT (writer, path) DO UPDATE SET entry = excluded.entry"
-            self._manifest.client.execute(f"INSERT INTO {self._table} VALUES {', '.join(rows)} {upsert}")
+            if guarded := [key for key, _ in batch if key in seen]:
+                cases = " ".join(
+                    f"WHEN {literal(key)} THEN {literal(encode_pointer(seen[key]) or '')}" for key in guarded
+                )
+                current = "coalesce(staged.entry, '')"
+                upsert += f" WHERE {current} = CASE excluded.path {cases} ELSE {current} END"
+            statement = f"INSERT INTO {self._table} AS staged VALUES {', '.join(rows)} {upsert}"
+            if self._manifest.client.execute(statement).rowcount != len(batch):
+                raise lost_update(guarded)
 
     def _decode(self, entries: dict[str, str | None]) -> dict[str, Pointer | None]:
         if _OPEN not in entries:
@@ -446,11 +514,17 @@ class Staging:
         return {key: decode_pointer(key, entry) for key, entry in entries.items() if key != _OPEN}
 
     def open(self, changes: Mapping[str, Pointer | None]) -> None:
-        self._write([*((key, encode_pointer(pointer)) for key, pointer in changes.items()), (_OPEN, None)])
+        self._write([*((key, encode_pointer(pointer)) for key, pointer in changes.items()), (_OPEN, None)], {})
 
-    def put(self, changes: Mapping[str, Pointer | None]) -> None:
-        self._write([(key, encode_pointer(pointer)) for key, pointer in changes.items()])
+    def put(self, changes: Mapping[str, Pointer | None], seen: Mapping[str, Pointer | None]) -> None:
+        """Raises ConflictError if a key of `seen` is staged with another pointer."""
+        self._write([(key, encode_pointer(pointer)) for key, pointer in changes.items()], seen)
         self.look_up([])
+
+    def fail(self, reason: str) -> None:
+        """Makes `seal` fail."""
+        row = f"writer = {literal(self._writer)} AND path = {literal(_OPEN)} AND entry IS NULL"
+        self._manifest.client.execute(f"UPDATE {self._table} SET entry = {literal(reason)} WHERE {row}")
 
     def look_up(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
         """Returns those of the keys that the transaction has changed."""
@@ -465,7 +539,9 @@ class Staging:
 
     def seal(self) -> dict[str, Pointer | None]:
         """Rejects further writes, and returns all changes."""
-        was_open = self._manifest.client.execute(f"DELETE {self._own} AND path = {literal(_OPEN)}").rowcount
+        was_open = list(
+            self._manifest.client.execute(f"DELETE {self._own} AND path = {literal(_OPEN)} RETURNING entry")
+        )
         rows = list(self._manifest._scan(f"SELECT path, entry {self._own}"))
         # Garbage collection may have deleted all rows, which must not look like a transaction without changes.
         if self._base < self._manifest.horizon():
@@ -474,6 +550,8 @@ class Staging:
             raise errors.ConflictError(
                 f"the transaction's rows were deleted from {self._table}; nothing was written, so run it again"
             )
+        if reason := was_open[0]["entry"]:
+            raise errors.UsageError(f"cannot commit, because a worker has failed: {reason}")
         return {key: decode_pointer(key, entry) for key, entry in rows}
 
     def discard(self) -> None:

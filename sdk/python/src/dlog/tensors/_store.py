@@ -2,21 +2,25 @@
 
 import asyncio
 import builtins
+import functools
+import inspect
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
 import zarr.abc.store
 from zarr.abc.store import ByteRequest, OffsetByteRequest, RangeByteRequest, SuffixByteRequest
 from zarr.core.buffer import Buffer, BufferPrototype
+from zarr.storage import StorePath
 
 from ..errors import UsageError, VerificationError
-from ._format import Pointer, key_problem
+from ._format import Pointer, is_metadata, key_problem
 from ._view import Draft, View
 
 Q = TypeVar("Q")
 R = TypeVar("R")
 
 _BATCH_MAX = 256
+_PATH_METHODS = (StorePath.get.__code__, StorePath.set.__code__, StorePath.delete.__code__)
 
 
 class _Batcher(Generic[Q, R]):
@@ -83,6 +87,25 @@ def _directory(prefix: str) -> str:
     return prefix if not prefix or prefix.endswith("/") else f"{prefix}/"
 
 
+def _seen_by_caller(key: str) -> dict[str, Pointer | None]:
+    """Returns the pointer that the calling zarr operation has read for a chunk, as a mapping that the store updates.
+
+    zarr changes part of a chunk with a `get` and a `set`, in different tasks. The store interface does not relate
+    them, so a lost update would look like a read that precedes two deliberate overwrites. Only the StorePath that makes
+    both calls tells these apart: zarr creates one for each chunk of each operation.
+    """
+    frame = None if is_metadata(key) else inspect.currentframe()
+    while frame and frame.f_code not in _PATH_METHODS:
+        frame = frame.f_back
+    seen: dict[str, Pointer | None] = vars(frame.f_locals["self"]).setdefault("_dlog_seen", {}) if frame else {}
+    return seen
+
+
+def _write_batch(draft: Draft, batch: Sequence[tuple[str, bytes | None, dict[str, Pointer | None]]]) -> list[None]:
+    draft.write([(key, data) for key, data, _ in batch], {key: seen[key] for key, _, seen in batch if key in seen})
+    return [None] * len(batch)
+
+
 class Store(zarr.abc.store.Store):
     """A Zarr version 3 store on a snapshot or a transaction. Get it from their `store` attribute.
 
@@ -100,8 +123,8 @@ class Store(zarr.abc.store.Store):
             raise UsageError("a snapshot is read-only; write to the store of dataset.commit()")
         super().__init__(read_only=read_only)
         self._view = view
-        self._reads = _Batcher(view.read)
-        self._writes = _Batcher(view.write) if isinstance(view, Draft) else None
+        self._reads = _Batcher(view.read_with_pointers)
+        self._writes = _Batcher(functools.partial(_write_batch, view)) if isinstance(view, Draft) else None
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Store, (self._view, self.read_only)
@@ -118,7 +141,9 @@ class Store(zarr.abc.store.Store):
 
     async def get(self, key: str, prototype: BufferPrototype, byte_range: ByteRequest | None = None) -> Buffer | None:
         span = _span(byte_range)
-        data = None if key_problem(key) else await self._reads.submit((key, span))
+        pointer, data = (None, None) if key_problem(key) else await self._reads.submit((key, span))
+        if self._writes:
+            _seen_by_caller(key)[key] = pointer
         return None if data is None else prototype.buffer.from_bytes(data)
 
     async def get_partial_values(
@@ -140,7 +165,9 @@ class Store(zarr.abc.store.Store):
     async def _write(self, key: str, data: bytes | None) -> None:
         self._check_writable()
         assert self._writes is not None
-        await self._writes.submit((key, data))
+        seen = _seen_by_caller(key)
+        await self._writes.submit((key, data, seen))
+        seen.pop(key, None)
 
     async def set(self, key: str, value: Buffer) -> None:
         await self._write(key, value.to_bytes())

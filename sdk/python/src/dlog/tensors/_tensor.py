@@ -12,6 +12,7 @@ import ml_dtypes
 import numpy as np
 import numpy.typing as npt
 import zarr
+from zarr.core.buffer import default_buffer_prototype
 from zarr.core.buffer.cpu import NDBuffer
 
 from ..errors import NotFoundError, UsageError
@@ -246,11 +247,11 @@ class Tensor:
         return converted if self.dtype == self.zarr.dtype else converted.view(self.zarr.dtype)
 
     @contextlib.contextmanager
-    def _writing(self) -> Iterator[None]:
+    def _writing(self) -> Iterator[Draft]:
         if not isinstance(self._view, Draft):
             raise UsageError(f"{self.name!r} belongs to a snapshot; write to it inside `with dataset.commit()`")
         try:
-            yield
+            yield self._view
         except BaseException as error:
             self._view.fail(error)
             raise
@@ -283,8 +284,16 @@ class Tensor:
         array = self._convert(value)
         if array.ndim != len(self.shape) or any(np.delete(array.shape, number) != np.delete(self.shape, number)):
             raise UsageError(f"cannot append shape {array.shape} to {self.name!r} {self.shape} along axis {axis!r}")
-        with self._writing():
-            self.zarr.append(array, number)
+        with self._writing() as draft:
+            # zarr's own append would overwrite the shape and the elements of a parallel one in this transaction.
+            key, seen, metadata = posixpath.join(self.name, "zarr.json"), self._document, self.zarr.metadata
+            shape = list(metadata.shape)
+            added = slice(shape[number], shape[number] + array.shape[number])
+            shape[number] = added.stop
+            document = metadata.update_shape(tuple(shape)).to_buffer_dict(default_buffer_prototype())["zarr.json"]
+            draft.write([(key, document.to_bytes())], {key: seen})
+            self._refresh()
+            self.zarr[(slice(None),) * number + (added,)] = array
 
     def resize(self, shape: Sequence[int]) -> None:
         """Changes the lengths of the axes. Elements keep their indices, and new ones have the fill value."""

@@ -1,5 +1,6 @@
 """The keys of a dataset at one version, with or without a transaction's changes on top. All calls block."""
 
+import collections
 import dataclasses
 import os
 import secrets
@@ -11,6 +12,7 @@ from typing import Any
 
 from ..errors import (
     ConflictError,
+    Error,
     ForkError,
     NotFoundError,
     OutcomeUnknownError,
@@ -26,7 +28,9 @@ from ._format import (
     Write,
     decode_pointer,
     document_problem,
+    is_group,
     is_metadata,
+    lost_update,
     plan_writes,
     require_key,
     split,
@@ -34,6 +38,7 @@ from ._format import (
 from ._manifest import CommitRow, Manifest, Staging
 
 _CACHED_POINTERS_MAX = 16_384
+_REASON_CHARACTERS_MAX = 1000
 
 
 @dataclass(frozen=True)
@@ -58,23 +63,24 @@ class View:
 
     writer: str | None = None
 
-    def __init__(self, storage: Storage, version: int) -> None:
+    def __init__(self, storage: Storage, base: CommitRow) -> None:
         self.storage = storage
-        self.version = version
+        self.base = base
+        self.version = base.version
         self._cache: dict[str, str | None] = {}
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return View, (self.storage, self.version)
+        return View, (self.storage, self.base)
 
     @property
-    def identity(self) -> tuple[str, int, str | None]:
-        return self.storage.manifest.id, self.version, self.writer
+    def identity(self) -> tuple[str, CommitRow, str | None]:
+        return self.storage.manifest.id, self.base, self.writer
 
     def committed_pointers(self, keys: Sequence[str]) -> dict[str, Pointer | None]:
         cache = self._cache  # Another thread may replace it, but never removes a key.
         found = {key: cache[key] for key in keys if key in cache}
         if missing := [key for key in dict.fromkeys(keys) if key not in found]:
-            found |= self.storage.manifest.look_up(missing, self.version)
+            found |= self.storage.manifest.look_up(missing, self.base)
             if len(cache) > _CACHED_POINTERS_MAX:
                 self._cache = {}
             self._cache.update(found)
@@ -84,14 +90,32 @@ class View:
         return self.committed_pointers(keys)
 
     def keys(self, prefix: str) -> list[str]:
-        return sorted(self.storage.manifest.keys(prefix, self.version))
+        return sorted(self.storage.manifest.keys(prefix, self.base))
 
     def children(self, prefix: str) -> list[str]:
-        return sorted(self.storage.manifest.children(prefix, self.version))
+        return sorted(self.storage.manifest.children(prefix, self.base))
+
+    def node_types(self, keys: Sequence[str]) -> dict[str, str]:
+        """Maps each metadata key that has a value to "array" or "group". It holds one document at a time."""
+        pointers = self.pointers(keys)
+        documents = ((key, self._read([(key, slice(None))], pointers)[0]) for key in keys)
+        return {key: "group" if is_group(bytes(each)) else "array" for key, each in documents if each is not None}
 
     def read(self, requests: Sequence[tuple[str, slice]]) -> list[memoryview | None]:
         """Returns each (key, byte range), or None for a key without a value. Every byte is verified."""
+        return [value for _, value in self.read_with_pointers(requests)]
+
+    def read_with_pointers(
+        self, requests: Sequence[tuple[str, slice]]
+    ) -> list[tuple[Pointer | None, memoryview | None]]:
         pointers = self.pointers([key for key, _ in requests])
+        return [
+            (pointers[key], value) for (key, _), value in zip(requests, self._read(requests, pointers), strict=True)
+        ]
+
+    def _read(
+        self, requests: Sequence[tuple[str, slice]], pointers: Mapping[str, Pointer | None]
+    ) -> list[memoryview | None]:
         wanted: dict[tuple[str, int], Pointer] = {}
         for key, span in requests:
             if pointer := pointers[key]:
@@ -121,7 +145,7 @@ class View:
             if piece is not None and pointer.matches(number, piece):
                 pieces[key, number] = piece
                 continue
-            self.storage.manifest.require(self.version)
+            self.storage.manifest.require(self.base)
             if pointer.inline is None:  # After a restore, the records that were read ahead are those of the old topic.
                 (piece,) = self.storage.blobs.get([(pointer, number)], uncached=True)
             if piece is None or not pointer.matches(number, piece):
@@ -148,21 +172,23 @@ class Draft(View):
 
     writer: str
 
-    def __init__(self, storage: Storage, version: int, joined: str | None = None) -> None:
-        super().__init__(storage, version)
+    def __init__(self, storage: Storage, base: CommitRow, joined: str | None = None) -> None:
+        super().__init__(storage, base)
         self.writer = joined or secrets.token_hex(16)
         self._owner = None if joined else os.getpid()
         self._lock = threading.Lock()
         self._changes: dict[str, Pointer | None] = {}
-        self._staging = Staging(storage.manifest, self.writer, version) if joined else None
+        self._staging = Staging(storage.manifest, self.writer, base.version) if joined else None
         self._failure: BaseException | None = None
+        self._has_reported_failure = False
+        self._topic_ids: list[str] | None = None
         self._ended = False
         self._is_in_doubt = False
         self._writes: list[Write] = []
 
     def __reduce__(self) -> tuple[Any, ...]:
         self.share()
-        return Draft, (self.storage, self.version, self.writer)
+        return Draft, (self.storage, self.base, self.writer)
 
     def __del__(self) -> None:
         if self._owner == os.getpid() and not self._ended and (self._changes or self._staging):
@@ -217,23 +243,43 @@ class Draft(View):
     def fail(self, error: BaseException) -> None:
         """Forbids the commit. One failed chunk leaves an array half written, even if the caller catches the error."""
         self._failure = self._failure or error
-
-    def write(self, values: Sequence[tuple[str, bytes | None]]) -> list[None]:
-        """Sets each key, or deletes it if the value is None."""
-        self._check()
         try:
+            self._report_failure(f"{type(error).__name__}: {error}")
+        except Error as cause:
+            error.add_note(f"The transaction's owner must not commit, and could not be notified: {cause}")
+
+    def _report_failure(self, reason: str) -> None:
+        if (staging := self._staging) and self._owner != os.getpid() and not self._has_reported_failure:
+            staging.fail(reason[:_REASON_CHARACTERS_MAX].encode(errors="replace").decode().replace("\0", "?"))
+            self._has_reported_failure = True
+
+    def write(
+        self, values: Sequence[tuple[str, bytes | None]], seen: Mapping[str, Pointer | None] | None = None
+    ) -> None:
+        """Sets each key, or deletes it if the value is None.
+
+        Args:
+            seen: The pointers from which values were computed. If one is no longer current, ConflictError is raised.
+        """
+        self._check()
+        seen = seen or {}
+        try:
+            counts = collections.Counter(key for key, _ in values)
+            if repeated := [key for key in seen if counts[key] > 1]:
+                raise lost_update(repeated)
             changes = self._upload(dict(values))
             with self._lock:
                 self._check()
                 staging = self._staging
                 if staging is None:
+                    if stale := [key for key, pointer in seen.items() if self._changes.get(key, pointer) != pointer]:
+                        raise lost_update(stale)
                     self._changes |= changes
             if staging:
-                staging.put(changes)
+                staging.put(changes, seen)
         except BaseException as error:
             self.fail(error)
             raise
-        return [None] * len(values)
 
     def _upload(self, values: Mapping[str, bytes | None]) -> dict[str, Pointer | None]:
         changes: dict[str, Pointer | None] = dict.fromkeys(values)
@@ -259,9 +305,10 @@ class Draft(View):
             raise UsageError("only the process that began a transaction can commit it")
         if not self._is_in_doubt:
             self._prepare()
-        manifest = self.storage.manifest
+        if not self._writes:
+            return self.version
         try:
-            version = manifest.commit(self.writer, self.version, self._writes, message) if self._writes else None
+            return self.storage.manifest.commit(self.writer, self.base, self._writes, message, self._topic_ids)
         except (OutcomeUnknownError, KeyboardInterrupt) as error:
             self._is_in_doubt = True
             error.add_note("Call commit() on the transaction again: it succeeds at most once.")
@@ -270,7 +317,6 @@ class Draft(View):
             if self._is_in_doubt:
                 raise OutcomeUnknownError(f"it is still unknown whether the commit has succeeded: {error}") from error
             raise
-        return self.version if version is None else version
 
     def _prepare(self) -> None:
         with self._lock:
@@ -281,6 +327,10 @@ class Draft(View):
                 raise UsageError(f"cannot commit, because an earlier write failed: {self._failure}") from self._failure
             changes = self._staging.seal() if self._staging else self._changes
             self._writes = plan_writes(changes, self.committed_pointers(list(filter(is_metadata, changes))))
+            if not self._staging and not any(pointer and pointer.offsets for pointer in changes.values()):
+                self._topic_ids = None  # A restore cannot have removed anything that this transaction has written.
+            elif not self._writes and self._topic_ids != self.storage.manifest.topic_ids(cached=False):
+                raise ConflictError("a restore or failover may have removed the staged changes; run the commit again")
         except NotFoundError as error:
             raise ConflictError(f"cannot commit: {error}") from error
         except OutcomeUnknownError as error:
@@ -290,6 +340,7 @@ class Draft(View):
 
     def abort(self) -> None:
         """Ends the transaction. Garbage collection deletes the values that it has uploaded."""
+        self._report_failure("it has aborted the transaction")
         with self._lock:
             self._ended = True
             staging, self._staging, self._changes = self._staging, None, {}
@@ -309,11 +360,13 @@ class Drafts:
 
     def begin(self) -> Draft:
         manifest, last = self._storage.manifest, self._last
+        topic_ids = manifest.topic_ids(cached=True)
         if last and (changes := manifest.changes_since(last[0])):
             base, changed = changes
             cache = {key: entry for key, entry in last[1].copy().items() if is_metadata(key) and key not in changed}
         else:
             base, cache = manifest.latest(), {}
-        draft = Draft(self._storage, base.version)
+        draft = Draft(self._storage, base)
+        draft._topic_ids = topic_ids
         draft._cache, self._last = cache, (base, cache)
         return draft

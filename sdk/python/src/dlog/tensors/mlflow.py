@@ -100,13 +100,12 @@ class Artifacts(ArtifactRepository):
             return []
         prefix = posixpath.join(self._path(path), "")
         children = [child for child in snapshot._view.children(prefix) if child != "zarr.json"]
-        documents = snapshot._view.pointers([f"{prefix}{child}/zarr.json" for child in children])
+        types = snapshot._view.node_types([f"{prefix}{child}/zarr.json" for child in children])
         found = []
-        for child, document in zip(
-            children, (documents[f"{prefix}{each}/zarr.json"] for each in children), strict=True
-        ):
-            if document and unquote(child) not in (".", "..") and "/" not in unquote(child):
-                size = None if document.layout == "group" else Media(snapshot[prefix + child]).size
+        for child in children:
+            kind = types.get(f"{prefix}{child}/zarr.json")
+            if kind and unquote(child) not in (".", "..") and "/" not in unquote(child):
+                size = None if kind == "group" else Media(snapshot[prefix + child]).size
                 found.append(FileInfo(posixpath.join(path or "", unquote(child)), size is None, size))
         return sorted(found, key=lambda info: str(info.path))
 
