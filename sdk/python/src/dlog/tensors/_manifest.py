@@ -51,7 +51,6 @@ _EXPIRED_VERSIONS_MAX = 10_000
 _OPTIONS = "WITH (partitions = 1)"
 _UNIQUE_VIOLATION = "23505"
 _IDLE_TIMEOUT = "25P03"
-_OBJECT_IN_USE = "55006"
 _OPEN = "/open"
 
 
@@ -105,9 +104,8 @@ def create_if_missing(client: Client, statement: str) -> None:
             with contextlib.suppress(errors.AlreadyExistsError):
                 client.execute(statement)
             return
-        except errors.Error as error:
-            is_contended = isinstance(error, errors.ConflictError) or error.code == _OBJECT_IN_USE
-            if not is_contended or time.monotonic() > deadline:
+        except errors.ConflictError:
+            if time.monotonic() > deadline:
                 raise
         time.sleep(WAKE_INTERVAL_S)
 
