@@ -94,7 +94,8 @@ def test_many_rows_go_to_the_log_before_commit(ann, bob):
             ann.execute("INSERT INTO many SELECT repeat('x', 10000) FROM range(4000)")
             with pytest.raises(errors.ProgramLimitExceeded), ann.transaction():
                 ann.execute("SELECT count(*) FROM many")
-            assert rows(bob, "SELECT count(*) FROM many") == [(0,)]
+            with pytest.raises(errors.UndefinedTable):
+                bob.execute("SELECT count(*) FROM many")
     assert rows(bob, "SELECT count(*) FROM many") == [(4000,)]
 
 

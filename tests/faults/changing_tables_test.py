@@ -9,6 +9,7 @@ import threading
 import confluent_kafka
 import psycopg
 import pytest
+from dlog_command import dlog
 from node import Node, NodeCluster, suspend
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
@@ -33,6 +34,8 @@ def test_a_change_of_a_dropped_table_does_not_reach_the_next_of_its_name(node):
         make_anew(other, "again", "old")
         one.execute("BEGIN")
         one.execute("UPDATE again SET v = v || '+' WHERE k = 1")
+        # Unlike DROP TABLE, DeleteTopics does not wait for the writer's lock.
+        dlog(node, "topic", "delete", "again")
         make_anew(other, "again", "new")
         with pytest.raises(psycopg.errors.SerializationFailure, match="was dropped"):
             one.execute("COMMIT")

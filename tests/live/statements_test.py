@@ -485,7 +485,8 @@ def test_a_continuous_query_keeps_the_bytes_that_it_passes_on(node, sql):
 
 
 def test_each_client_gets_a_subscription_as_it_comes_and_can_end_it(node, sql):
-    sql.execute("CREATE TABLE ticks (n INT); INSERT INTO ticks VALUES (1)")
+    sql.execute("CREATE TABLE ticks (n INT)")
+    sql.execute("INSERT INTO ticks VALUES (1)")
     query = "SELECT sum(n) AS total FROM ticks"
     psql = [
         "stdbuf",
