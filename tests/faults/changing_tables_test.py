@@ -37,7 +37,7 @@ def test_a_change_of_a_dropped_table_does_not_reach_the_next_of_its_name(node):
         # Unlike DROP TABLE, DeleteTopics does not wait for the writer's lock.
         dlog(node, "topic", "delete", "again")
         make_anew(other, "again", "new")
-        with pytest.raises(psycopg.errors.SerializationFailure, match="was dropped"):
+        with pytest.raises(psycopg.errors.SerializationFailure, match="altered or dropped"):
             one.execute("COMMIT")
         assert one.execute("SELECT v FROM again").fetchall() == [("new",)]
 
