@@ -589,9 +589,19 @@ metadata::BrokerRules Controller::broker_rules() const {
 
 port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfigs request) {
     const metadata::BrokerRules rules = broker_rules();
-    co_return told(co_await decide_and_commit(
-        [&](const auto& known, const auto&) { return metadata::decide(known, request, rules); },
-        is_large_change(request), &request.now));
+    const auto is_redefinition = [](const Record& record) {
+        return std::holds_alternative<metadata::NextVersionRecord>(record);
+    };
+    const auto decide = [&](const auto& known, const auto&) {
+        auto decision = metadata::decide(known, request, rules);
+        if (std::ranges::none_of(decision.records, is_redefinition)) return decision;
+        // A new definition needs Prepare and a barrier, but the caller's metadata showed none.
+        decision.records.clear();
+        reject(decision.reply, {metadata::kCatalogConflict,
+                                "A topic's definition was changed concurrently; retry."});
+        return decision;
+    };
+    co_return told(co_await decide_and_commit(decide, is_large_change(request)));
 }
 
 port::Task<Rejection> Controller::change(metadata::CreateHidden request) {

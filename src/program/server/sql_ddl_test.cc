@@ -23,8 +23,10 @@
 #include "metadata/nodes.h"
 #include "metadata/roles.h"
 #include "node/engine_directories.h"
+#include "partition/hybrid_clock.h"
 #include "port/teardown.h"
 #include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/alter_configs.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "sim/run_task.h"
@@ -378,6 +380,44 @@ TEST_CASE("a read is not valid under pending DDL that only its table's leaders k
     cluster.nodes.world.run_for(milliseconds(200));
     if (cluster.core(node).view == stale) cluster.core(node).view = current;
     CHECK(cluster.finish(late) == "40001");
+}
+
+/// Replaces all settings of "t".
+port::Task<void> set_only_setting(ddl_nodes::Wire* wire, std::string name, std::string value,
+                                  protocol::ErrorCode expected = protocol::ErrorCode::kNone) {
+    protocol::AlterConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = ddl_nodes::kTopicResource;
+    resource.resource_name = "t";
+    resource.configs.push_back({.name = std::move(name), .value = std::move(value)});
+    const auto reply = co_await call(*wire, 1, std::move(request));
+    CHECK(reply.message.responses.at(0).error_code == expected);
+}
+
+TEST_CASE("AlterConfigs changes a definition after every snapshot that any node has served") {
+    DdlCluster cluster;
+    const auto set = [&](std::string name, std::string value) {
+        cluster.nodes.run(
+            1, [&](ddl_nodes::Wire& wire) { return set_only_setting(&wire, name, value); });
+    };
+    auto& clock = cluster.core(cluster.controller() % 3 + 1).shard.hybrid_clock();
+    const HybridTime read = clock.stamp() + seconds(30).ns;
+    clock.observe(read);
+    set("schema", "n INT");
+    for (const std::int32_t node : {1, 2, 3}) CHECK(cluster.table(node).current.time > read);
+    set("schema", "n INT");
+    CHECK(cluster.table(1).current.version == 1);
+    set("retention.ms", "100000");
+    CHECK(cluster.table(1).current.version == 2);
+    CHECK(cluster.state(1).topic("t")->configs == metadata::ConfigMap{{"retention.ms", "100000"}});
+    cluster.nodes.run(1, [](ddl_nodes::Wire& wire) {
+        return set_only_setting(&wire, "schema", "(", protocol::ErrorCode::kInvalidConfig);
+    });
+    const DdlWrite& ddl = cluster.migrate("next");
+    REQUIRE(cluster.await_pending(cluster.controller(), true));
+    set("schema", "m INT");
+    CHECK(cluster.finish(ddl) == "done");
+    CHECK(cluster.table(1).current.version == 4);
 }
 
 port::Task<void> set_ddl_quota(ddl_nodes::Wire* wire) {

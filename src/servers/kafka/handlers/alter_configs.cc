@@ -1,14 +1,28 @@
 /// AlterConfigs and IncrementalAlterConfigs, which the controller executes.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
+#include "control/catalog_calls.h"
 #include "control/controller.h"
+#include "definitions/barrier.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
+#include "kafka/client_throttle.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
+#include "metadata/catalog/history.h"
+#include "metadata/copy_origin.h"
+#include "node/broker_config.h"
 #include "node/core.h"
+#include "partition/hybrid_clock.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
+#include "schema/authors.h"
 
 namespace dlog::kafka {
 
@@ -26,10 +40,141 @@ metadata::ConfigOperation operation_of(
     return static_cast<metadata::ConfigOperation>(config.config_operation);
 }
 
+/// Covers an election. Meanwhile, the statements on the table wait.
+constexpr Duration kRedefinitionTimeout = seconds(10);
+constexpr Duration kAlterConflictWait = seconds(3);
+constexpr Duration kAlterConflictPause = milliseconds(20);
+
+/// Returns the change of the catalog, if the resource is a topic that gets another definition.
+std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
+                                                       const metadata::AlterConfigs& request,
+                                                       const metadata::AlteredResource& resource) {
+    if (request.validate_only || resource.type != metadata::ConfigResource::kTopic) return {};
+    const metadata::State& state = core.view->state();
+    const metadata::TopicPtr topic = state.topic(resource.name);
+    if (topic == nullptr) return {};
+    metadata::TopicChange change{.id = topic->id,
+                                 .expected_version = topic->catalog.current.version};
+    change.settings = resource.changes;
+    for (const auto& [name, value] : topic->configs) {
+        // The controller keeps these two unless the request names them.
+        const bool is_kept = !request.replaces_all || name == schema::kAuthorsSetting ||
+                             name == metadata::kMirrorOriginSetting;
+        if (is_kept || std::ranges::count(resource.changes, name, &metadata::ConfigChange::name))
+            continue;
+        change.settings.push_back({name, metadata::ConfigOperation::kDelete, std::nullopt});
+    }
+    if (std::ranges::none_of(change.settings, metadata::is_definition_setting,
+                             &metadata::ConfigChange::name)) {
+        return {};
+    }
+    const metadata::BrokerRules rules{.node = core.config.node_id,
+                                      .at_start = core.config.settings,
+                                      .settings = node::broker_settings(),
+                                      .is_clustered = core.shared.cluster != nullptr};
+    const metadata::AlterConfigs alone{
+        .resources = {resource}, .replaces_all = request.replaces_all, .author = request.author};
+    const std::vector<metadata::Record> records = metadata::decide(state, alone, rules).records;
+    if (records.empty() || !std::holds_alternative<metadata::NextVersionRecord>(records.front()))
+        return {};
+    return change;
+}
+
+/// Commits like DDL without rows (supervisor/commits/ddl.h), so that the timestamp is above every
+/// snapshot that has been read under the old definition.
+port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::TopicChange change,
+                                                    metadata::Author author) {
+    port::Clock& clock = core->ports.clock;
+    const Instant deadline = clock.now() + kRedefinitionTimeout;
+    const TopicId id = change.id;
+    metadata::Finish finish{.id = control::random_id(*core)};
+    metadata::Prepare prepare{.id = finish.id, .topics = {}, .author = std::move(author)};
+    prepare.topics.push_back(std::move(change));
+    const auto prepared = co_await control::prepare_change(core, std::move(prepare), deadline);
+    metadata::Rejection rejection = prepared ? metadata::Rejection{} : prepared.error();
+    if (!prepared && rejection.code != protocol::ErrorCode::kRequestTimedOut) co_return rejection;
+    if (prepared) {
+        std::vector<coordinators::LogPlace> places;
+        const node::TopicView* const topic = core->view->find(id);
+        for (std::int32_t i = 0; topic != nullptr && i < topic->partition_count(); ++i) {
+            places.push_back({id, PartitionId(i)});
+        }
+        const auto passed = co_await definitions::await_prepared(
+            core, finish.id, std::move(places),
+            [&clock, deadline] { return clock.now() >= deadline; });
+        finish.commits = passed.has_value();
+        if (passed) {
+            finish.time = core->shard.hybrid_clock().stamp(*passed);
+        } else {
+            rejection = {protocol::ErrorCode::kLeaderNotAvailable,
+                         "The definition was not changed, because partition " +
+                             std::to_string(passed.error().partition.value) + " has no leader."};
+        }
+    }
+    // The controller finishes the changes only of nodes that have failed.
+    const auto finished = co_await control::finish_change(core, finish, kNever);
+    if (!finish.commits) co_return rejection;
+    if (!finished) co_return finished.error();
+    if (!finished->is_committed) {
+        co_return metadata::Rejection{metadata::kCatalogConflict,
+                                      "The controller has discarded the change."};
+    }
+    co_await definitions::await_finished(core, finish.id);
+    co_return metadata::Rejection{};
+}
+
+port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
+                                                        metadata::AlterConfigs alteration) {
+    std::vector<metadata::AlteredResource> resources = std::exchange(alteration.resources, {});
+    // The controller rejects a resource that is named twice.
+    std::map<std::pair<metadata::ConfigResource, std::string>, int> times_named;
+    for (const auto& resource : resources) ++times_named[{resource.type, resource.name}];
+    metadata::AlterConfigsReply reply(resources.size());
+    std::vector<std::size_t> others;
+    for (std::size_t i = 0; i < resources.size(); ++i) {
+        co_await share_loop(request);
+        auto change = find_redefinition(*request->core, alteration, resources[i]);
+        if (change && times_named[{resources[i].type, resources[i].name}] == 1) {
+            reply[i] =
+                co_await commit_redefinition(request->core, *std::move(change), alteration.author);
+            continue;
+        }
+        others.push_back(i);
+        alteration.resources.push_back(std::move(resources[i]));
+    }
+    if (others.empty()) co_return reply;
+    auto decided = co_await control::change(*request->core, std::move(alteration));
+    for (std::size_t i = 0; i < others.size(); ++i) reply[others[i]] = std::move(decided[i]);
+    co_return reply;
+}
+
+/// Clients do not retry the error of one resource, and a pending change usually ends soon.
+port::Task<metadata::AlterConfigsReply> alter_after_conflicts(const Request* request,
+                                                              metadata::AlterConfigs alteration) {
+    node::Core& core = *request->core;
+    metadata::AlterConfigsReply reply = co_await alter_resources(request, alteration);
+    const std::vector<metadata::AlteredResource> all = std::move(alteration.resources);
+    const Instant deadline = core.ports.clock.now() + kAlterConflictWait;
+    for (;;) {
+        std::vector<std::size_t> places;
+        alteration.resources.clear();
+        for (std::size_t i = 0; i < reply.size(); ++i) {
+            if (reply[i].code != metadata::kCatalogConflict) continue;
+            places.push_back(i);
+            alteration.resources.push_back(all[i]);
+        }
+        if (places.empty() || core.ports.clock.now() >= deadline ||
+            !co_await core.stopping.pause_for(core.ports.clock, kAlterConflictPause)) {
+            co_return reply;
+        }
+        auto again = co_await alter_resources(request, alteration);
+        for (std::size_t i = 0; i < places.size(); ++i) reply[places[i]] = std::move(again[i]);
+    }
+}
+
 /// The two requests differ only in the operation field, and their responses have the same shape.
 template <class Body>
 port::Task<Response> handle(Request request, bool replaces_all) {
-    node::Core& core = *request.core;
     auto body = decode_request<Body>(request);
     if (!body) co_return undecodable(request, body.error());
     metadata::AlterConfigs alteration{.replaces_all = replaces_all,
@@ -58,7 +203,7 @@ port::Task<Response> handle(Request request, bool replaces_all) {
                                         .value = std::move(config.value)});
         }
     }
-    auto reply = co_await control::change(core, std::move(alteration));
+    auto reply = co_await alter_after_conflicts(&request, std::move(alteration));
     for (std::size_t i = 0; i < reply.size(); ++i) {
         auto& answer = response.responses.emplace_back();
         answer.resource_type = body->resources[i].resource_type;
