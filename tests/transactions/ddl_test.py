@@ -190,6 +190,21 @@ def test_a_live_query_does_not_read_a_version_from_before_a_rewrite(cluster):
                 eventually(lambda: sql.execute(f"SELECT * FROM total_{number}").fetchall(), "the first refresh")
 
 
+def test_time_travel_to_a_purged_table_fails(cluster):
+    with connect(cluster.nodes[1]) as sql, connect(cluster.nodes[1]) as reader:
+        sql.execute("CREATE TABLE purged (n INT) WITH (partitions = 1); INSERT INTO purged VALUES (1)")
+        at = f"AT (TIMESTAMP => TIMESTAMPTZ '{now(sql)}')"
+        reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        sql.execute("DROP TABLE purged PURGE")
+        for name in ("purged", "unused"):
+            sql.execute(f"CREATE TABLE {name} (n INT) WITH (partitions = 1)")
+        with pytest.raises(psycopg.errors.SnapshotTooOld, match="no longer kept"):
+            sql.execute(f"SELECT * FROM purged {at}")
+        assert sql.execute(f"SELECT * FROM unused {at}").fetchall() == []
+        with pytest.raises(psycopg.errors.SerializationFailure):
+            reader.execute("SELECT * FROM purged")
+
+
 def test_graph_queries_read_the_definitions_of_their_time_or_fail(cluster):
     with connect(cluster.nodes[1]) as sql:
         sql.execute("CREATE TABLE people (id INT PRIMARY KEY, age INT) WITH (partitions = 1)")

@@ -1,6 +1,7 @@
 #include "control/controller.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "base/assert.h"
@@ -13,6 +14,7 @@
 #include "control/metadata_install.h"
 #include "control/unclean_recovery.h"
 #include "metadata/acls.h"
+#include "metadata/catalog/former_names.h"
 #include "metadata/features.h"
 #include "metadata/imported_secrets.h"
 #include "metadata/records.h"
@@ -497,6 +499,8 @@ auto Controller::decide_and_commit(Decide decide, bool is_large, HybridTime* now
     std::optional<decltype(decide(state(), settings).reply)> reply;
     const auto records_of = [&](const metadata::State& known) {
         auto decision = decide(known, settings);
+        metadata::record_former_names(known, now == nullptr ? HybridTime{} : *now,
+                                      decision.records);
         reply.emplace(std::move(decision.reply));
         return std::move(decision.records);
     };
@@ -555,9 +559,11 @@ port::Task<Controller::ReplyTo<Request>> Controller::change(Request request) {
         if (state().secret().empty())
             request.new_secret = as_text(random_bytes<32>(core_.ports.entropy));
     }
+    HybridTime now;
     co_return told(co_await decide_and_commit(
         [&](const auto& known, const auto&) { return metadata::decide(known, request); },
-        is_large_change(request)));
+        is_large_change(request),
+        std::is_same_v<Request, metadata::DeleteTopics> ? &now : nullptr));
 }
 
 port::Task<metadata::CreateTopicsReply> Controller::change(metadata::CreateTopics request) {

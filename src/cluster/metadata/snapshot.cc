@@ -9,6 +9,7 @@
 
 #include "metadata/acls.h"
 #include "metadata/assignment.h"
+#include "metadata/catalog/former_names.h"
 #include "metadata/catalog/history.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/client_quotas.h"
@@ -217,6 +218,8 @@ struct Growth {
         replace(settings, record);
     }
     void operator()(const BrokerConfigRecord& record) {
+        // These have their own limit, and must not fail a deletion or the end of a change.
+        if (NodeId(record.node_id) == kFormerNamesNode) return;
         replace(state.broker_configs(NodeId(record.node_id)), record);
     }
     void operator()(const DelegationTokenRecord& record) {

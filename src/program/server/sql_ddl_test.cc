@@ -18,6 +18,7 @@
 #include "coordinators/transactions.h"
 #include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
+#include "metadata/catalog/former_names.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
@@ -610,6 +611,39 @@ TEST_CASE("DROP waits for the table's leaders only if the transaction has read t
         cluster.isolate(3, !has_read);
         CHECK(cluster.finish(drop) == "done");
     }
+}
+
+port::Task<void> create_and_delete(node::Core* core, std::vector<std::string> names) {
+    metadata::CreateTopics creation;
+    metadata::DeleteTopics deletion;
+    for (const std::string& name : names) {
+        creation.topics.push_back({.name = name, .partition_count = 1});
+        deletion.topics.push_back({.name = name});
+    }
+    (void)co_await control::change(*core, std::move(creation));
+    for (const auto& one : co_await control::change(*core, std::move(deletion))) {
+        CHECK(one.rejection.message == "");
+    }
+}
+
+TEST_CASE("the names of deleted topics are remembered, within a limit") {
+    DdlCluster cluster(1);
+    const auto since = [&](std::string_view name) {
+        return metadata::name_known_since(cluster.state(1), name);
+    };
+    const HybridTime before = cluster.core(1).shard.hybrid_clock().stamp();
+    cluster.run(create_and_delete(&cluster.core(1), {"gone"}));
+    const HybridTime deleted = since("gone");
+    CHECK(deleted > before);
+    CHECK(since("other") == HybridTime{});
+    std::vector<std::string> names;
+    for (int i = 0; i < 70; ++i) names.push_back(std::string(200, 'x') + std::to_string(i));
+    cluster.run(create_and_delete(&cluster.core(1), names));
+    const metadata::ConfigMap& stored = cluster.state(1).broker_configs(metadata::kFormerNamesNode);
+    CHECK(stored.size() < names.size());
+    CHECK_FALSE(stored.contains("gone"));
+    CHECK(since("gone") >= deleted);
+    for (const std::string& name : names) CHECK(since(name) > deleted);
 }
 
 port::Task<void> upgrade_ddl_level(node::Core* controller) {

@@ -57,7 +57,12 @@ Result<TopicCuts> TransactionSnapshot::cut(std::span<const TopicPtr> topics, Sna
 Result<void> TransactionSnapshot::check_definition(const Topic& topic,
                                                    std::span<const OffsetRange> cuts) {
     if (topic.version == kAnyVersion || topic.defined_ns <= snapshot_->time_ns) return {};
-    DLOG_TRY_ASSIGN(const TopicPtr then, log_.find_at(topic.address(), snapshot_->time_ns));
+    const Result<TopicPtr> found = log_.find_at(topic.address(), snapshot_->time_ns);
+    // Clients retry on 40001, and a new snapshot needs no earlier definition.
+    if (!found && found.error().sqlstate == sqlstate::kSnapshotTooOld)
+        return std::unexpected(outdated_definition(topic.name));
+    if (!found) return std::unexpected(found.error());
+    const TopicPtr& then = *found;
     // As in PostgreSQL, a table that was created after the snapshot is empty.
     const bool is_valid = then ? describes_rows_of(topic, *then)
                                : sum_of_ends(cuts) == 0 && topic.start_offsets.empty();

@@ -25,6 +25,7 @@
 #include "grants/roles.h"
 #include "keyrings/keyrings.h"
 #include "metadata/catalog/changes.h"
+#include "metadata/catalog/former_names.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
 #include "metadata/client_quotas.h"
@@ -292,7 +293,8 @@ contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, H
     ipc::TopicList list = find_topic(name);
     if (!has_catalog(core_)) return list;
     std::vector<std::string> spellings = {std::string(name), lower_ascii(name)};
-    if (!list.topics.empty()) spellings.push_back(list.topics.front().name);
+    const bool exists = !list.topics.empty();
+    if (exists) spellings.push_back(list.topics.front().name);
     list.topics.clear();
     for (const std::string& spelling : spellings) {
         if (!may(Operation::kDescribe, spelling)) continue;
@@ -310,7 +312,13 @@ contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, H
         auto& topic = list.topics.emplace_back(describe(earlier));
         if (topic.name != present->topic->name) topic.log_name = present->topic->name;
         if (*found != present->topic) topic.version = contract::kAnyVersion;
-        break;
+        return list;
+    }
+    // The engine shows a table as empty before its creation, unless another may have had its name.
+    for (const std::string& spelling : spellings) {
+        if (!exists || !may(Operation::kDescribe, spelling)) continue;
+        const HybridTime since = metadata::name_known_since(core_.view->state(), spelling);
+        if (time < since) return std::unexpected(expired_definition(spelling, since));
     }
     return list;
 }
