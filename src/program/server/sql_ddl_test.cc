@@ -383,6 +383,53 @@ TEST_CASE("a read is not valid under pending DDL that only its table's leaders k
     CHECK(cluster.finish(late) == "40001");
 }
 
+port::Task<void> create_idle_log(node::Core* controller) {
+    metadata::CreateTopics creation;
+    creation.topics.push_back({.name = "idle", .partition_count = 1, .replication_factor = 1});
+    (void)co_await control::change(*controller, std::move(creation));
+}
+
+port::Task<void> validate_idle_log(DdlProcess* process, std::string* outcome) {
+    ipc::WriteRecords message;
+    message.is_commit = true;
+    const metadata::State& state = process->core.view->state();
+    message.unchanged.push_back({.name = "idle",
+                                 .id = node::id_text(state.topic("idle")->id),
+                                 .ends = std::vector<std::int64_t>(1, 0),
+                                 .checks_only_open_commits = false,
+                                 .version = 0});
+    message.topics.push_back({.name = "idle", .id = message.unchanged[0].id, .version = 0});
+    auto& record = message.records.emplace_back();
+    record.timestamp_ms = -1;
+    record.expected = ipc::kNoExpectation;
+    TopicWriter& writer = process->writers.emplace_back(
+        process->committer,
+        CommitUser{{.is_owner = true}, std::make_shared<std::atomic<bool>>(false)});
+    const auto done = co_await writer.write(&message, nullptr);
+    co_await writer.close();
+    *outcome = done ? "done" : done.error().sqlstate;
+}
+
+TEST_CASE("a partition that is added after a validation is stamped above that commit") {
+    DdlCluster cluster;
+    node::Core& controller = cluster.core(cluster.controller());
+    REQUIRE(sim::run_task(cluster.nodes.world, controller.ports, create_idle_log(&controller),
+                          seconds(60)));
+    cluster.nodes.world.run_for(seconds(2));
+    const HybridTime ahead = cluster.core(1).shard.hybrid_clock().stamp() + seconds(30).ns;
+    cluster.core(1).shard.hybrid_clock().observe(ahead);
+    cluster.processes.at(1)->observed.observe(cluster.core(1).id(), ahead);
+    std::string outcome;
+    cluster.run(validate_idle_log(cluster.processes.at(1).get(), &outcome));
+    REQUIRE(outcome == "done");
+    // Any core may get the new partition.
+    for (const std::int32_t node : {1, 2, 3}) {
+        for (node::Core* const core : cluster.nodes.program(node).node->cores()) {
+            CHECK(core->shard.hybrid_clock().last() > ahead);
+        }
+    }
+}
+
 /// Replaces all settings of "t".
 port::Task<void> set_only_setting(ddl_nodes::Wire* wire, std::string name, std::string value,
                                   protocol::ErrorCode expected = protocol::ErrorCode::kNone) {

@@ -12,8 +12,11 @@
 #include "client/admin/admin.h"
 #include "client/admin/transaction_admin.h"
 #include "contract/log.h"
+#include "control/catalog_calls.h"
 #include "coordination/transaction/owner.h"
+#include "metadata/keyed_partitions.h"
 #include "partition/hybrid_clock.h"
+#include "snapshots/clock_poll.h"
 #include "snapshots/cuts.h"
 #include "supervisor/requests/topic_identity.h"
 
@@ -54,6 +57,16 @@ contract::Result<const node::TopicView*> find_read_topic(
                     find_expected(core, read.name, read.id, read.version));
     if (!topic->topic->catalog.is_pending() || changes_definition(message, read.id)) return topic;
     return std::unexpected(contract::outdated_definition(read.name));
+}
+
+/// A table with a primary key cannot gain partitions, and neither can one with pending DDL.
+bool may_gain_partitions(const node::Core& core, const ipc::WriteRecords& message) {
+    return std::ranges::any_of(message.unchanged, [&](const auto& read) {
+        const node::TopicView* const view = core.view->find(std::string_view(read.name));
+        if (view == nullptr || changes_definition(message, read.id)) return false;
+        const metadata::TopicState& topic = *view->topic;
+        return metadata::fault_of_more_partitions(topic, topic.partitions.size() + 1).empty();
+    });
 }
 
 /// Whether an undecided SQL commit includes the topic, which has one partition.
@@ -117,6 +130,16 @@ port::Task<contract::Result<void>> check_unchanged_until(CommitContext* context,
     if (message->unchanged.empty()) co_return contract::Result<void>();
     node::Core& core = context->core();
     const Instant deadline = context->now() + kStagedValidationTimeout;
+    core.shard.hybrid_clock().observe(commit_time);
+    if (may_gain_partitions(core, *message)) {
+        // In this order, a partition is either cut below, or added when all clocks are raised.
+        co_await snapshots::raise_clocks(&core, commit_time);
+        if (!co_await control::catch_up_with_controller(&core, deadline)) {
+            co_return contract::fail(sqlstate::kSerializationFailure,
+                                     "could not serialize access: the controller is unavailable",
+                                     "Run the transaction again, and see dlog cluster status.");
+        }
+    }
     // After a cut, the appends up to its time are committed, and later ones are stamped above it.
     // It waits for the transactions that are staged up to its time, so that must exclude this one.
     // No node counts as unpolled, because an earlier append can commit after a provisional cut.
@@ -135,7 +158,6 @@ port::Task<contract::Result<void>> check_unchanged_until(CommitContext* context,
             request.partitions.push_back({topic->topic->id, PartitionId(i), version});
         }
     }
-    core.shard.hybrid_clock().observe(commit_time);
     const auto cuts = co_await snapshots::find_cuts(&core, std::move(request));
     if (cuts) co_return co_await check_unchanged(context, message, own, deadline);
     co_return contract::fail(sqlstate::kSerializationFailure,
