@@ -82,6 +82,20 @@ def test_a_table_that_is_copied_outside_its_rounds_is_not_silently_stale(sites):
         assert value(reader, "SELECT n FROM a") == 90
 
 
+def test_a_snapshot_that_has_rows_of_a_table_but_not_its_entry_into_the_rounds_fails(sites):
+    """Clock skew has the same effect on a table's first append."""
+    east, west, source, target = sites
+    source.execute("CREATE TABLE c (n INT) WITH (partitions = 1); INSERT INTO c VALUES (1)")
+    mirror("", east, west, "--once", "--no-snapshots", "--topics", "c")
+    assert value(target, "SELECT n FROM c") == 1
+    target.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+    mirror("", east, west, "--once")
+    with pytest.raises(psycopg.errors.SnapshotTooOld, match='the mirror table "c"'):
+        target.execute("SELECT n FROM c")
+    target.execute("ROLLBACK")
+    assert value(target, "SELECT n FROM c") == 1
+
+
 def test_rounds_that_end_between_a_commit_and_its_markers_show_whole_transactions(sites):
     east, west, source, target = sites
     stop = threading.Event()

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -113,6 +114,19 @@ port::Task<bool> is_outside_rounds(node::Core* core, snapshots::CutsRequest serv
         served_partition(*cut, record.partition.partition).end <= record.offset.value;
 }
 
+/// For a table that has records, but no served cut at the snapshot. The mirror adds a table before
+/// its first append, but a slow clock may give that append the earlier timestamp. A new snapshot
+/// includes the addition, because it was acknowledged before the append.
+port::Task<snapshots::Result<void>> check_never_served(node::Core* core,
+                                                       snapshots::CutsRequest served_cuts,
+                                                       TopicId id, std::string table) {
+    served_cuts.snapshot.reset();
+    DLOG_CO_TRY_ASSIGN(const mirror::RoundCommit latest,
+                       co_await read_served_cuts(core, std::move(served_cuts), table));
+    if (mirror::find_cut(latest, id) == nullptr) co_return snapshots::Result<void>();
+    co_return mirror_error(kMirrorUnavailable, table, "is not at a snapshot of its source");
+}
+
 void replace_with_served(snapshots::Cut& cut, const mirror::PartitionCut& served) {
     std::vector<storage::TransactionStart> excluded;
     const std::size_t count =
@@ -199,7 +213,12 @@ port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
             rounds.emplace(*served, std::move(round));
         }
         const mirror::TopicCut* const cut = mirror::find_cut(rounds.at(*served), id);
-        if (cut == nullptr) continue;
+        if (cut == nullptr) {
+            const auto has_records = [](const auto& one) { return one.range.end > Offset{0}; };
+            if (std::ranges::any_of(std::span(found->cuts).subspan(i, next - i), has_records))
+                DLOG_CO_TRY(co_await check_never_served(core, wanted, id, name));
+            continue;
+        }
         if (cut->partitions.empty()) {
             co_return mirror_error(kMirrorUnavailable, name, "is not at a snapshot of its source");
         }
