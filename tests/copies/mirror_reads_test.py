@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import threading
 
+import confluent_kafka
 import psycopg
 import pytest
 from mirrors import dlog, mirror
@@ -117,6 +118,27 @@ def test_rounds_that_end_between_a_commit_and_its_markers_show_whole_transaction
     transfers.result()
     dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes", "--no-snapshots")
     assert (value(target, TOTAL), value(target, "SELECT n FROM a")) == (100, shown)
+
+
+def test_a_failover_without_access_to_the_served_cuts_aborts_no_transaction_of_a_table(sites):
+    east, west, _, _ = sites
+    producer = confluent_kafka.Producer({"bootstrap.servers": east.bootstrap, "transactional.id": "open"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("b", '{"n":5}')
+    producer.flush()
+    with connect(east) as source:
+        source.execute(TRANSFER)
+    mirror("", east, west, "--once")
+    for rule in (["--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*"],
+                 ["--deny", "ANONYMOUS", "--operation", "all", "--topic", "__mirror.*"]):
+        dlog("acl", "add", *rule, "--bootstrap", west.bootstrap)
+    failover = ["mirror", "failover", "--force", "--yes", "--to"]
+    for options in ([], ["--no-snapshots"]):
+        assert "b has an open transaction" in dlog(*failover, west.bootstrap, *options, code=1).stderr
+    dlog(*failover, f"unix:{west.data}/dlog.sock", "--no-snapshots")
+    with connect(west) as reader:
+        assert value(reader, TOTAL) == 100
 
 
 def test_a_backup_of_mirror_tables_warns(sites, tmp_path):

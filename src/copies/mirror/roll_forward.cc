@@ -25,6 +25,7 @@
 #include "record/end_marker.h"
 #include "transfer/catalog.h"
 #include "transfer/requests.h"
+#include "transfer/results.h"
 
 namespace dlog::mirror {
 
@@ -91,7 +92,8 @@ class RollForward {
 
   private:
     port::Task<Result<void>> complete_rounds(std::string source_cluster);
-    port::Task<void> add_served_cuts(std::string source_cluster);
+    port::Task<Result<void>> add_served_cuts(std::string source_cluster);
+    port::Task<Result<void>> check_no_open_transaction(std::string topic, bool is_table);
     port::Task<Result<void>> resolve(const Fence* fence, const Side* side);
     port::Task<Result<bool>> try_resolve(const Fence* fence, const TopicCut* topic);
     port::Task<Result<bool>> is_at_cut(Place place, const PartitionCut* cut, Offset end);
@@ -132,16 +134,40 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
     co_return Result<void>();
 }
 
-/// An error must not stop the failover, which is the remedy for a lost journal.
-port::Task<void> RollForward::add_served_cuts(std::string source_cluster) {
+/// Fails only for a missing privilege. Any other error must not stop the failover, which is the
+/// remedy for a lost journal.
+port::Task<Result<void>> RollForward::add_served_cuts(std::string source_cluster) {
     ServedCuts served(reader_, writer_, source_cluster);
-    // A mirror of plain topics has none, and its user needs no privileges on them.
-    if (!(co_await served.is_listed()).value_or(true)) co_return;
+    // The journals have the same cuts or later ones, but are hidden from a user without privileges.
+    if (uses_journals_ && (co_await served.is_listed()).value_or(true)) co_return Result<void>();
     auto round = co_await served.load();
-    if (round && *round) merge_cuts(cuts_, std::move((*round)->topics));
-    if (round) co_return;
+    if (round && *round && !uses_journals_) merge_cuts(cuts_, std::move((*round)->topics));
+    if (round) co_return Result<void>();
+    if (round.error().code == protocol::ErrorCode::kTopicAuthorizationFailed)
+        co_return unexpected(round.error());
     sites_.say("warning: a transaction that SQL has shown at the target may be aborted: " +
                round.error().text());
+    co_return Result<void>();
+}
+
+/// Without the served cuts, the promotion would abort a transaction that SQL may have shown. A
+/// mirror of plain topics has none, so its user needs no privileges on them.
+port::Task<Result<void>> RollForward::check_no_open_transaction(std::string topic, bool is_table) {
+    DLOG_CO_TRY_ASSIGN(const auto open, co_await client::open_transactions(
+                                            target_, topic, target_.default_deadline()));
+    if (open.empty()) co_return Result<void>();
+    const std::string pattern = "'" + std::string(transfer::kJournalPrefix) + "*'";
+    if (!is_table) {
+        sites_.say("warning: if " + topic + " was among the --snapshot-topics, a transaction " +
+                   "that SQL has shown may be aborted, because this user cannot read " + pattern);
+        co_return Result<void>();
+    }
+    co_return transfer::refused(
+        "the failover has stopped: " + topic +
+        " has an open transaction, and this user cannot read whether SQL has shown it as "
+        "committed\n  run this again as a super user, or after `dlog acl add --allow USER "
+        "--operation all --topic " +
+        pattern + "`");
 }
 
 /// An interrupted failover may have appended markers after the cut. So may a mirror without
@@ -239,7 +265,12 @@ port::Task<Result<NewNames>> RollForward::run(
     DLOG_CO_TRY(co_await fence_mirrors(target_, fences));
     for (const std::string& cluster : source_clusters) {
         if (uses_journals_) DLOG_CO_TRY(co_await complete_rounds(cluster));
-        if (!uses_journals_) co_await add_served_cuts(cluster);
+        if (!site.has_catalog || co_await add_served_cuts(cluster)) continue;
+        for (const Fence& fence : fences) {
+            if (fence.origin.cluster != cluster) continue;
+            DLOG_CO_TRY(
+                co_await check_no_open_transaction(fence.topic, all_tables.contains(fence.topic)));
+        }
     }
     if (site.has_catalog && uses_journals_) {
         DLOG_CO_TRY_ASSIGN(const SiteTopics later, co_await list_site(target_, Selection()));
