@@ -218,6 +218,8 @@ def test_graph_queries_read_the_definitions_of_their_time_or_fail(cluster):
         sql.execute(f"SET as_of = '{time}'")
         assert len(sql.execute(f"{query})").fetchall()) == 1
         sql.execute("RESET as_of")
+        sql.execute("INSERT INTO people VALUES (2, 40)")
+        assert len(sql.execute(f"{query}, {at})").fetchall()) == 1
         for change in ("ALTER TABLE people DROP COLUMN age",
                        "DROP TABLE town; CREATE TABLE pets (id INT PRIMARY KEY);"
                        "CREATE PROPERTY GRAPH town VERTEX TABLES (pets LABEL Person)"):

@@ -154,7 +154,7 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
             duckdb::Catalog::GetCatalog(context, database)
                 .GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, source->name);
         cypher::TableSource found{
-            .sql = named(*source) + time, .key = {}, .properties = properties_sql(entry)};
+            .sql = named(*source) + " t" + time, .key = {}, .properties = properties_sql(entry)};
         for (const contract::Field& field : source->fields)
             if (field.is_key) found.key.push_back(field.name);
         // Without a primary key, partition and offset identify a record.

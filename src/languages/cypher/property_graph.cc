@@ -151,14 +151,14 @@ GraphSql graph_of(const PropertyGraph& graph, const FindTable& find) {
         const TableSource source = find(vertex.table);
         return "SELECT " + id_sql(vertex.table, key_of(vertex, source)) + " AS id, [" +
                sql_text(vertex.label) + "] AS labels, " + source.properties + " AS props FROM " +
-               source.sql + " t";
+               source.sql;
     });
     sql.edges = joined(graph.edges, " UNION ALL ", [&](const EdgeTable& edge) {
         const TableSource source = find(edge.own.table);
         return "SELECT " + id_sql(edge.own.table, key_of(edge.own, source)) + " AS id, " +
                sql_text(edge.own.label) + " AS type, " + id_sql(edge.source, edge.source_key) +
                " AS a, " + id_sql(edge.destination, edge.destination_key) + " AS b, " +
-               source.properties + " AS props FROM " + source.sql + " t";
+               source.properties + " AS props FROM " + source.sql;
     });
     if (sql.edges.empty())
         sql.edges = "SELECT 0 AS id, '' AS type, 0 AS a, 0 AS b, '' AS props WHERE false";

@@ -38,7 +38,7 @@ struct PropertyGraph {
 
 [[nodiscard]] Result<PropertyGraph> parse_property_graph(std::string_view text);
 
-/// A table of the graph: its SQL name and the key columns that identify its rows.
+/// A table of the graph: its FROM item, with the alias `t`, and the key columns of its rows.
 struct TableSource {
     std::string sql;
     std::vector<std::string> key;
