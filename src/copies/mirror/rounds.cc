@@ -422,7 +422,7 @@ port::Task<Result<Rounds::Snapshot>> Rounds::take_snapshot(const Work* work) {
 port::Task<Result<void>> Rounds::copy_round(const Work* work) {
     const port::Ports& ports = link_.sites.ports();
     if (!journal_->is_open()) {
-        // Another process may have applied other definitions.
+        // A second mirror process may have changed the definitions on the target.
         applied_.clear();
         DLOG_CO_TRY(at_target(co_await open_journal(work)));
     }

@@ -92,7 +92,7 @@ def _open_store(source: ZarrSource) -> zarr.abc.store.Store:
         return source
     if not os.path.isdir(source):
         raise UsageError(f"{os.fspath(source)!r} is not a directory; for a URL or a zip file, pass a store of zarr")
-    # An archive from a stranger could otherwise copy the importer's own files into a dataset that others read.
+    # An untrusted archive could otherwise copy the importer's own files into a dataset that others read.
     for directory, subdirectories, files in os.walk(source):
         for link in filter(os.path.islink, (os.path.join(directory, name) for name in subdirectories + files)):
             raise UsageError(f"{link!r} is a symbolic link; to follow it, pass zarr.storage.LocalStore(path)")
