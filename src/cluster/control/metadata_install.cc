@@ -147,7 +147,11 @@ Difference compare(const node::MetadataSnapshot* old, const node::MetadataSnapsh
 port::Task<void> open_on(node::Core* home, node::Core* owner, const Changes* changes,
                          port::Gate* gate) {
     const port::Gate::Hold hold = gate->enter();
-    co_await node::on(home, owner, [changes](node::Core& there) {
+    // The metadata log has raised this clock above the controller's. A SERIALIZABLE commit that did
+    // not know of a partition relies on its writes being later (unchanged_topics.cc).
+    const HybridTime added_at = home->shard.hybrid_clock().last();
+    co_await node::on(home, owner, [changes, added_at](node::Core& there) {
+        if (added_at > HybridTime{}) there.shard.hybrid_clock().observe(added_at);
         return open_partitions(there, changes->opened);
     });
 }

@@ -65,8 +65,11 @@ inline constexpr std::int16_t kCommitTimesLevel = 14;
 /// Adds the versioned catalog: definition versions, atomic DDL, and renamed and hidden topics.
 inline constexpr std::int16_t kCatalogLevel = 15;
 
+/// Adds the options of live queries, their error topics, and the state of their windows.
+inline constexpr std::int16_t kLiveOptionsLevel = 16;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 15;
+inline constexpr std::int16_t kLatestFeatureLevel = 16;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

@@ -83,7 +83,8 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
 void MetadataSnapshot::add(TopicViewPtr topic) {
     for (const NodeId node : topic->neighbours) ++neighbours_[node];
     by_name_.set(topic->topic->name, topic.get());
-    by_id_.set(topic->topic->id, std::move(topic));
+    const TopicId id = topic->topic->id;
+    by_id_.set(id, std::move(topic));
 }
 
 void MetadataSnapshot::remove(TopicId id) {
