@@ -430,6 +430,29 @@ TEST_CASE("a partition that is added after a validation is stamped above that co
     }
 }
 
+port::Task<void> widen_idle_log(node::Core* controller) {
+    metadata::CreatePartitions growth;
+    growth.topics.push_back({.name = "idle", .count = 24});
+    (void)co_await control::change(*controller, std::move(growth));
+}
+
+TEST_CASE("a node that was unreachable during a validation stamps new partitions above it") {
+    DdlCluster cluster;
+    node::Core& controller = cluster.core(cluster.controller());
+    sim::World& world = cluster.nodes.world;
+    REQUIRE(sim::run_task(world, controller.ports, create_idle_log(&controller), seconds(60)));
+    world.run_for(seconds(2));
+    const HybridTime ahead = controller.shard.hybrid_clock().stamp() + seconds(30).ns;
+    controller.shard.hybrid_clock().observe(ahead);
+    REQUIRE(sim::run_task(world, controller.ports, widen_idle_log(&controller), seconds(60)));
+    world.run_for(seconds(1));
+    for (const std::int32_t node : {1, 2, 3}) {
+        for (node::Core* const core : cluster.nodes.program(node).node->cores()) {
+            CHECK(core->shard.hybrid_clock().last() >= ahead);
+        }
+    }
+}
+
 /// Replaces all settings of "t".
 port::Task<void> set_only_setting(ddl_nodes::Wire* wire, std::string name, std::string value,
                                   protocol::ErrorCode expected = protocol::ErrorCode::kNone) {
