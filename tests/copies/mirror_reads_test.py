@@ -120,6 +120,12 @@ def test_rounds_that_end_between_a_commit_and_its_markers_show_whole_transaction
     assert (value(target, TOTAL), value(target, "SELECT n FROM a")) == (100, shown)
 
 
+def deny_served_cuts(west):
+    for rule in (["--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*"],
+                 ["--deny", "ANONYMOUS", "--operation", "all", "--topic", "__mirror.*"]):
+        dlog("acl", "add", *rule, "--bootstrap", west.bootstrap)
+
+
 def test_a_failover_without_access_to_the_served_cuts_aborts_no_transaction_of_a_table(sites):
     east, west, _, _ = sites
     producer = confluent_kafka.Producer({"bootstrap.servers": east.bootstrap, "transactional.id": "open"})
@@ -130,15 +136,29 @@ def test_a_failover_without_access_to_the_served_cuts_aborts_no_transaction_of_a
     with connect(east) as source:
         source.execute(TRANSFER)
     mirror("", east, west, "--once")
-    for rule in (["--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*"],
-                 ["--deny", "ANONYMOUS", "--operation", "all", "--topic", "__mirror.*"]):
-        dlog("acl", "add", *rule, "--bootstrap", west.bootstrap)
+    deny_served_cuts(west)
     failover = ["mirror", "failover", "--force", "--yes", "--to"]
     for options in ([], ["--no-snapshots"]):
         assert "b has an open transaction" in dlog(*failover, west.bootstrap, *options, code=1).stderr
     dlog(*failover, f"unix:{west.data}/dlog.sock", "--no-snapshots")
     with connect(west) as reader:
         assert value(reader, TOTAL) == 100
+
+
+def test_a_failover_without_access_to_the_served_cuts_needs_a_flag_for_a_plain_topic(sites):
+    east, west, _, _ = sites
+    dlog("topic", "create", "plain", "--partitions", "1", "--bootstrap", east.bootstrap)
+    producer = confluent_kafka.Producer({"bootstrap.servers": east.bootstrap, "transactional.id": "open"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("plain", "open")
+    producer.flush()
+    dlog("produce", "plain", "--bootstrap", east.bootstrap, lines="later\n")
+    mirror("", east, west, "--once", "--snapshot-topics", "plain")
+    deny_served_cuts(west)
+    failover = ["mirror", "failover", "--force", "--yes", "--to", west.bootstrap]
+    assert "add --no-snapshots" in dlog(*failover, code=1).stderr
+    dlog(*failover, "--no-snapshots")
 
 
 def test_a_backup_of_mirror_tables_warns(sites, tmp_path):

@@ -151,23 +151,19 @@ port::Task<Result<void>> RollForward::add_served_cuts(std::string source_cluster
 }
 
 /// Without the served cuts, the promotion would abort a transaction that SQL may have shown. A
-/// mirror of plain topics has none, so its user needs no privileges on them.
+/// plain topic has cuts only with --snapshot-topics, which this user cannot find out either.
 port::Task<Result<void>> RollForward::check_no_open_transaction(std::string topic, bool is_table) {
+    if (!is_table && !uses_journals_) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(const auto open, co_await client::open_transactions(
                                             target_, topic, target_.default_deadline()));
     if (open.empty()) co_return Result<void>();
-    const std::string pattern = "'" + std::string(transfer::kJournalPrefix) + "*'";
-    if (!is_table) {
-        sites_.say("warning: if " + topic + " was among the --snapshot-topics, a transaction " +
-                   "that SQL has shown may be aborted, because this user cannot read " + pattern);
-        co_return Result<void>();
-    }
     co_return transfer::refused(
         "the failover has stopped: " + topic +
         " has an open transaction, and this user cannot read whether SQL has shown it as "
         "committed\n  run this again as a super user, or after `dlog acl add --allow USER "
-        "--operation all --topic " +
-        pattern + "`");
+        "--operation all --topic '" +
+        std::string(transfer::kJournalPrefix) + "*'`" +
+        (is_table ? "" : "\n  if the mirror ran without --snapshot-topics, add --no-snapshots"));
 }
 
 /// An interrupted failover may have appended markers after the cut. So may a mirror without
