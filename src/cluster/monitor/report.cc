@@ -147,6 +147,7 @@ class Comparison {
         row.name = topic.name;
         row.model = topic.model;
         row.is_verified = topic.is_verified;
+        row.has_columns = topic.has_columns;
         report_.topics.push_back(std::move(row));
     }
 

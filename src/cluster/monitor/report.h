@@ -30,8 +30,9 @@ struct NodeRow {
 
 struct TopicRow {
     std::string name;
-    std::string model = {};  ///< If empty, this and `is_verified` are unknown.
+    std::string model = {};  ///< If empty, this and the next two fields are unknown.
     bool is_verified = false;
+    bool has_columns = false;
     std::size_t partitions = 0;
     std::int64_t records = 0;  ///< The sum of end offset minus start offset over all partitions.
     double records_in = 0;

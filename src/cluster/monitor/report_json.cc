@@ -46,6 +46,7 @@ void append_topic(std::string& json, const TopicRow& row) {
     if (!row.model.empty()) {
         json.append(R"(,"model":)").append(json_string(row.model));
         json.append(R"(,"is_verified":)").append(json_bool(row.is_verified));
+        json.append(R"(,"has_columns":)").append(json_bool(row.has_columns));
     }
     json += '}';
 }

@@ -25,10 +25,11 @@ struct Topic {
     std::string name;
     TopicId id = {};
     std::size_t partition_count = 0;
-    /// The settings set on the topic itself. If null, the next two fields are unknown too.
+    /// The settings set on the topic itself. If null, the next three fields are unknown too.
     std::shared_ptr<const Settings> settings = {};
     std::string model = {};
     bool is_verified = false;
+    bool has_columns = false;
     /// The index of the topic's partition 0 in `Snapshot::partitions`. Set by `Topics::add`.
     std::size_t first = 0;
 

@@ -10,6 +10,7 @@
 #include "metadata/topic_config.h"
 #include "node/metrics.h"
 #include "port/net.h"
+#include "schema/columns.h"
 #include "schema/live.h"
 
 namespace dlog::console {
@@ -27,6 +28,11 @@ std::string model_of(const metadata::ConfigMap& settings) {
     return view != settings.end() && !view->second.empty()
                ? "view"
                : std::string(metadata::model_of(settings));
+}
+
+bool declares_columns(const metadata::ConfigMap& settings) {
+    const auto columns = settings.find(schema::kSetting);
+    return columns != settings.end() && !columns->second.empty();
 }
 
 std::vector<monitor::Bucket> buckets_of(const std::vector<std::int64_t>& counts) {
@@ -137,7 +143,8 @@ Layout::Layout(node::MetadataPtr from) : view(std::move(from)) {
                  .partition_count = state->partitions.size(),
                  .settings = {state, &state->configs},
                  .model = console::model_of(state->configs),
-                 .is_verified = topic.config.verification});
+                 .is_verified = topic.config.verification,
+                 .has_columns = declares_columns(state->configs)});
         for (const metadata::PartitionState& partition : state->partitions) {
             replica_counts.push_back(static_cast<std::int32_t>(
                 std::min(partition.replicas.size(), partition.wanted().size())));
