@@ -3,6 +3,7 @@ import type { ComponentType } from 'preact';
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { keep, kept } from './kept';
 import { Refusal, useAnswer, useLatest } from './node';
+import { Drop } from './parts/Drop';
 import { type Choice, Palette } from './parts/Palette';
 import { Logo, State, Waiting } from './parts/small';
 import { Times } from './parts/Times';
@@ -179,6 +180,8 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
         cluster={cluster}
         trouble={trouble}
       />
+      {/* A receipt that is dropped on the Proofs page must not be uploaded. */}
+      {!at && name !== 'proofs' && <Drop />}
       {isFinding && <Palette choices={choices()} close={() => setFinding(false)} />}
     </>
   );

@@ -43,7 +43,7 @@ export function parse(json: string): any {
   return JSON.parse(json, exact);
 }
 
-async function refusalIn(response: Response): Promise<Refusal> {
+export async function refusalIn(response: Response): Promise<Refusal> {
   const { status, headers } = response;
   const type = headers.get('Content-Type') ?? '';
   const text = (await response.text()).trim();

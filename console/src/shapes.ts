@@ -43,6 +43,31 @@ export interface Topic {
   records_out_per_second: number;
   size_bytes: number | null;
   is_verified: boolean;
+  has_columns: boolean;
+}
+
+/// As `dlog view describe --json` has it.
+export interface View {
+  state: 'stored' | 'live' | 'filling' | 'waiting' | 'broken';
+  error: string | null;
+  refresh: string | null;
+  because: string | null;
+  lag: number | null;
+  errors: number | null;
+  late: number | null;
+  missed: number | null;
+  query: string;
+}
+
+/// The result of an import, or of its dry run.
+export interface Imported {
+  topic: string;
+  created: boolean;
+  rows: number;
+  rejected: number;
+  columns: { name: string; type: string; example: string | null }[];
+  /// The first of the rejected rows.
+  rejects: { line: number | null; column: string | null; reason: string; record: string | null }[];
 }
 
 /// As `dlog topic describe --json` has it. The past has no replicas, and only the topic's own settings.

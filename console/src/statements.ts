@@ -18,11 +18,12 @@ export interface Rows {
   warning?: string;
 }
 
+export const rowsHeaders = { Accept: 'application/vnd.dlog.rows' };
 const rowsMax = 100_000;
 const lettersMax = 32_000_000;
 
 /// A number whose text JavaScript would change, such as 12.50 or a long id, becomes an object that keeps it.
-function parseRow(line: string): any {
+export function parseRow(line: string): any {
   const raw = (JSON as any).rawJSON;
   if (!raw || !/\d{16}|\d\.\d/.test(line)) return JSON.parse(line);
   return JSON.parse(line, (_, value, context?: { source?: string }) =>
@@ -46,8 +47,8 @@ export interface Asking {
 
 /// Throws a Refusal if the statement fails before its first rows.
 export async function ask(path: string, statement: string, { signal, watch, isOfNow }: Asking = {}): Promise<Rows> {
-  const headers = { Accept: 'application/vnd.dlog.rows' };
-  const response = await call(isOfNow ? path : asOf(path), { method: 'POST', body: statement, headers, signal });
+  const request = { method: 'POST', body: statement, headers: rowsHeaders, signal };
+  const response = await call(isOfNow ? path : asOf(path), request);
   const answer: Rows = { columns: [], rows: [], warning: response.headers.get('DLog-Warning') ?? undefined };
   const take = (lines: string[]) => {
     for (const line of lines) {

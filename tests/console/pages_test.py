@@ -232,6 +232,7 @@ def test_what_was_written_outlives_a_reload_and_a_link_and_a_link_runs_nothing(a
     expect(editor).to_have_text("SELECT 'hours of work'")
     window.go("sql?text=DROP TABLE stock")
     expect(editor).to_have_text("DROP TABLE stock")
+    window.button("History").click()
     window.button("Reuse").first.click()
     expect(editor).to_have_text("SELECT 'hours of work'")
     assert "stock" in dlog(shop, "topic", "list")

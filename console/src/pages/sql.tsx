@@ -3,12 +3,14 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import type { PageProps } from '../frame';
 import { keep, kept } from '../kept';
 import { call, Refusal, useAnswer } from '../node';
+import { Catalog, listRelations } from '../parts/Catalog';
 import { Editor } from '../parts/Editor';
 import { planOf, RowChart } from '../parts/RowChart';
-import { CloseButton, Copy, Empty, Json, RunButton, State, Trouble } from '../parts/small';
-import { Table } from '../parts/Table';
+import { OneRow, RowTable } from '../parts/RowTable';
+import { Copy, Empty, RunButton, State, Tabs, Trouble } from '../parts/small';
 import { asOf, change, queryNow, usePlace } from '../route';
-import { ask, isNumber, type Rows, sql, textOf } from '../statements';
+import { ask, type Rows } from '../statements';
+import { isSubscription, keyOf, type Subscribed, subscribe } from '../subscription';
 import { clock, count, plural, span } from '../text';
 
 interface Run {
@@ -23,6 +25,8 @@ interface Result {
   /// The statement that was run. The editor may have another by now.
   text?: string;
   answer?: Rows;
+  /// The result of SUBSCRIBE, which is shown while the statement runs.
+  live?: Subscribed;
   error?: Refusal;
   took_ms?: number;
   /// Set while it runs.
@@ -61,67 +65,8 @@ function useNotes(user: string) {
   return { text, history, note, write, replace };
 }
 
-async function tablesAndColumns(signal: AbortSignal) {
-  const statement =
-    "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = 'public' LIMIT 20000";
-  const tables: Record<string, string[]> = Object.create(null);
-  for (const row of await sql<{ table_name: string; column_name: string }>(statement, signal)) {
-    tables[row.table_name] ??= [];
-    tables[row.table_name]!.push(row.column_name);
-  }
-  return tables;
-}
-
-function RowTable({
-  answer: { columns, rows },
-  chosen,
-  choose,
-}: {
-  answer: Rows;
-  chosen?: unknown[];
-  choose: (row: unknown[]) => void;
-}) {
-  // As wide as what is in the first rows, within reason.
-  const lettersOf = (name: string, i: number) =>
-    Math.min(Math.max(name.length + 2, ...rows.slice(0, 30).map((row) => textOf(row[i]).length)), 40);
-  return (
-    <Table<unknown[]>
-      label="Rows"
-      isLong
-      rows={rows}
-      open={choose}
-      isOpen={(row) => row === chosen}
-      columns={columns.map((column, i) => ({
-        name: column.name,
-        width: `minmax(${lettersOf(column.name, i) * 8 + 12}px, ${isNumber(column) ? '120px' : `${lettersOf(column.name, i)}fr`})`,
-        isData: true,
-        isNumber: isNumber(column),
-        order: (row) => (isNumber(column) ? Number(textOf(row[i])) || 0 : textOf(row[i] ?? '')),
-        cell: (row) => (row[i] === null ? <span class="soft">NULL</span> : textOf(row[i]).slice(0, 300)),
-      }))}
-    />
-  );
-}
-
-const OneRow = ({ answer, row, close }: { answer: Rows; row: unknown[]; close: () => void }) => (
-  <aside class="detail" aria-label="Row">
-    <div class="line">
-      <h2>Row</h2>
-      <CloseButton close={close} />
-    </div>
-    {answer.columns.map(({ name, type }, i) => (
-      <div>
-        <strong>{name}</strong> <span class="soft small">{type.toLowerCase()}</span>
-        {row[i] === null ? <p class="soft">NULL</p> : <Json text={textOf(row[i]).slice(0, lettersShown)} />}
-        {textOf(row[i]).length > lettersShown && <State is="warn">The value is truncated.</State>}
-      </div>
-    ))}
-  </aside>
-);
-
 const History = ({ history, use }: { history: Run[]; use: (text: string) => void }) => (
-  <aside class="detail" aria-label="History">
-    <h2>History</h2>
+  <>
     {history.length === 0 && <p class="soft">Statement history is stored only in this browser.</p>}
     {history.map((run) => (
       <div key={run.text}>
@@ -138,7 +83,7 @@ const History = ({ history, use }: { history: Run[]; use: (text: string) => void
         <code class="wraps">{run.text.slice(0, 400)}</code>
       </div>
     ))}
-  </aside>
+  </>
 );
 
 /// The statement runs again for it.
@@ -162,15 +107,38 @@ function outcomeOf({ columns, rows, end, error }: Rows): string {
   return plural(rows.length, 'row') + (end ? '' : error ? ', then failed' : ' (truncated)');
 }
 
+function Status({ live, answer, rowsSoFar, isStopped, took_ms }: Result) {
+  const isRunning = rowsSoFar !== undefined;
+  // Screen readers announce the state, but not each change of the counts.
+  return (
+    <span class="soft line">
+      <span role="status">
+        {isRunning && live && <State is="ok">live</State>}
+        {isRunning && !live && `${rowsSoFar ? plural(rowsSoFar, 'row') : 'Running'} … Leaving this page cancels it.`}
+        {isStopped && 'stopped'}
+        {answer && `${outcomeOf(answer)} in ${span(took_ms! * 1000)}`}
+      </span>
+      {live && `${live.isCut ? 'newest ' : ''}${plural(live.rows.length, 'row')}, ${plural(live.changes, 'change')}`}
+    </span>
+  );
+}
+
 export default function Sql({ session }: PageProps) {
-  const given = usePlace().query.get('text');
+  const { query } = usePlace();
+  const [given, side] = [query.get('text'), query.get('side') ?? ''];
   const { text, history, note, write, replace } = useNotes(session.user ?? '');
   const [result, setResult] = useState<Result>({});
   const [isChart, setChart] = useState(false);
   const [chosen, setChosen] = useState<unknown[]>();
   const running = useRef<AbortController>(null);
-  const { answer } = result;
-  const tables = useAnswer(tablesAndColumns, [/^(CREATE|ALTER|DROP)/.test(answer?.end?.command ?? '') && answer]);
+  const insert = useRef<(word: string) => void>(null);
+  const { answer, live } = result;
+  const relations = useAnswer(listRelations, [/^(CREATE|ALTER|DROP)/.test(answer?.end?.command ?? '') && answer]);
+  const tables = useMemo(
+    () =>
+      Object.fromEntries((relations.value ?? []).map(({ name, columns }) => [name, columns.map((one) => one.name)])),
+    [relations.value],
+  );
 
   // A link only brings its statement. It never runs one.
   useLayoutEffect(() => void (given && given !== text && given !== result.text && replace(given)), [given]);
@@ -189,7 +157,17 @@ export default function Sql({ session }: PageProps) {
     watch([]);
     setChosen(undefined);
     change({ text: hasPassword(text) || text.length > 8000 ? '' : text }, true);
+    const showLive = (live: Subscribed) => {
+      if (running.current!.signal !== signal) return;
+      const { error } = live;
+      setResult({ text, live, error, isStopped: signal.aborted, rowsSoFar: error || signal.aborted ? undefined : 0 });
+    };
     try {
+      if (isSubscription(text)) {
+        note({ text, outcome: 'subscribed' });
+        setChart(true);
+        return await subscribe(text, signal, showLive);
+      }
       const rows = await ask('v1/sql', text, { signal, watch });
       const took_ms = performance.now() - start;
       note({ text, outcome: `${outcomeOf(rows)}, ${span(took_ms * 1000)}`, isFailed: !!rows.error });
@@ -204,8 +182,14 @@ export default function Sql({ session }: PageProps) {
   const save = (type: string, name: string) =>
     download(result.text!, type, name).catch((error) => setResult({ ...result, error }));
 
-  const plan = answer && planOf(answer);
-  const chart = useMemo(() => answer && plan && <RowChart answer={answer} plan={plan} />, [answer]);
+  const shown = live ?? answer;
+  const chart = useMemo(() => {
+    const plan = shown && planOf(shown, !!live);
+    return plan && <RowChart answer={shown} plan={plan} isLive={!!live} />;
+  }, [shown]);
+  const row = live ? live.rows.find((one) => chosen && keyOf(one) === keyOf(chosen)) : chosen;
+  const insertName = (name: string, isTable: boolean) =>
+    insert.current!(isTable && !text.trim() ? `SELECT * FROM ${name} LIMIT 100` : name);
   const isRunning = result.rowsSoFar !== undefined;
   const isCut = answer && !answer.end && !answer.error;
   // A statement that changes something must not run twice.
@@ -217,24 +201,20 @@ export default function Sql({ session }: PageProps) {
   return (
     <main class="fixed">
       <h1 class="hidden">SQL</h1>
-      <div class="split fill open">
+      <div class={`split fill open ${row || side ? '' : 'slim'}`}>
         <div class="stack scrolls">
           <Editor
             label="Statement"
             text={text}
             change={write}
             run={run}
-            tables={tables.value}
+            tables={tables}
+            insert={insert}
             position={result.error?.position}
           />
           <div class="line">
             <RunButton isRunning={isRunning} run={() => run(text)} stop={() => running.current!.abort()} />
-            <span class="soft" role="status">
-              {isRunning &&
-                `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'Running'} … Leaving this page cancels it.`}
-              {result.isStopped && 'stopped'}
-              {answer && `${outcomeOf(answer)} in ${span(result.took_ms! * 1000)}`}
-            </span>
+            <Status {...result} />
             <span class="line right">
               {chart && (
                 <button type="button" onClick={() => setChart(!isChart)}>
@@ -267,17 +247,23 @@ export default function Sql({ session }: PageProps) {
             </State>
           )}
           {isChart && chart}
-          {!!answer?.columns.length && <RowTable key={answer} answer={answer} chosen={chosen} choose={setChosen} />}
+          {!!shown?.columns.length && (
+            <RowTable key={live ? result.text : answer} label="Rows" answer={shown} chosen={row} choose={setChosen} />
+          )}
           {!result.text && (
             <Empty title="Every topic is a table" command='dlog sql -c "SELECT * FROM orders LIMIT 10"'>
-              Enter a statement, or reuse one from the history. Any PostgreSQL client can run the same queries.
+              Enter a statement, or select a table. Put SUBSCRIBE before a query to watch its result change. Any
+              PostgreSQL client can run the same statements.
             </Empty>
           )}
         </div>
-        {answer && chosen ? (
-          <OneRow answer={answer} row={chosen} close={() => setChosen(undefined)} />
+        {shown && row ? (
+          <OneRow answer={shown} row={row} close={() => setChosen(undefined)} />
         ) : (
-          <History history={history} use={replace} />
+          <aside class="detail" aria-label={side ? 'History' : 'Tables'}>
+            <Tabs name="side" now={side} all={{ '': 'Tables', history: 'History' }} />
+            {side ? <History history={history} use={replace} /> : <Catalog relations={relations} insert={insertName} />}
+          </aside>
         )}
       </div>
     </main>

@@ -3,6 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { get, send, useAnswer } from '../node';
 import { Change } from '../parts/Change';
+import { ImportButton } from '../parts/Drop';
 import { SearchBox, useSought } from '../parts/SearchBox';
 import { Empty, Field, State, Waiting } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
@@ -157,9 +158,12 @@ function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
           {found.length === topics.length ? count(found.length) : `${count(found.length)} of ${count(topics.length)}`}
         </span>
         {!momentSeen() && (
-          <button type="button" class="right" onClick={() => setCreating(true)}>
-            New topic …
-          </button>
+          <span class="right line">
+            <ImportButton />
+            <button type="button" onClick={() => setCreating(true)}>
+              New topic …
+            </button>
+          </span>
         )}
       </div>
       <SearchBox hint="Filter by topic name" isInstant>
@@ -171,7 +175,9 @@ function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
         <Empty
           title={sought ? 'No matching topics' : 'No topics found'}
           command={`dlog topic create -p 3 ${lastWord(sought || 'orders')}`}
-        />
+        >
+          {!momentSeen() && 'Drop a CSV, JSON or Parquet file here to import it, or create an empty topic.'}
+        </Empty>
       ) : (
         <Table
           label="Topics"
@@ -189,7 +195,8 @@ function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
 
 export default function Topics(props: PageProps) {
   const { value: topics, error } = useTopics(props);
-  if (props.item)
+  // The topic's model selects its first tab, so its page waits for the list too.
+  if (props.item && (topics || error))
     return (
       <TopicPage
         key={props.item}

@@ -1,4 +1,5 @@
 /// A line chart over a time or numeric axis, in the theme's colours.
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { Curve } from '../shapes';
@@ -15,6 +16,8 @@ interface Props {
   hasGaps?: boolean;
   /// More lines, thin and without names.
   others?: Curve[];
+  /// Controls that are shown before the legend.
+  children?: ComponentChildren;
 }
 
 const dark = matchMedia('(prefers-color-scheme: dark)');
@@ -48,7 +51,7 @@ const lonely = (values: ArrayLike<number | null | undefined>) =>
     (i) => values[i] !== null && (values[i - 1] ?? values[i + 1] ?? null) === null,
   );
 
-export function Chart({ label, places, isPlain, series, height = 190, hasGaps, others = [] }: Props) {
+export function Chart({ label, places, isPlain, series, height = 190, hasGaps, others = [], children }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
   const [theme, setTheme] = useState(0);
@@ -127,9 +130,10 @@ export function Chart({ label, places, isPlain, series, height = 190, hasGaps, o
   const place = pointed === null ? undefined : places[pointed];
   return (
     <div class="chart">
-      <div class="line small" aria-hidden="true">
+      <div class="line small">
+        {children}
         {series.map(({ name, values }, i) => (
-          <span class="state" style={{ color: `var(${looks[i % looks.length]!.color})` }}>
+          <span class="state" aria-hidden="true" style={{ color: `var(${looks[i % looks.length]!.color})` }}>
             <svg viewBox="0 0 18 10" style={{ width: '18px' }}>
               <line
                 x2="18"

@@ -6,7 +6,8 @@ import { HighlightStyle, syntaxHighlighting } from '@codemirror/language';
 import { Compartment, Prec } from '@codemirror/state';
 import { EditorView, keymap, placeholder } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import type { Ref } from 'preact';
+import { useEffect, useImperativeHandle, useLayoutEffect, useRef } from 'preact/hooks';
 
 interface Props {
   label: string;
@@ -20,6 +21,8 @@ interface Props {
   tables?: SQLNamespace;
   /// Where the node found something wrong: characters from the start, counted from 1.
   position?: number;
+  /// Gets a function that inserts a word at the cursor.
+  insert?: Ref<(word: string) => void>;
 }
 
 /// Near enough to SQL to be coloured by the same rules, except that `-->` begins no comment.
@@ -40,6 +43,8 @@ const dialects: Record<string, SQLDialect> = {
     doubleQuotedStrings: true,
   }),
 };
+
+const dlogSql = SQLDialect.define({ ...PostgreSQL.spec, keywords: `${PostgreSQL.spec.keywords} subscribe emit` });
 
 const look = [
   EditorView.theme({
@@ -62,7 +67,7 @@ const look = [
   ),
 ];
 
-export function Editor({ label, text, change, run, language = '', tables, position }: Props) {
+export function Editor({ label, text, change, run, language = '', tables, position, insert }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(null);
   const rules = useRef(new Compartment());
@@ -100,7 +105,7 @@ export function Editor({ label, text, change, run, language = '', tables, positi
 
   useEffect(() => {
     const effects = rules.current.reconfigure(
-      sql({ dialect: dialects[language] ?? PostgreSQL, schema: tables, upperCaseKeywords: true }),
+      sql({ dialect: dialects[language] ?? dlogSql, schema: tables, upperCaseKeywords: true }),
     );
     view.current!.dispatch({ effects });
   }, [tables]);
@@ -118,6 +123,18 @@ export function Editor({ label, text, change, run, language = '', tables, positi
     });
     view.current!.focus();
   }, [position]);
+  useImperativeHandle(
+    insert ?? null,
+    () => (word: string) => {
+      const { state } = view.current!;
+      const { from, to } = state.selection.main;
+      const before = /[^\s(.]/.test(state.sliceDoc(Math.max(from - 1, 0), from)) ? ' ' : '';
+      const after = /[\w"]/.test(state.sliceDoc(to, to + 1)) ? ' ' : '';
+      view.current!.dispatch(state.replaceSelection(before + word + after), { scrollIntoView: true });
+      view.current!.focus();
+    },
+    [],
+  );
 
   return <div class="editor" ref={box} />;
 }

@@ -16,6 +16,10 @@ export interface Column<Row> {
   isMinor?: boolean;
 }
 
+/// `by` is the index of a column.
+type Order = { by: number; isDown: boolean };
+export type Sorting = [Order | undefined, (order: Order) => void];
+
 interface Props<Row> {
   label: string;
   columns: Column<Row>[];
@@ -28,23 +32,27 @@ interface Props<Row> {
   fold?: (row: Row, isFolded: boolean) => void;
   /// The index of the row that is in view at first.
   startsAt?: number;
+  /// The order and its setter, if the caller sorts the rows. Otherwise the table does.
+  sorting?: Sorting;
 }
 
 const rowHeight = 30;
 const spare = 8;
 const narrow = matchMedia('(max-width: 760px)');
 
-export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open, fold, startsAt = -1 }: Props<Row>) {
+export function Table<Row>(props: Props<Row>) {
+  const { label, columns: all, rows, isLong, isOpen, open, fold, startsAt = -1, sorting } = props;
   const id = useId();
   const box = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ top: 0, height: 0 });
   const [active, setActive] = useState(startsAt);
-  const [order, setOrder] = useState<{ by: number; isDown: boolean }>();
+  const ownSorting = useState<Order>();
+  const [order, setOrder] = sorting ?? ownSorting;
   const columns = narrow.matches ? all.filter((column) => !column.isMinor) : all;
 
   const sorted = useMemo(() => {
     const by = order && all[order.by]?.order;
-    if (!by) return rows;
+    if (!by || sorting) return rows;
     const sign = order.isDown ? -1 : 1;
     const keyed = rows.map((row) => ({ row, key: by(row) }));
     return keyed.sort((a, b) => (a.key < b.key ? -sign : a.key > b.key ? sign : 0)).map(({ row }) => row);
