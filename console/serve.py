@@ -4,6 +4,7 @@ import argparse
 import contextlib
 import http.client
 import http.server
+import subprocess
 import sys
 import time
 import urllib.parse
@@ -75,18 +76,20 @@ def handler_for(node: str, sources: Sources):
 
 
 @contextlib.contextmanager
-def made_up_shop():
-    import shop
-    import signals
+def demo_node():
+    """A node on which `dlog demo` runs. The demo creates no users, so the tests' are added for the access pages."""
+    import demo_shop
     import web
-    from node import Node
+    from node import BINARY, Node
 
-    with Node(settings=shop.SETTINGS) as node:
-        shop.open_shop(node)
-        signals.send_an_hour(node)
+    with Node(settings=demo_shop.SETTINGS) as node:
+        demo_shop.add_people(node)
         print(f"A demo shop is running on {node.bootstrap}. Its super user is ann, with '{web.password_of('ann')}'.")
-        with shop.Trade(node.bootstrap):
-            yield f"{node.host}:{node.http_port}"
+        with subprocess.Popen([BINARY, "demo", "--bootstrap", node.bootstrap]) as demo:
+            try:
+                yield f"{node.host}:{node.http_port}"
+            finally:
+                demo.terminate()
 
 
 def main() -> None:
@@ -95,7 +98,7 @@ def main() -> None:
     parser.add_argument("--port", type=int, default=8080, help="the port to serve on (default: 8080)")
     options = parser.parse_args()
     given = options.node and contextlib.nullcontext(urllib.parse.urlsplit(options.node).netloc or options.node)
-    with given or made_up_shop() as node, contextlib.suppress(KeyboardInterrupt):
+    with given or demo_node() as node, contextlib.suppress(KeyboardInterrupt):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", options.port), handler_for(node, Sources()))
         print(f"The console is at http://127.0.0.1:{options.port}/ until Ctrl-C.", flush=True)
         server.serve_forever()

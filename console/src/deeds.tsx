@@ -40,7 +40,9 @@ export const verbs: Record<string, [string, string]> = {
   DeleteTopics: ['delete', 'deleted'],
   ElectLeaders: ['elect leaders in', 'elected leaders in'],
   IncrementalAlterConfigs: ['change settings of', 'changed settings of'],
+  OffsetCommit: ['reset offsets of', 'reset offsets of'],
   OffsetDelete: ['delete offsets of', 'deleted offsets of'],
+  Produce: ['produce to', 'produced to'],
 };
 
 export const nameOf = (principal: string) => (principal === 'User:*' ? 'all users' : principal.replace(/^User:/, ''));

@@ -1,8 +1,8 @@
-/// Lists topics and tails a topic's records.
+/// Lists topics and tails or pages through a topic's records.
 import { useEffect, useState } from 'preact/hooks';
 import type { PageProps } from './frame';
-import { type Answer, call, follow, type Refusal, useAnswer } from './node';
-import type { Bytes, LogRecord, News, Topic } from './shapes';
+import { type Answer, call, follow, get, type Refusal, useAnswer } from './node';
+import type { Bytes, LogRecord, News, RecordPage, Topic } from './shapes';
 
 /// The topics of the moment that the user looks at. Their records go further back than the node's history of the
 /// cluster: for such a time these are the topics of today.
@@ -50,6 +50,44 @@ export function useRecords(topic: string, query: Record<string, string>, isPause
     return follow(path, take, (error) => setFound((last) => ({ ...last, error })));
   }, [path, isPaused]);
   return found;
+}
+
+/// Loads a page. A search may find nothing in the node's time limit, and then continues with the next page.
+/// Loads nothing without a `query`, and again when `lastWrite` changes.
+export function usePage(
+  topic: string,
+  query: Record<string, string> | undefined,
+  lastWrite: unknown,
+): Found & { page?: RecordPage } {
+  const pathOf = (parameters: Record<string, string>) =>
+    `v1/topics/${encodeURIComponent(topic)}/records?${new URLSearchParams(parameters)}`;
+  const path = query ? pathOf(query) : '';
+  const [unsearched, setUnsearched] = useState(0);
+  const load = async (signal: AbortSignal) => {
+    if (!query) return;
+    const { from, after, before, ...filter } = query;
+    const [side, parameter] = before || from === 'end' ? (['older', 'before'] as const) : (['newer', 'after'] as const);
+    const left = `${side}_offsets` as const;
+    setUnsearched(0);
+    let page = await get<RecordPage>(path, signal);
+    while (page.records.length === 0 && page[left] > 0) {
+      setUnsearched(page[left]);
+      const next = await get<RecordPage>(pathOf({ ...filter, [parameter]: page[side] }), signal);
+      page = { ...page, records: next.records, [side]: next[side], [left]: next[left] };
+    }
+    return page;
+  };
+  // An error belongs to its page too, so it is part of the value.
+  const { value } = useAnswer<{ path: string; page?: RecordPage; error?: Refusal }>(
+    (signal) =>
+      load(signal).then(
+        (page) => ({ path, page }),
+        (error) => ({ path, error }),
+      ),
+    [path, lastWrite],
+  );
+  if (value?.path !== path) return { ...nothing, unsearched };
+  return { ...nothing, ...value, records: value.page?.records };
 }
 
 /// Bytes that are no text are shown as SQL writes them.

@@ -150,6 +150,16 @@ export interface LogRecord {
   is_cut: boolean;
 }
 
+/// A page of a topic, oldest record first.
+export interface RecordPage {
+  records: LogRecord[];
+  /// The cursors at both ends, and the number of offsets beyond each.
+  older: string;
+  newer: string;
+  older_offsets: number;
+  newer_offsets: number;
+}
+
 /// An event of a topic's stream. The stream begins with the newest records, also after a broken connection.
 export interface News {
   /// The records replace those that came before.

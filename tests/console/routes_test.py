@@ -90,9 +90,11 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
         assert (cluster["requests"], cluster["nodes"][0]["free_bytes"]) == ([], None)
         for route in (
             "topics/salaries", "topics/salaries/live", "topics/salaries/times", "topics/nothing/live", "groups/payroll",
+            "topics/salaries/records", "topics/salaries/groups",
             "groups/nothing", "topics/__audit/live", "topics/__cluster_metadata/live", "access",
         ):
             assert bob.status(f"/v1/{route}{query}") == 403, route
+        assert [group["id"] for group in bob.get(f"/v1/topics/orders/groups{query}")] == ["billing"]
         assert bob.status(f"/v1/proofs/salaries/0/receipt/0{query}") == 404
     assert set(bob.get("/v1/cluster/past?group=payroll")["lag"]["payroll"]) == {None}
     assert bob.status("/v1/access/test?user=ann&operation=read&topic=orders") == 403
@@ -109,6 +111,7 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
     dlog(node, "topic", "create", "salaries")
     dlog(node, "acl", "add", "--allow", "bob", "--operation", "all", "--topic", "salaries")
     assert bob.status(f"/v1/topics/salaries?at={at}") == 404
+    assert bob.get(f"/v1/topics/salaries/groups?at={at}") == []
     assert "salaries" not in json.dumps([bob.get(f"/v1/{route}?at={at}") for route in ("cluster", "groups/billing")])
     dlog(node, "acl", "add", "--deny", "bob", "--operation", "all", "--topic", "salaries")
 

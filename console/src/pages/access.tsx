@@ -1,15 +1,29 @@
-/// Lists users, roles and ACLs, and tests whether a user may perform an operation.
+/// Lists and edits users, roles and ACLs, and tests whether a user may perform an operation.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { nameOf, ruleWords } from '../deeds';
 import type { PageProps } from '../frame';
 import { get, useAnswer } from '../node';
+import {
+  DeleteRule,
+  type DialogProps,
+  Edit,
+  Membership,
+  NewRole,
+  NewRules,
+  Password,
+  ruleSentence,
+  topicOperations,
+} from '../parts/AccessEdits';
 import { Command, Empty, State, Trouble, Waiting } from '../parts/small';
-import { Table } from '../parts/Table';
-import { change, to, usePlace } from '../route';
+import { type Column, Table } from '../parts/Table';
+import { change, momentSeen, to, usePlace } from '../route';
 import type { Rule } from '../shapes';
-import { word } from '../text';
+import { lastWord, word } from '../text';
 
 interface Access {
   users: { name: string; signs_in_by: string; is_super: boolean; roles: string[] }[];
+  roles: { name: string; members: string[] }[];
   rules: Rule[];
   /// No ACL exists, so all operations are allowed.
   is_open: boolean;
@@ -27,10 +41,10 @@ const reasons = {
   'no rules at all': 'no ACLs exist, so all operations are allowed',
   'own topic': 'this internal topic is read-only, and only super users can read it',
 };
-const operations = ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'];
 const suggestionsMax = 200;
 
-function Question({ users, topics }: { users: string[]; topics: string[] }) {
+function Question({ access, topics }: { access: Access; topics: string[] }) {
+  const users = access.users.map(({ name }) => name);
   const { query } = usePlace();
   const asked = {
     user: query.get('user') ?? users[0] ?? 'ann',
@@ -40,7 +54,7 @@ function Question({ users, topics }: { users: string[]; topics: string[] }) {
   const path = `v1/access/test?${new URLSearchParams(asked)}`;
   const { value, error } = useAnswer(
     async (signal) => ({ path, ...(await get<Verdict>(path, signal)) }),
-    [path],
+    [path, access],
     10_000,
   );
   const name = (field: 'user' | 'topic', all: string[]) => (
@@ -69,7 +83,7 @@ function Question({ users, topics }: { users: string[]; topics: string[] }) {
           value={asked.operation}
           onChange={(event) => change({ operation: event.currentTarget.value })}
         >
-          {operations.map((one) => (
+          {topicOperations.map((one) => (
             <option key={one}>{one}</option>
           ))}
         </select>
@@ -80,11 +94,7 @@ function Question({ users, topics }: { users: string[]; topics: string[] }) {
               <strong>
                 <State is={value.is_allowed ? 'ok' : 'bad'}>{value.is_allowed ? 'Yes' : 'No'}</State>
               </strong>
-              <span class="soft">
-                {value.reason === 'rule'
-                  ? `${ruleWords(value.rule!)} to ${nameOf(value.rule!.principal)}`
-                  : reasons[value.reason]}
-              </span>
+              <span class="soft">{value.reason === 'rule' ? ruleSentence(value.rule!) : reasons[value.reason]}</span>
             </>
           )}
         </span>
@@ -97,85 +107,175 @@ function Question({ users, topics }: { users: string[]; topics: string[] }) {
   );
 }
 
-const Rules = ({ rules }: { rules: Rule[] }) => (
-  <>
-    <Table
-      label="ACLs"
-      isLong={rules.length > 20}
-      rows={rules.toSorted((a, b) => a.principal.localeCompare(b.principal))}
-      columns={[
-        {
-          name: 'Principal',
-          width: 'minmax(70px, 22%)',
-          order: (rule) => rule.principal,
-          cell: (rule) => <strong>{nameOf(rule.principal)}</strong>,
-        },
-        {
-          name: 'ACL',
-          width: 'minmax(0, 1fr)',
-          order: ruleWords,
-          cell: (rule) => <State is={rule.permission === 'allow' ? 'ok' : 'bad'}>{ruleWords(rule)}</State>,
-        },
-      ]}
-    />
-    <Command text="dlog acl add --allow app --produce --topic orders -b unix:data/dlog.sock" />
-  </>
+type Dialog = (props: DialogProps) => VNode;
+type Show = (dialog: Dialog) => void;
+
+/// A column of buttons, each of which opens a dialog for its row. Time travel is read-only, and has none.
+function actions<Row>(
+  show: Show,
+  width: string,
+  nameOfRow: (row: Row) => string,
+  of: (row: Row) => Record<string, Dialog>,
+): Column<Row>[] {
+  const cell = (row: Row) =>
+    Object.entries(of(row)).map(([verb, dialog]) => (
+      <button type="button" class="plain" aria-label={`${verb}: ${nameOfRow(row)}`} onClick={() => show(dialog)}>
+        {verb}
+      </button>
+    ));
+  return momentSeen() ? [] : [{ name: 'Actions', width, isNumber: true, cell }];
+}
+
+const Heading = ({ title, verb, open }: { title: string; verb: string; open: () => void }) => (
+  <div class="line">
+    <h2>{title}</h2>
+    {!momentSeen() && (
+      <button type="button" class="right" onClick={open}>
+        {verb}
+      </button>
+    )}
+  </div>
 );
 
-export default function AccessPage({ cluster }: PageProps) {
-  const { value: access, error } = useAnswer((signal) => get<Access>('v1/access', signal), [], 30_000);
+const deletion =
+  (type: 'user' | 'role', name: string): Dialog =>
+  (props) => (
+    <Edit
+      {...props}
+      title={`Delete ${type} ${name}`}
+      command={`dlog ${type} delete ${lastWord(name)}`}
+      edit={{ action: `delete-${type}`, [type]: name }}
+      summary={[`The ${type} ${name} will be deleted.`]}
+      verb="Delete"
+    />
+  );
+
+const Rules = ({ rules, show }: { rules: Rule[]; show: Show }) => (
+  <Table
+    label="ACLs"
+    isLong={rules.length > 20}
+    rows={rules.toSorted((a, b) => a.principal.localeCompare(b.principal))}
+    columns={[
+      {
+        name: 'Principal',
+        width: 'minmax(70px, 22%)',
+        order: (rule) => rule.principal,
+        cell: (rule) => <strong>{nameOf(rule.principal)}</strong>,
+      },
+      {
+        name: 'ACL',
+        width: 'minmax(0, 1fr)',
+        order: ruleWords,
+        cell: (rule) => <State is={rule.permission === 'allow' ? 'ok' : 'bad'}>{ruleWords(rule)}</State>,
+      },
+      ...actions(show, '50px', ruleSentence, (rule) => ({ Delete: (props) => <DeleteRule {...props} rule={rule} /> })),
+    ]}
+  />
+);
+
+const Users = ({ users, show }: Pick<Access, 'users'> & { show: Show }) => (
+  <Table
+    label="Users"
+    isLong={users.length > 20}
+    rows={users}
+    columns={[
+      {
+        name: 'User',
+        width: 'minmax(0, 1fr)',
+        order: (user) => user.name,
+        cell: (user) => <a href={to('audit', '', { find: user.name, show: 'all' })}>{user.name}</a>,
+      },
+      {
+        name: 'Roles',
+        width: 'minmax(0, 1fr)',
+        cell: ({ is_super, roles }) =>
+          [...(is_super ? ['super user'] : []), ...roles].join(', ') || <span class="soft">none</span>,
+      },
+      ...actions<Access['users'][number]>(
+        show,
+        '116px',
+        (user) => user.name,
+        ({ name, signs_in_by }): Record<string, Dialog> =>
+          signs_in_by === 'password'
+            ? { Password: (props) => <Password {...props} user={name} />, Delete: deletion('user', name) }
+            : {},
+      ),
+    ]}
+  />
+);
+
+const Roles = ({ roles, show }: Pick<Access, 'roles'> & { show: Show }) => (
+  <Table
+    label="Roles"
+    isLong={roles.length > 20}
+    rows={roles}
+    columns={[
+      { name: 'Role', width: 'minmax(0, 1fr)', order: (role) => role.name, cell: (role) => role.name },
+      {
+        name: 'Members',
+        width: 'minmax(0, 1fr)',
+        cell: ({ members }) => members.map(nameOf).join(', ') || <span class="soft">none</span>,
+      },
+      ...actions<Access['roles'][number]>(
+        show,
+        '146px',
+        (role) => role.name,
+        ({ name, members }) => ({
+          Grant: (props) => <Membership {...props} role={name} />,
+          ...(members.length > 0 && { Revoke: (props) => <Membership {...props} role={name} members={members} /> }),
+          Delete: deletion('role', name),
+        }),
+      ),
+    ]}
+  />
+);
+
+export default function AccessPage({ cluster, session }: PageProps) {
+  const [open, setOpen] = useState<{ dialog: Dialog }>();
+  const { value: access, error } = useAnswer((signal) => get<Access>('v1/access', signal), [!open], 30_000);
   if (!access) return <Waiting title="Access control" error={error} />;
+  const show: Show = (dialog) => setOpen({ dialog });
+  const users = access.users.map(({ name }) => name);
   return (
     <main>
       <h1>Access control</h1>
-      {!access.is_open && (
-        <Question users={access.users.map(({ name }) => name)} topics={cluster?.topics.map(({ name }) => name) ?? []} />
-      )}
+      {!access.is_open && <Question access={access} topics={cluster?.topics.map(({ name }) => name) ?? []} />}
       <div class="sides">
-        {access.is_open ? (
-          <Empty
-            title="No ACLs: all operations are allowed"
-            command="dlog acl add --allow ann --operation all --cluster --topic '*' --group '*' -b unix:data/dlog.sock"
-          >
-            Once an ACL exists, everything not allowed is denied, including for running clients and the CLI. The owner
-            of the node’s data directory can always connect through its Unix socket, as this command does.
-          </Empty>
-        ) : (
-          <div class="stack">
-            <h2>ACLs</h2>
-            <Rules rules={access.rules} />
-          </div>
-        )}
         <div class="stack">
-          <h2>Users</h2>
-          <Table
-            label="Users"
-            isLong={access.users.length > 20}
-            rows={access.users}
-            columns={[
-              {
-                name: 'User',
-                width: 'minmax(0, 1fr)',
-                order: (user) => user.name,
-                cell: (user) => <a href={to('audit', '', { find: user.name, show: 'all' })}>{user.name}</a>,
-              },
-              {
-                name: 'Roles',
-                width: 'minmax(0, 1fr)',
-                cell: ({ is_super, roles }) =>
-                  [...(is_super ? ['super user'] : []), ...roles].join(', ') || <span class="soft">none</span>,
-              },
-              {
-                name: 'Password',
-                width: '70px',
-                isMinor: true,
-                cell: (user) => (user.signs_in_by === 'password' ? 'set' : <span class="soft">not set</span>),
-              },
-            ]}
+          <Heading
+            title="ACLs"
+            verb="New ACL …"
+            open={() => show((props) => <NewRules {...props} isFirst={access.is_open} />)}
           />
-          <Command text="dlog user add ann -b unix:data/dlog.sock" />
+          {access.is_open ? (
+            <Empty title="No ACLs: all operations are allowed">
+              Once an ACL exists, everything not allowed is denied, including for running clients and the CLI. The owner
+              of the node’s data directory can always connect through its Unix socket.
+            </Empty>
+          ) : (
+            <Rules rules={access.rules} show={show} />
+          )}
+        </div>
+        <div class="sections">
+          <div class="stack">
+            <Heading title="Users" verb="New user …" open={() => show((props) => <Password {...props} />)} />
+            {users.length > 0 ? <Users users={access.users} show={show} /> : <p class="soft">No users.</p>}
+          </div>
+          <div class="stack">
+            <Heading title="Roles" verb="New role …" open={() => show((props) => <NewRole {...props} />)} />
+            {access.roles.length > 0 ? (
+              <Roles roles={access.roles} show={show} />
+            ) : (
+              <p class="soft">No roles. A role grants its ACLs to its members.</p>
+            )}
+          </div>
         </div>
       </div>
+      {open?.dialog({
+        self: session.user ?? 'ANONYMOUS',
+        principals: [...users, ...access.roles.map(({ name }) => `Role:${name}`)],
+        close: () => setOpen(undefined),
+      })}
     </main>
   );
 }

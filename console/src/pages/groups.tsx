@@ -1,63 +1,17 @@
 /// Lists consumer groups with their lag and its trend.
 import { useMemo } from 'preact/hooks';
 import type { PageProps } from '../frame';
-import { get, useAnswer } from '../node';
+import { GroupOffsets } from '../parts/GroupOffsets';
 import { byLag, groupColumns, outlook } from '../parts/Outlook';
 import { lagOf, PastChart, usePast } from '../parts/PastChart';
 import { SearchBox, useSought } from '../parts/SearchBox';
-import { Command, Empty, State, Trouble, Waiting } from '../parts/small';
+import { Empty, Waiting } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
-import { momentSeen, to } from '../route';
-import type { Group, GroupDetail } from '../shapes';
-import { count, lastWord, plural, rough } from '../text';
-
-function Partitions({ detail: { partitions, members } }: { detail: GroupDetail }) {
-  type Row = (typeof partitions)[number];
-  const most = partitions.reduce((sofar, row) => Math.max(sofar, row.lag ?? 0), 1);
-  const reader = (row: Row) => {
-    const member = members.find(({ id }) => id === row.member);
-    return member ? (
-      <span title={member.id}>{`${member.client_id} ${member.host.replace('/', '')}`}</span>
-    ) : (
-      <State is="idle">unassigned</State>
-    );
-  };
-  const columns: Column<Row>[] = [
-    {
-      name: 'Partition',
-      width: 'minmax(80px, 1fr)',
-      isData: true,
-      cell: (row) => <a href={to('topics', row.topic)}>{`${row.topic}:${row.partition}`}</a>,
-    },
-    {
-      name: 'Lag',
-      width: '72px',
-      isNumber: true,
-      order: (row) => row.lag ?? -1,
-      cell: (row) => (row.lag === null ? '–' : count(row.lag)),
-    },
-    {
-      name: 'Share',
-      width: '44px',
-      isMinor: true,
-      cell: (row) => (
-        <span class="bar">
-          <i style={{ width: `${((row.lag ?? 0) * 100) / most}%` }} />
-        </span>
-      ),
-    },
-  ];
-  // The node's history has no members.
-  if (!momentSeen()) columns.push({ name: 'Consumer', width: 'minmax(0, 1fr)', cell: reader });
-  return <Table label="Partitions" isLong={partitions.length > 20} rows={partitions} columns={columns} />;
-}
+import { to } from '../route';
+import type { Group } from '../shapes';
+import { plural, rough } from '../text';
 
 function OneGroup({ id, group }: { id: string; group?: Group }) {
-  const { value: detail, error } = useAnswer(
-    (signal) => get<GroupDetail>(`v1/groups/${encodeURIComponent(id)}`, signal),
-    [],
-    2000,
-  );
   const past = usePast(id);
   return (
     <section class="detail" aria-label={id}>
@@ -68,8 +22,7 @@ function OneGroup({ id, group }: { id: string; group?: Group }) {
           Close
         </a>
       </div>
-      {error && <Trouble error={error} />}
-      {!error && (
+      {group && (
         <PastChart
           label="Lag"
           past={past}
@@ -77,8 +30,7 @@ function OneGroup({ id, group }: { id: string; group?: Group }) {
           height={130}
         />
       )}
-      {detail && <Partitions detail={detail} />}
-      <Command text={`dlog group describe ${lastWord(id)}`} />
+      <GroupOffsets id={id} />
     </section>
   );
 }

@@ -1,73 +1,27 @@
-/// Shows a topic's records: live, at an earlier time, or filtered by a search.
+/// Shows a topic's records: live or in pages, optionally filtered by a search.
 import { useEffect, useState } from 'preact/hooks';
-import { get, useAnswer } from '../node';
+import { firstPage, Pager, StartControls } from '../parts/Browse';
+import { Produce, Resend, type Written } from '../parts/Produce';
 import { SearchBox, useSought } from '../parts/SearchBox';
 import { CloseButton, Command, Copy, Empty, Json, State, Trouble } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
-import { type Found, shown, useRecords } from '../records';
-import { change, momentSeen, to } from '../route';
+import { TimeBars } from '../parts/TimeBars';
+import { type Found, shown, usePage, useRecords } from '../records';
+import { momentSeen, to, usePlace } from '../route';
 import type { LogRecord, Topic } from '../shapes';
 import { bytes, clock, count, day, lastWord, moment, plural, rough } from '../text';
-
-/// How many records came in each step: differences of the offsets that the time index has.
-interface Times {
-  from_ms: number;
-  step_ms: number;
-  records: number[];
-}
-
-/// A day, or an hour if that has all of the day's records.
-async function timesOf(topic: string, signal: AbortSignal): Promise<Times> {
-  const ask = (query: string) => get<Times>(`v1/topics/${encodeURIComponent(topic)}/times?${query}`, signal);
-  const ofDay = await ask('hours=24&steps=96');
-  return ofDay.records.slice(0, -3).some(Boolean) ? ofDay : ask('hours=1&steps=60');
-}
-
-function TimeBars({ topic }: { topic: string }) {
-  const { value: times } = useAnswer(
-    (signal) => timesOf(topic, signal),
-    [],
-    (last) => (last?.step_ms ?? 300_000) / 10,
-  );
-  if (!times) return <div class="no-times" />;
-  const { from_ms, step_ms, records } = times;
-  const at = momentSeen();
-  const most = Math.max(...records, 1);
-  const end = (i: number) => new Date(from_ms + (i + 1) * step_ms);
-  return (
-    <div>
-      <div class="times-of" role="group" aria-label="Records by time">
-        {records.map((amount, i) => (
-          // One stop for the Tab key; the palette and the clock go to any time too.
-          <button
-            type="button"
-            tabIndex={i === 0 ? 0 : -1}
-            style={{ '--share': amount / most }}
-            title={`${plural(amount, 'record')} until ${moment(end(i))}`}
-            onClick={() => i < records.length - 1 && change({ at: new Date(+end(i) - 1).toISOString() })}
-          />
-        ))}
-      </div>
-      <div class="ends">
-        <span>{moment(new Date(from_ms))}</span>
-        <span>
-          {step_ms / 60_000} min per bar, peak {rough(Math.max(...records))}
-        </span>
-        <span>{at ? clock(at) : 'now'}</span>
-      </div>
-    </div>
-  );
-}
 
 function OneRecord({
   topic,
   record,
   isVerified,
+  resend,
   close,
 }: {
   topic: string;
   record: LogRecord;
   isVerified?: boolean;
+  resend: () => void;
   close: () => void;
 }) {
   const place = `${topic}:${record._partition}@${record._offset}`;
@@ -79,6 +33,11 @@ function OneRecord({
     <section class="detail" aria-label={`Record ${place}`}>
       <div class="line">
         <h2 class="data wraps">{place}</h2>
+        {!momentSeen() && (
+          <button type="button" class="small-button" onClick={resend}>
+            Resend …
+          </button>
+        )}
         <CloseButton close={close} />
       </div>
       <dl class="facts">
@@ -175,56 +134,105 @@ function Progress({
   );
 }
 
+function NoRecords({ name, find, isPaged }: { name: string; find: string; isPaged: boolean }) {
+  const scope = usePlace().query.get('partition') ? 'partition' : 'topic';
+  if (isPaged) return <Empty title={find ? `No more records match “${find}”` : 'No records at this position'} />;
+  if (!find) return <Empty title="No records yet" command={`echo hello | dlog produce ${lastWord(name)}`} />;
+  return (
+    <Empty title={`No records match “${find}”`}>
+      The whole {scope} was searched{momentSeen() && ' up to that time'}.
+    </Empty>
+  );
+}
+
+const WrittenLink = ({ topic, partition, offset }: Written) => (
+  <State is="ok">
+    Written to
+    <a class="data" href={to('topics', topic, { tab: 'records', partition: `${partition}`, from: `${offset}` })}>
+      {`${topic}:${partition}@${offset}`}
+    </a>
+  </State>
+);
+
 export function Records({ name, topic }: { name: string; topic?: Topic }) {
   const at = momentSeen();
-  const sought = useSought();
+  const { query } = usePlace();
+  const [find, partition] = [useSought(), query.get('partition')];
+  const filter = { ...(find && { find }), ...(partition && { partition }) };
+  const start = ['after', 'before', 'from'].find((one) => query.get(one));
   const [isPaused, setPaused] = useState(false);
   const [open, setOpen] = useState<LogRecord>();
-  const found = useRecords(name, { find: sought }, isPaused);
-  const { records, error, unsearched } = found;
-  useEffect(() => setPaused(false), [sought]);
+  const [dialog, setDialog] = useState<'produce' | LogRecord>();
+  const [written, setWritten] = useState<Written>();
+  const live = useRecords(name, filter, isPaused || !!start);
+  const paged = usePage(name, start ? { ...filter, [start]: query.get(start)! } : undefined, written);
+  const { records, error, unsearched } = start ? paged : live;
+  const isReversed = query.get('from') === 'end';
+  useEffect(() => setPaused(false), [find, partition, !start]);
   const openOne = (record: LogRecord) => {
     setOpen(record);
     // The record would move out of view.
     if (!at && !unsearched) setPaused(true);
   };
-  if (error && !records) return <Trouble error={error} />;
+  if (error?.earliest && !records) return <Trouble error={error} />;
+  const partitions = topic?.partitions ?? 0;
+  const writing = { topic: name, partitions, done: setWritten, close: () => setDialog(undefined) };
   return (
     <>
       <TimeBars topic={name} />
-      <SearchBox hint="Search keys and values, or key:c-17">
+      <SearchBox hint="Search keys, values, headers, or key:c-17" resets={firstPage}>
+        <span class="right" role="status">
+          {written && <WrittenLink {...written} />}
+        </span>
         {!at && (
+          <button type="button" onClick={() => setDialog('produce')}>
+            Produce …
+          </button>
+        )}
+      </SearchBox>
+      <div class="line">
+        <StartControls partitions={partitions} />
+        {start && <Pager page={paged.page} />}
+        {start && unsearched > 0 && <State is="warn">{`searching, ${rough(unsearched)} offsets left`}</State>}
+        {start && !!records?.length && (
+          <span class="soft small">
+            {plural(records.length, 'record')}, {isReversed ? 'newest' : 'oldest'} first
+          </span>
+        )}
+        {!start && !at && (
           <button type="button" onClick={() => setPaused(!isPaused)}>
             {isPaused ? 'Resume' : 'Pause'}
           </button>
         )}
-        <Progress found={found} isPaused={isPaused} />
-      </SearchBox>
+        {!start && <Progress found={live} isPaused={isPaused} />}
+      </div>
       {error && <Trouble error={error} />}
-      {records?.length === 0 && !unsearched && sought && (
-        <Empty title={`No records match “${sought}”`}>The whole topic was searched{at && ' up to that time'}.</Empty>
-      )}
-      {records?.length === 0 && !unsearched && !sought && (
-        <Empty title="No records yet" command={`echo hello | dlog produce ${lastWord(name)}`} />
-      )}
+      {records?.length === 0 && !unsearched && <NoRecords name={name} find={find} isPaged={!!start} />}
       {!!records?.length && (
         <>
           <div class={`split fill ${open ? 'open' : ''}`}>
             <Table
               label={`Records of ${name}`}
               isLong
-              rows={records}
+              rows={isReversed ? records.toReversed() : records}
               open={openOne}
               isOpen={(row) => row._offset === open?._offset && row._partition === open._partition}
               columns={columns}
             />
             {open && (
-              <OneRecord topic={name} record={open} isVerified={topic?.is_verified} close={() => setOpen(undefined)} />
+              <OneRecord
+                topic={name}
+                record={open}
+                isVerified={topic?.is_verified}
+                resend={() => setDialog(open)}
+                close={() => setOpen(undefined)}
+              />
             )}
           </div>
-          {!at && !sought && <Command text={`dlog consume --from end-10 --follow ${lastWord(name)}`} />}
+          {!at && !find && !start && <Command text={`dlog consume --from end-10 --follow ${lastWord(name)}`} />}
         </>
       )}
+      {dialog === 'produce' ? <Produce {...writing} /> : dialog && <Resend {...writing} record={dialog} />}
     </>
   );
 }

@@ -6,6 +6,7 @@ import { momentSeen, to, usePlace } from '../route';
 import type { Topic } from '../shapes';
 import { named, quoted } from '../statements';
 import { plural, rough } from '../text';
+import { Consumers } from './consumers';
 import { Records } from './records';
 import { CurrentRows } from './rows';
 import { Settings } from './settings';
@@ -16,7 +17,7 @@ function statement(name: string, topic: Topic | undefined, find: string): string
   const part = quoted(find.toLowerCase());
   const condition = find.startsWith('key:')
     ? `_key = ${quoted(find.slice(4))}`
-    : `contains(lower(_key), ${part}) OR contains(lower(_value), ${part})`;
+    : `contains(lower(_key), ${part}) OR contains(lower(_value), ${part})\n  OR contains(lower(array_to_string(map_keys(_headers) || map_values(_headers), chr(10))), ${part})`;
   return `SELECT _partition, _offset, _timestamp, _key, _value\nFROM ${named(name)}\n${find && `WHERE ${condition}\n`}ORDER BY _timestamp DESC LIMIT 500`;
 }
 
@@ -30,7 +31,7 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
   const hasRows = topic ? isStored || (topic.has_columns && topic.model !== 'live query') : given === 'rows';
   const tabs = {
     ...(hasRows && { rows: 'Rows' }),
-    ...(!isStored && { records: 'Records' }),
+    ...(!isStored && { records: 'Records', consumers: 'Consumers' }),
     settings: 'Settings',
   };
   const tab = given && Object.hasOwn(tabs, given) ? given : Object.keys(tabs)[0]!;
@@ -56,6 +57,7 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
       {isView && !momentSeen() && /^(rows|records)$/.test(tab) && <ViewStatus name={name} />}
       {tab === 'rows' && <CurrentRows name={name} topic={topic} />}
       {tab === 'records' && <Records name={name} topic={topic} />}
+      {tab === 'consumers' && <Consumers name={name} />}
       {tab === 'settings' && <Settings name={name} />}
     </main>
   );

@@ -1,4 +1,5 @@
-/// A dialog that applies a change in two steps: a dry run on the node, then exactly the validated change.
+/// A dialog that applies a change in two steps: a dry run on the node, then exactly the validated change. Without
+/// `check` it has only the second step.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Refusal } from '../node';
@@ -7,15 +8,17 @@ import { Command, Trouble } from './small';
 interface Props<Checked> {
   title: string;
   /// The command that makes this change in a terminal. If it changes, the user has to check again.
-  command: string;
-  check: () => Promise<Checked>;
+  command?: string;
+  /// The user's input, if `command` does not contain all of it.
+  inputs?: unknown;
+  check?: () => Promise<Checked>;
   /// Says what the change will do.
-  tell: (checked: Checked) => ComponentChildren;
+  tell?: (checked: Checked) => ComponentChildren;
   make: (checked: Checked) => Promise<unknown>;
   /// The button that makes it.
   verb: string;
   /// The change cannot be undone: the user has to type this first.
-  confirmation?: string;
+  confirmation?: string | ((checked: Checked) => string | undefined);
   close: () => void;
   /// The fields. Without any, the check begins at once.
   children?: ComponentChildren;
@@ -24,6 +27,7 @@ interface Props<Checked> {
 export function Change<Checked>({
   title,
   command,
+  inputs,
   check,
   tell,
   make,
@@ -33,27 +37,33 @@ export function Change<Checked>({
   children,
 }: Props<Checked>) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [last, setLast] = useState<{ command: string; checked?: Checked; error?: Refusal }>();
+  const [last, setLast] = useState<{ request: string; checked?: Checked; error?: Refusal }>();
   const [isBusy, setBusy] = useState(false);
   const [typed, setTyped] = useState('');
-  const { checked, error } = last?.command === command ? last : ({} as Partial<NonNullable<typeof last>>);
+  const request = JSON.stringify([command, inputs]);
+  const { checked, error } = last?.request === request ? last : ({} as Partial<NonNullable<typeof last>>);
+  const isLastStep = !!checked || !check;
+  const expected = checked && (typeof confirmation === 'function' ? confirmation(checked) : confirmation);
 
   const goOn = async () => {
     setBusy(true);
     try {
-      if (checked) await make(checked).then(close);
-      else setLast({ command, checked: await check() });
+      if (isLastStep) await make(checked!).then(close);
+      else setLast({ request, checked: await check() });
     } catch (refusal) {
-      setLast({ command, error: refusal as Refusal });
+      setLast({ request, error: refusal as Refusal });
     }
     setBusy(false);
   };
   useEffect(() => {
+    const opener = document.activeElement as HTMLElement | null;
     dialog.current!.showModal();
     if (!children) goOn();
+    // Browsers restore the focus when a dialog is closed, but not when it is removed.
+    return () => void setTimeout(() => document.activeElement === document.body && opener?.focus());
   }, []);
 
-  const isConfirmed = !checked || confirmation === undefined || typed === confirmation;
+  const isConfirmed = !expected || typed === expected;
   return (
     <dialog class="change" ref={dialog} onClose={close} aria-label={title}>
       <form
@@ -63,13 +73,15 @@ export function Change<Checked>({
           if (!isBusy && isConfirmed) goOn();
         }}
       >
-        <h2>{title}</h2>
+        <h2 class="wraps">{title}</h2>
         {children}
         {error && <Trouble error={error} />}
-        <div role="status">{checked && tell(checked)}</div>
-        {checked && confirmation !== undefined && (
+        <div role="status">{checked && tell?.(checked)}</div>
+        {expected && (
           <label class="stack">
-            Type the name to confirm
+            <span>
+              Type the name <strong class="wraps">{expected}</strong> to confirm
+            </span>
             <input
               class="data"
               autocomplete="off"
@@ -79,19 +91,17 @@ export function Change<Checked>({
           </label>
         )}
         <div class="line">
-          <button
-            type="submit"
-            class={checked && confirmation ? 'main danger' : 'main'}
-            aria-disabled={isBusy || !isConfirmed}
-          >
-            {checked ? verb : 'Dry run'}
+          <button type="submit" class={expected ? 'main danger' : 'main'} aria-disabled={isBusy || !isConfirmed}>
+            {isLastStep ? verb : 'Dry run'}
           </button>
           <button type="button" class="plain" onClick={close}>
             Cancel
           </button>
-          {!checked && <span class="soft small">A dry run changes nothing.</span>}
+          {!isLastStep && <span class="soft small">A dry run changes nothing.</span>}
         </div>
-        <Command text={checked ? command : command.replace(/^(\S+ ){3}/, '$&--dry-run ')} />
+        {command && (
+          <Command text={isLastStep ? command : command.replace(/^dlog (topic|group) \S+ /, '$&--dry-run ')} />
+        )}
       </form>
     </dialog>
   );

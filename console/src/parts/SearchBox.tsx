@@ -5,14 +5,17 @@ import { change, usePlace } from '../route';
 
 export const useSought = () => usePlace().query.get('find') ?? '';
 
-/// `isInstant`: the page searches by itself, so each letter counts at once.
+/// `isInstant`: the page searches by itself, so each letter counts at once. `resets` has the URL parameters that a
+/// new search changes as well.
 export function SearchBox({
   hint,
   isInstant,
+  resets,
   children,
 }: {
   hint: string;
   isInstant?: boolean;
+  resets?: Record<string, string>;
   children?: ComponentChildren;
 }) {
   const sought = useSought();
@@ -20,7 +23,7 @@ export function SearchBox({
   useLayoutEffect(() => setFind(sought), [sought]);
   const submit = (event: Event) => {
     event.preventDefault();
-    change({ find });
+    change({ find, ...resets });
   };
   return (
     <form class="line" role="search" onSubmit={submit}>
@@ -33,7 +36,7 @@ export function SearchBox({
         onInput={({ currentTarget: { value } }) => {
           setFind(value);
           // An empty box must not stand above what an earlier search has found.
-          if (isInstant || !value) change({ find: value }, isInstant);
+          if (isInstant || !value) change({ find: value, ...resets }, isInstant);
         }}
       />
       {!isInstant && <button type="submit">Search</button>}

@@ -12,6 +12,7 @@
 #include "client/outcome.h"
 #include "port/entropy.h"
 #include "port/ports.h"
+#include "port/spawn.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"
@@ -197,9 +198,13 @@ port::Task<Result<void>> set_password(Cluster& cluster, std::string user, std::s
             return digest::pbkdf2(sasl::hash_of(mechanism), as_bytes(form), salt,
                                   sasl::kScramIterationsMin);
         };
-        digest::Bytes& salted = kept.emplace_back(salted_form(password));
+        digest::Bytes& salted = kept.emplace_back();
         const bool is_dual = mechanism == ScramMechanism::kSha256 && prepared != password;
-        if (is_dual) std::ranges::copy(salted_form(prepared), std::back_inserter(salted));
+        // Hashing takes milliseconds, and the console calls this on a node's event loop.
+        co_await cluster.ports().spawn.offload([&] {
+            salted = salted_form(password);
+            if (is_dual) std::ranges::copy(salted_form(prepared), std::back_inserter(salted));
+        });
         request.upsertions.push_back({.name = user,
                                       .mechanism = is_dual ? sasl::kDualSha256 : number(mechanism),
                                       .iterations = sasl::kScramIterationsMin,

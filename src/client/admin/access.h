@@ -1,6 +1,7 @@
 /// Reads and changes ACLs, users and roles (KIP-140, KIP-554).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -42,6 +43,8 @@ struct User {
 /// Returns all users that have SCRAM credentials.
 [[nodiscard]] port::Task<Result<std::vector<User>>> describe_users(Cluster& cluster,
                                                                    Instant deadline);
+
+inline constexpr std::size_t kPasswordBytesMax = 4'096;
 
 /// Sets the user's password for every SCRAM mechanism, and creates the user if necessary. Only the
 /// salted password is sent.

@@ -7,7 +7,9 @@ namespace dlog::sasl {
 using nlohmann::json;
 
 struct Json::Value {
-    json object;
+    /// Keeps `object` alive. A copy would recurse on each level of nesting.
+    std::shared_ptr<const json> document;
+    const json& object;
 };
 
 namespace {
@@ -28,11 +30,23 @@ std::optional<Json> Json::parse(std::string_view text) {
     if (text.size() > kBytesMax) return std::nullopt;
     json parsed = json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
     if (!parsed.is_object()) return std::nullopt;
-    return Json(std::make_shared<Value>(std::move(parsed)));
+    const auto document = std::make_shared<const json>(std::move(parsed));
+    return Json(std::make_shared<Value>(document, *document));
 }
 
 bool Json::has(std::string_view path) const {
     return find(value_->object, path) != nullptr;
+}
+
+bool Json::is_null(std::string_view path) const {
+    const json* const found = find(value_->object, path);
+    return found == nullptr || found->is_null();
+}
+
+std::optional<std::size_t> Json::length(std::string_view path) const {
+    const json* const found = find(value_->object, path);
+    if (found == nullptr || !found->is_array()) return std::nullopt;
+    return found->size();
 }
 
 std::optional<std::string> Json::text(std::string_view path) const {
@@ -65,7 +79,8 @@ std::vector<Json> Json::objects(std::string_view path) const {
     const json* const found = find(value_->object, path);
     if (found == nullptr || !found->is_array()) return objects;
     for (const json& one : *found) {
-        if (one.is_object()) objects.push_back(Json(std::make_shared<Value>(one)));
+        if (one.is_object())
+            objects.push_back(Json(std::make_shared<Value>(value_->document, one)));
     }
     return objects;
 }

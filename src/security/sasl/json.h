@@ -21,6 +21,10 @@ class Json {
     /// name contains the dots takes precedence. The getters return nullopt if the member is absent
     /// or has another type.
     [[nodiscard]] bool has(std::string_view path) const;
+    /// True if the member is absent or null.
+    [[nodiscard]] bool is_null(std::string_view path) const;
+    /// Returns the number of elements of an array.
+    [[nodiscard]] std::optional<std::size_t> length(std::string_view path) const;
     [[nodiscard]] std::optional<std::string> text(std::string_view path) const;
     [[nodiscard]] std::optional<double> number(std::string_view path) const;
     /// Accepts an array of strings or a single string.

@@ -3,32 +3,11 @@
 #include <utility>
 #include <vector>
 
-#include "sasl/json.h"
+#include "base/result.h"
 
 namespace dlog::console {
 
 namespace {
-
-using access::PatternType;
-using access::Permission;
-
-std::optional<access::Rule> rule_in(const sasl::Json& json) {
-    const auto text = [&](std::string_view name) { return json.text(name).value_or(""); };
-    const auto type = access::parse_resource_type(text("resource_type"));
-    const auto operation = access::parse_operation(text("operation"));
-    if (!type || !operation) return std::nullopt;
-    const bool is_prefixed = text("pattern_type") == name_of(PatternType::kPrefixed);
-    const bool allows = text("permission") == name_of(Permission::kAllow);
-    access::Rule rule{.resource_type = *type,
-                      .pattern_type = is_prefixed ? PatternType::kPrefixed : PatternType::kLiteral,
-                      .resource_name = text("resource_name"),
-                      .principal = text("principal"),
-                      .host = text("host"),
-                      .operation = *operation,
-                      .permission = allows ? Permission::kAllow : Permission::kDeny};
-    if (!access::check_rule(rule)) return std::nullopt;
-    return rule;
-}
 
 std::optional<access::Entries> entries_in(const sasl::Json& event, const std::string& path) {
     if (!event.has(path)) return std::nullopt;
@@ -59,6 +38,32 @@ bool may_have_changed_access(const sasl::Json& event) {
 }
 
 }  // namespace
+
+std::expected<access::Rule, std::string> rule_in(const sasl::Json& json) {
+    using access::PatternType;
+    using access::Permission;
+    const auto text = [&](std::string_view name) { return json.text(name).value_or(""); };
+    const auto type = access::parse_resource_type(text("resource_type"));
+    const auto operation = access::parse_operation(text("operation"));
+    const bool is_prefixed = text("pattern_type") == name_of(PatternType::kPrefixed);
+    const bool allows = text("permission") == name_of(Permission::kAllow);
+    if (!type || !operation ||
+        (!is_prefixed && text("pattern_type") != name_of(PatternType::kLiteral)) ||
+        (!allows && text("permission") != name_of(Permission::kDeny))) {
+        return std::unexpected(
+            "An ACL needs a valid permission, operation, resource_type and pattern_type, as in "
+            "`dlog acl list --json`.");
+    }
+    access::Rule rule{.resource_type = *type,
+                      .pattern_type = is_prefixed ? PatternType::kPrefixed : PatternType::kLiteral,
+                      .resource_name = text("resource_name"),
+                      .principal = text("principal"),
+                      .host = text("host"),
+                      .operation = *operation,
+                      .permission = allows ? Permission::kAllow : Permission::kDeny};
+    DLOG_TRY(access::check_rule(rule));
+    return rule;
+}
 
 Access::Access(const metadata::State& state) : rules(state.rules()) {
     state.scram_users().visit_all([&](std::string_view name, const auto& /*credentials*/) {

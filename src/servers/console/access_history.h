@@ -2,6 +2,7 @@
 /// log has recorded since then. Performs no I/O.
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <set>
 #include <string>
@@ -10,6 +11,7 @@
 #include "access/entries.h"
 #include "access/rules.h"
 #include "metadata/state.h"
+#include "sasl/json.h"
 
 namespace dlog::console {
 
@@ -23,6 +25,9 @@ struct Access {
     access::Rules rules;
     std::set<std::string> users;
 };
+
+/// The inverse of `access::rule_json`. Returns an error message for an invalid ACL.
+[[nodiscard]] std::expected<access::Rule, std::string> rule_in(const sasl::Json& json);
 
 /// Returns the access change in an audit event, which is empty for most events. Returns nothing if
 /// the event lacks the details, because the change was too large or an older node wrote it.

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "console/access_edit_route.h"
 #include "console/access_routes.h"
 #include "console/cluster_routes.h"
 #include "console/context.h"
@@ -11,7 +12,9 @@
 #include "console/group_route.h"
 #include "console/reporter.h"
 #include "console/topic_routes.h"
+#include "console/view_route.h"
 #include "port/clock.h"
+#include "sasl/json.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -37,12 +40,16 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/cluster", get_cluster},
     {"GET", "/v1/cluster/past", get_history},
     {"GET", "/v1/groups/", get_group},
+    {"PATCH", "/v1/groups/", reset_group, sasl::Json::kBytesMax},
     {"GET", "/v1/dropped-topics", get_dropped_topics},
     {"POST", "/v1/topics", create_topic, kBodyBytesMax},
     {"GET", "/v1/topics/", get_topic},
+    {"POST", "/v1/topics/", post_to_topic, sasl::Json::kBytesMax},
     {"PATCH", "/v1/topics/", alter_topic, kBodyBytesMax},
     {"DELETE", "/v1/topics/", delete_topic},
+    {"GET", "/v1/views/", get_view},
     {"GET", "/v1/access", get_access},
+    {"PATCH", "/v1/access", edit_access, kBodyBytesMax},
     {"GET", "/v1/access/test", test_access},
 };
 

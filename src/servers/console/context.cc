@@ -5,6 +5,22 @@
 
 namespace dlog::console {
 
+port::Task<http::Response> either(port::Task<RouteResult<http::Response>> handled) {
+    RouteResult<http::Response> result = co_await std::move(handled);
+    co_return result ? *std::move(result) : std::move(result).error();
+}
+
+client::Result<void> authorize(const Request& question, access::Operation operation,
+                               access::ResourceType type, std::string_view name) {
+    if (web::may(question.core(), question.caller, operation, type, name)) return {};
+    using protocol::ErrorCode;
+    ErrorCode code = ErrorCode::kClusterAuthorizationFailed;
+    if (type == access::ResourceType::kTopic) code = ErrorCode::kTopicAuthorizationFailed;
+    if (type == access::ResourceType::kGroup) code = ErrorCode::kGroupAuthorizationFailed;
+    return std::unexpected(
+        client::broker_error(code, std::string(name_of(type)) + ' ' + std::string(name)));
+}
+
 RouteResult<std::int64_t> int_parameter(const Request& question, std::string_view name,
                                         std::int64_t otherwise, std::int64_t most) {
     const std::string* const text = question.request.head.parameter(name);

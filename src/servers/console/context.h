@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 
 #include "access/principal.h"
 #include "base/time.h"
@@ -19,6 +21,7 @@
 #include "monitor/report.h"
 #include "node/core.h"
 #include "port/task.h"
+#include "web/user_client.h"
 
 namespace dlog::console {
 
@@ -52,6 +55,24 @@ struct Request {
 /// A value, or the HTTP error response to send.
 template <class T>
 using RouteResult = std::expected<T, http::Response>;
+
+/// Converts the result of a Kafka request.
+template <class T>
+[[nodiscard]] RouteResult<T> as_route_result(client::Result<T> result) {
+    if (!result) return std::unexpected(web::rejection_of(result.error()));
+    if constexpr (std::is_void_v<T>) {
+        return {};
+    } else {
+        return *std::move(result);
+    }
+}
+
+/// Returns the response of a handler, whether it succeeded or not.
+[[nodiscard]] port::Task<http::Response> either(port::Task<RouteResult<http::Response>> handled);
+
+/// Fails as a Kafka request would if the ACLs deny the operation on a topic, group or the cluster.
+[[nodiscard]] client::Result<void> authorize(const Request& question, access::Operation operation,
+                                             access::ResourceType type, std::string_view name);
 
 /// Parses an integer parameter between 1 and `most`. Returns `otherwise` if it is absent.
 [[nodiscard]] RouteResult<std::int64_t> int_parameter(const Request& question,

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "console/record_list.h"
+#include "console/record_query.h"
 #include "console/record_search.h"
 #include "port/clock.h"
 #include "web/json_response.h"
@@ -24,7 +25,6 @@ using port::Task;
 
 namespace {
 
-constexpr std::int64_t kFirstRecords = 300;
 constexpr std::size_t kLaterRecords = 100;
 constexpr Duration kPace = seconds(1);
 /// The time budget per second for reading new records. Records left unread are only counted.
@@ -71,25 +71,19 @@ class Finding {
     std::map<std::int32_t, std::size_t> found_in_;
 };
 
-struct Wanted {
-    Filter filter;
-    std::size_t first_count = 0;
-};
-
 /// Searches backward for the newest records, then polls for new ones.
 class LiveStream final : public EventStream {
   public:
-    LiveStream(const Request& question, OpenStreams::Place place, client::TopicInfoPtr topic,
-               Wanted wanted, const std::vector<OffsetRange>& ranges)
+    LiveStream(const Request& question, OpenStreams::Place place, RecordQuery query,
+               const std::vector<OffsetRange>& ranges)
         : EventStream(question.core(), std::move(place), question.request.gone),
           turns_(question.context.turns),
           caller_(question.caller),
-          topic_(std::move(topic)),
-          filter_(std::move(wanted.filter)),
+          query_(std::move(query)),
           is_past_(question.at.has_value()),
-          silent_count_(topic_->partitions.size() - ranges.size()) {
+          silent_count_(count_silent(*query_.topic, ranges)) {
         for (const OffsetRange& range : ranges) ends_[range.partition] = range.end;
-        first_.emplace(search_in(ranges), filter_, wanted.first_count);
+        first_.emplace(search_in(ranges), query_.filter, query_.limit);
     }
 
   private:
@@ -107,17 +101,17 @@ class LiveStream final : public EventStream {
     Task<client::Result<void>> send_news(client::Cluster& cluster, Instant until) {
         const Instant deadline = core().ports.clock.now() + kLiveUpdateTimeout;
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
-                           co_await cluster.shape_of(topic_->name, deadline));
-        if (topic->id != topic_->id) {
+                           co_await cluster.shape_of(query_.topic->name, deadline));
+        if (topic->id != query_.topic->id) {
             co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
                                                .detail = "the topic was deleted and recreated"});
         }
         if (first_) co_return co_await send_first(cluster, until);
         const std::vector<OffsetRange> ranges =
-            co_await ranges_of(cluster, topic, std::nullopt, deadline);
+            query_.selected(co_await ranges_of(cluster, topic, std::nullopt, deadline));
         const std::size_t silent_before =
-            std::exchange(silent_count_, topic->partitions.size() - ranges.size());
-        Finding later(search_in(new_parts_of(ranges)), filter_, kLaterRecords);
+            std::exchange(silent_count_, count_silent(*topic, ranges));
+        Finding later(search_in(new_parts_of(ranges)), query_.filter, kLaterRecords);
         DLOG_CO_TRY(co_await later.go_on(cluster, core().ports.clock.now() + kReadMax, true));
         if (later.list().size() > 0 || later.left_out() > 0 || silent_count_ != silent_before) {
             send_event(false, later.list().json(), later.left_out(), 0);
@@ -150,8 +144,13 @@ class LiveStream final : public EventStream {
         return ranges;
     }
 
+    std::size_t count_silent(const client::TopicInfo& topic,
+                             const std::vector<OffsetRange>& ranges) const {
+        return (query_.partition ? 1 : topic.partitions.size()) - ranges.size();
+    }
+
     RecordSearch search_in(const std::vector<OffsetRange>& ranges) const {
-        return {turns_, caller_.principal.name, topic_->name, ranges};
+        return {turns_, caller_.principal.name, query_.topic->name, ranges};
     }
 
     void send_event(bool begins, std::string records, std::int64_t passed_over,
@@ -165,8 +164,7 @@ class LiveStream final : public EventStream {
 
     ReadTurns& turns_;
     const access::Caller caller_;
-    const client::TopicInfoPtr topic_;
-    const Filter filter_;
+    const RecordQuery query_;
     const bool is_past_;
     /// The number of partitions whose leader did not respond to the last poll.
     std::size_t silent_count_;
@@ -206,30 +204,16 @@ Task<Response> reject_too_early(const Request* question, std::string name,
 
 }  // namespace
 
-Task<Response> follow_topic(const Request* question, std::string name) {
-    const std::string* const find = question->request.head.parameter("find");
-    if (find != nullptr && find->size() > Filter::kBytesMax) {
-        co_return web::json_rejection(
-            400, "find is limited to " + std::to_string(Filter::kBytesMax) + " bytes.");
-    }
-    auto limit = int_parameter(*question, "limit", kFirstRecords, kFirstRecords);
-    if (!limit) co_return std::move(limit).error();
-    Wanted wanted{Filter(find == nullptr ? "" : *find), static_cast<std::size_t>(*limit)};
-    if (!web::may(question->core(), question->caller, access::Operation::kRead,
-                  access::ResourceType::kTopic, name)) {
-        co_return web::rejection_of(
-            client::broker_error(protocol::ErrorCode::kTopicAuthorizationFailed, "topic " + name));
-    }
+Task<RouteResult<Response>> follow_topic(const Request* question, std::string name) {
+    DLOG_CO_TRY_ASSIGN(RecordQuery query, co_await record_query(question, name, kRecordLimitMax));
     OpenStreams::Place place = question->context.streams.enter(question->caller.principal.name);
     if (place == nullptr) co_return OpenStreams::rejection();
-    const auto topic = co_await question->cluster.shape_of(name, question->deadline);
-    if (!topic) co_return web::rejection_of(topic.error());
-    const std::vector<OffsetRange> ranges =
-        co_await ranges_of(question->cluster, *topic, question->at, question->deadline);
+    const std::vector<OffsetRange> ranges = query.selected(
+        co_await ranges_of(question->cluster, query.topic, question->at, question->deadline));
     if (question->at && has_lost_all(ranges))
         co_return co_await reject_too_early(question, name, ranges);
-    co_return EventStream::respond(std::make_unique<LiveStream>(*question, std::move(place), *topic,
-                                                                std::move(wanted), ranges));
+    co_return EventStream::respond(
+        std::make_unique<LiveStream>(*question, std::move(place), std::move(query), ranges));
 }
 
 }  // namespace dlog::console

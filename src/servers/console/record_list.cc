@@ -61,7 +61,12 @@ Filter::Filter(std::string_view text)
 
 bool Filter::takes(const record::Record& record) const {
     if (is_key_) return record.key && as_text(*record.key) == text_;
-    return text_.empty() || contains(record.key, text_) || contains(record.value, text_);
+    if (text_.empty() || contains(record.key, text_) || contains(record.value, text_)) return true;
+    for (record::RecordHeaders headers = record.headers; headers.count() > 0;) {
+        const record::RecordHeader header = headers.next();
+        if (contains(header.key, text_) || contains(header.value, text_)) return true;
+    }
+    return false;
 }
 
 std::string record_json(std::int32_t partition, const record::Record& record) {

@@ -16,7 +16,8 @@
 namespace dlog::console {
 
 /// A search filter. "key:c-17" matches records with exactly that key. Any other string matches
-/// records that contain it in their key or value, ignoring ASCII case.
+/// records that contain it in their key, their value, or a header's name or value, ignoring ASCII
+/// case.
 class Filter {
   public:
     static constexpr std::size_t kBytesMax = 1'000;

@@ -25,6 +25,15 @@ TEST_CASE("a text is found in keys and values in any case, and a key only as a w
     CHECK_FALSE(Filter("key:").takes(record::Record{}));
 }
 
+TEST_CASE("a text is found in the name or value of any header") {
+    record::Record record = record_of(0, "parcel");
+    // Lengths are zigzag varints: id=null, id=r-47.
+    record.headers = {as_bytes("\x04id\x01\x04id\x08r-47"), 2};
+    CHECK(Filter("R-47").takes(record));
+    CHECK(Filter("id").takes(record));
+    CHECK_FALSE(Filter("r-48").takes(record));
+}
+
 TEST_CASE("a text is found where two pieces of a long value meet") {
     constexpr std::size_t kPiece = 256 << 10;
     for (std::size_t at = kPiece - 4; at <= kPiece; ++at) {

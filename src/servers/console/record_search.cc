@@ -68,13 +68,18 @@ Task<std::vector<OffsetRange>> ranges_of(client::Cluster& cluster, client::Topic
 }
 
 RecordSearch::RecordSearch(ReadTurns& turns, std::string user, std::string topic,
-                           const std::vector<OffsetRange>& ranges)
-    : turns_(turns), user_(std::move(user)), topic_(std::move(topic)) {
+                           const std::vector<OffsetRange>& ranges, Direction direction)
+    : turns_(turns),
+      user_(std::move(user)),
+      topic_(std::move(topic)),
+      is_forward_(direction == Direction::kForward) {
     for (const auto& [partition, first, end] : ranges) {
+        boundary_ = is_forward_ ? first : end;
         if (end <= first) continue;
         // A single record can be 100 MB, so the first window covers only one offset.
+        const Offset from = is_forward_ ? first : end - 1;
         spans_.push_back(
-            {.partition = partition, .first = first, .from = end - 1, .next = end - 1, .end = end});
+            {.partition = partition, .first = first, .from = from, .next = from, .end = end});
         unread_ += end.since(first);
     }
 }
@@ -96,12 +101,13 @@ Task<client::Result<client::Fetched>> RecordSearch::fetch(client::Cluster& clust
 }
 
 record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& span,
-                                        const Visit& visit) {
+                                        const Visit& visit) const {
     record::ReaderScratch scratch;
     std::vector<record::Record> records;
     const auto visit_all = [&] {
-        for (auto one = records.rbegin(); one != records.rend(); ++one) {
-            if (!visit(span.partition, *one)) span.wants_older = false;
+        if (!is_forward_) std::ranges::reverse(records);
+        for (const record::Record& one : records) {
+            if (!visit(span.partition, one)) span.wants_more = false;
         }
         records.clear();
     };
@@ -124,7 +130,7 @@ record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& sp
 }
 
 bool RecordSearch::move_back(Span& span) {
-    if (!span.wants_older || span.from <= span.first) return false;
+    if (!span.wants_more || span.from <= span.first) return false;
     const std::int64_t left = span.from.since(span.first);
     std::int64_t width = std::min(span.end.since(span.from), left);
     if (span.window_bytes * kGrowth <= kWindowBytes) {
@@ -163,14 +169,17 @@ Task<client::Result<void>> RecordSearch::step(client::Cluster& cluster, const Vi
         }
         // If a fetch makes no progress, a new leader does not yet know of any later committed
         // records. Treat the window as read.
+        if (fetched.next_offset <= next && fetched.high_watermark < span.end) has_skipped_ = true;
         span.next = fetched.next_offset > next ? std::min(fetched.next_offset, span.end) : span.end;
         unread_ -= span.next.since(next) + from.since(span.from);
     }
     spans_.pop_front();
+    if (is_forward_) boundary_ = span.next;
     if (span.next < span.end) {
-        spans_.push_front(span);
-    } else if (move_back(span)) {
-        spans_.push_back(span);
+        if (span.wants_more || !is_forward_) spans_.push_front(span);
+    } else if (!is_forward_) {
+        boundary_ = span.from;
+        if (move_back(span)) spans_.push_back(span);
     }
     co_return client::Result<void>();
 }

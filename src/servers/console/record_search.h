@@ -1,4 +1,4 @@
-/// Reads a topic's committed records incrementally, from newest to oldest.
+/// Reads a topic's committed records incrementally, from newest to oldest or the reverse.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,7 @@
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
 #include "client/error.h"
+#include "console/record_page.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/reader.h"
@@ -51,16 +52,19 @@ struct OffsetRange {
                                                              Instant deadline);
 
 /// Scans the partitions round-robin. Each partition is read backward in offset ranges (windows),
-/// and the next window is larger if the last one held few bytes. Confined to one core.
+/// and the next window is larger if the last one held few bytes. A forward search has one window
+/// for each partition. Confined to one core.
 class RecordSearch {
   public:
-    /// Called on the thread pool for each record of a window, in reverse order within a batch.
-    /// Returns false to skip the older records of that partition.
+    /// Called on the thread pool for each record of a window, in the search's direction within a
+    /// batch. Returns false to skip the later windows of that partition, or forward its later
+    /// fetches.
     using Visit = std::function<bool(std::int32_t partition, const record::Record& record)>;
 
     /// `turns` must outlive the search.
     RecordSearch(ReadTurns& turns, std::string user, std::string topic,
-                 const std::vector<OffsetRange>& ranges);
+                 const std::vector<OffsetRange>& ranges,
+                 Direction direction = Direction::kBackward);
 
     /// Performs one fetch. Must not be called once `is_done` is true.
     [[nodiscard]] port::Task<client::Result<void>> step(client::Cluster& cluster,
@@ -68,6 +72,10 @@ class RecordSearch {
     [[nodiscard]] bool is_done() const { return spans_.empty(); }
     /// The number of unread offsets, including those that `visit` chose to skip.
     [[nodiscard]] std::int64_t unread() const { return unread_; }
+    /// For a search of one partition: all offsets between the start and this one have been read.
+    [[nodiscard]] Offset boundary() const { return boundary_; }
+    /// True if a leader did not return offsets that had been committed, and they were skipped.
+    [[nodiscard]] bool has_skipped() const { return has_skipped_; }
 
   private:
     /// The remaining part of a partition: from `first` to the end of the current window.
@@ -79,21 +87,24 @@ class RecordSearch {
         Offset next;
         Offset end;
         std::size_t window_bytes = 0;
-        bool wants_older = true;
+        bool wants_more = true;
     };
 
     [[nodiscard]] port::Task<client::Result<client::Fetched>> fetch(client::Cluster& cluster,
                                                                     const Span* span);
-    [[nodiscard]] static record::Result<void> read(const client::Fetched& fetched, Span& span,
-                                                   const Visit& visit);
+    [[nodiscard]] record::Result<void> read(const client::Fetched& fetched, Span& span,
+                                            const Visit& visit) const;
     /// Moves the span's window to the next older offsets. Returns false if none remain.
     [[nodiscard]] static bool move_back(Span& span);
 
     ReadTurns& turns_;
     const std::string user_;
     const std::string topic_;
+    const bool is_forward_;
     std::deque<Span> spans_;
     std::int64_t unread_ = 0;
+    Offset boundary_;
+    bool has_skipped_ = false;
 };
 
 }  // namespace dlog::console

@@ -1,7 +1,6 @@
 #include "console/topic_routes.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -18,7 +17,11 @@
 #include "client/admin/dropped_topics.h"
 #include "client/admin/overview.h"
 #include "client/admin/topic_check.h"
+#include "console/browse_route.h"
+#include "console/change_request.h"
+#include "console/group_route.h"
 #include "console/live_route.h"
+#include "console/produce_route.h"
 #include "kafka/internal_topics.h"
 #include "metadata/topic_name.h"
 #include "port/clock.h"
@@ -161,33 +164,6 @@ Task<RouteResult<Response>> get_times(const Request* question, std::string name)
 
 // ---- Creating, altering and deleting topics
 
-struct Change {
-    sasl::Json body;
-    bool is_dry_run = false;
-};
-
-/// Rejects unknown parameters, so that a typo cannot turn a dry run into a real change.
-RouteResult<bool> is_dry_run(const Request& question) {
-    if (question.at)
-        return unexpected(web::json_rejection(400, "The parameter at= is allowed only for reads."));
-    for (const auto& [name, value] : question.request.head.query) {
-        if ((name == "id" && question.request.head.method == "DELETE") ||
-            (name == "dry_run" && (value == "true" || value == "false")))
-            continue;
-        return unexpected(web::json_rejection(400, "The parameter " + name + " is not valid.",
-                                              "Use dry_run=true to only validate a change."));
-    }
-    const std::string* const value = question.request.head.parameter("dry_run");
-    return value != nullptr && *value == "true";
-}
-
-RouteResult<Change> requested_change(const Request& question) {
-    DLOG_TRY_ASSIGN(const bool is_dry, is_dry_run(question));
-    auto body = sasl::Json::parse(question.request.body);
-    if (!body) return unexpected(web::json_rejection(400, "The body is not a JSON object."));
-    return Change{*std::move(body), is_dry};
-}
-
 RouteResult<std::vector<std::string>> texts_in(const sasl::Json& body, const std::string& name) {
     if (!body.has(name)) return std::vector<std::string>();
     if (auto texts = body.texts(name)) return *std::move(texts);
@@ -210,12 +186,8 @@ RouteResult<std::vector<std::pair<std::string, std::string>>> settings_in(const 
 /// Returns -1, the node's default, if the member is missing.
 RouteResult<std::int16_t> count_in(const sasl::Json& body, const std::string& name,
                                    std::int16_t most) {
-    if (!body.has(name)) return -1;
-    const double number = body.number(name).value_or(0);
-    if (number >= 1 && number <= most && number == std::floor(number))
-        return static_cast<std::int16_t>(number);
-    return unexpected(web::json_rejection(
-        400, name + " must be an integer from 1 to " + std::to_string(most) + '.'));
+    DLOG_TRY_ASSIGN(const auto count, integer_in(body, name, 1, most));
+    return static_cast<std::int16_t>(count.value_or(-1));
 }
 
 Response outcome_of(const client::Result<void>& result, const std::string& name, bool is_dry) {
@@ -283,7 +255,7 @@ Task<RouteResult<std::string>> id_of(const Request* question) {
 }
 
 Task<RouteResult<Response>> remove_topic(const Request* question) {
-    DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*question));
+    DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*question, "id"));
     client::Cluster& cluster = question->cluster;
     const std::string& name = question->rest;
     if (metadata::is_internal_topic(name))
@@ -312,22 +284,24 @@ Task<RouteResult<Response>> remove_topic(const Request* question) {
                                               {"groups", json_array(groups, json_string)}}));
 }
 
-Task<Response> either(Task<RouteResult<Response>> answer) {
-    RouteResult<Response> answered = co_await std::move(answer);
-    co_return answered ? *std::move(answered) : std::move(answered).error();
+/// Splits the path into the topic's name and the subpath, which begins with a slash.
+std::pair<std::string, std::string_view> topic_and_subpath(const Request& question) {
+    const std::size_t slash = std::min(question.rest.find('/'), question.rest.size());
+    return {question.rest.substr(0, slash), std::string_view(question.rest).substr(slash)};
 }
 
 }  // namespace
 
 Task<Response> get_topic(const Request* question) {
-    const std::size_t slash = std::min(question->rest.find('/'), question->rest.size());
-    const std::string name = question->rest.substr(0, slash);
-    const std::string_view below = std::string_view(question->rest).substr(slash);
+    const auto [name, below] = topic_and_subpath(*question);
     if (below == "/times") co_return co_await either(get_times(question, name));
-    if (below == "/live") co_return co_await follow_topic(question, name);
+    if (below == "/live") co_return co_await either(follow_topic(question, name));
+    if (below == "/records") co_return co_await either(browse_topic(question, name));
+    if (below == "/groups") co_return co_await either(get_topic_groups(question, name));
     if (!below.empty() || name.empty())
-        co_return web::json_rejection(404, "There is no such path.",
-                                      "Use /v1/topics/NAME, NAME/times or NAME/live.");
+        co_return web::json_rejection(
+            404, "There is no such path.",
+            "Use /v1/topics/NAME, or add /times, /live, /records or /groups.");
     if (question->at) co_return co_await topic_from_history(question, name);
     const auto described =
         co_await client::describe_topic(question->cluster, name, question->deadline);
@@ -343,6 +317,12 @@ Task<Response> get_dropped_topics(const Request* question) {
 
 Task<Response> create_topic(const Request* question) {
     return either(create(question));
+}
+
+Task<Response> post_to_topic(const Request* question) {
+    const auto [name, below] = topic_and_subpath(*question);
+    if (below == "/records") co_return co_await either(produce_record(question, name));
+    co_return web::json_rejection(404, "There is no such path.", "Use /v1/topics/NAME/records.");
 }
 
 Task<Response> alter_topic(const Request* question) {

@@ -13,6 +13,8 @@ namespace dlog::console {
 [[nodiscard]] port::Task<http::Response> get_dropped_topics(const Request* question);
 /// `POST /v1/topics` takes {"name", "partitions", "replication_factor", "config": ["KEY=VALUE"]}.
 [[nodiscard]] port::Task<http::Response> create_topic(const Request* question);
+/// `POST /v1/topics/NAME/records`.
+[[nodiscard]] port::Task<http::Response> post_to_topic(const Request* question);
 /// `PATCH /v1/topics/NAME` takes {"config": ["KEY=VALUE"], "delete_config": ["KEY"]}.
 [[nodiscard]] port::Task<http::Response> alter_topic(const Request* question);
 /// `DELETE /v1/topics/NAME`. With `id=`, the topic is deleted only if its ID matches.

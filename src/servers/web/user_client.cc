@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "guard/core_guard.h"
 #include "kafka/authorization.h"
 #include "kafka/gateway.h"
 #include "port/spawn.h"
@@ -69,6 +70,24 @@ port::Task<void> UserClient::close() {
 bool may(const node::Core& core, const access::Caller& caller, access::Operation operation,
          access::ResourceType type, std::string_view name) {
     return core.view->state().rules().may(core.config.access, caller, operation, type, name);
+}
+
+port::Task<void> audit_change(node::Core* core, access::Caller caller, std::string_view action,
+                              std::string resources, std::optional<client::Error> error) {
+    std::string outcome = "done";
+    if (error) {
+        const bool has_code = error->kind == client::ErrorKind::kBroker;
+        outcome = has_code ? std::string(protocol::error_code_name(error->code)) : error->text();
+    }
+    // Any client can cause rejections, so they are rate-limited.
+    co_await core->part<guard::CoreGuard>().audit.write(
+        {.event = "change",
+         .caller = &caller,
+         .client_id = kClientId,
+         .action = action,
+         .resources = resources,
+         .outcome = outcome,
+         .is_rejected = error && client_error_status(*error) != 503});
 }
 
 http::Response rejection_of(const client::Error& error) {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -63,6 +65,12 @@ class UserClient {
 [[nodiscard]] bool may(const node::Core& core, const access::Caller& caller,
                        access::Operation operation, access::ResourceType type,
                        std::string_view name);
+
+/// Records a change in the audit log whose Kafka request is not audited, such as Produce, or was
+/// denied before it was sent. `action` must outlive the call.
+[[nodiscard]] port::Task<void> audit_change(node::Core* core, access::Caller caller,
+                                            std::string_view action, std::string resources,
+                                            std::optional<client::Error> error);
 
 /// Converts a Kafka client error to an HTTP error response.
 [[nodiscard]] http::Response rejection_of(const client::Error& error);

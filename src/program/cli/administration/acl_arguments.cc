@@ -1,8 +1,7 @@
 #include "cli/administration/acl_arguments.h"
 
-#include <algorithm>
 #include <optional>
-#include <span>
+#include <string_view>
 #include <utility>
 
 #include "access/host.h"
@@ -67,17 +66,6 @@ std::vector<Operation> switched(const Invocation& invocation, ResourceType type)
     return operations;
 }
 
-std::expected<void, std::string> check_operation(const Action& action) {
-    const std::span<const Operation> possible = access::operations_on(action.type);
-    const bool is_possible = std::ranges::find(possible, action.operation) != possible.end();
-    if (action.operation == Operation::kAll || is_possible) return {};
-    std::string text = "the operation " + std::string(name_of(action.operation)) +
-                       " is invalid for a " + std::string(name_of(action.type)) +
-                       "; valid operations: all";
-    for (const Operation operation : possible) text.append(", ").append(name_of(operation));
-    return unexpected(std::move(text));
-}
-
 /// Returns the principals given with --allow and --deny.
 std::vector<std::pair<std::string, Permission>> named_principals(const Invocation& invocation) {
     std::vector<std::pair<std::string, Permission>> principals;
@@ -102,15 +90,6 @@ std::expected<std::vector<std::string>, std::string> named_hosts(const Invocatio
 }
 
 }  // namespace
-
-std::string principal_text(std::string_view name) {
-    for (const std::string_view type : {access::kUserType, access::kRoleType, access::kGroupType}) {
-        if (name.starts_with(type) && name.substr(type.size()).starts_with(':')) {
-            return std::string(name);
-        }
-    }
-    return std::string(access::kUserType) + ":" + std::string(name);
-}
 
 std::vector<Action> named_resources(const Invocation& invocation) {
     std::vector<Action> resources;
@@ -143,7 +122,7 @@ std::expected<std::vector<Action>, std::string> named_actions(const Invocation& 
         for (const Operation operation : done) {
             Action& action = actions.emplace_back(resource);
             action.operation = operation;
-            DLOG_TRY(check_operation(action));
+            DLOG_TRY(access::check_operation(action.type, operation));
         }
     }
     return actions;
@@ -157,11 +136,6 @@ std::expected<std::vector<access::Rule>, std::string> named_rules(const Invocati
     if (hosts.empty()) hosts.emplace_back(access::kWildcard);
     std::vector<access::Rule> rules;
     for (const auto& [principal, permission] : principals) {
-        if (principal.starts_with(std::string(access::kGroupType) + ":")) {
-            return unexpected(
-                "ACLs apply only to users and roles; for a group, run: dlog role grant ROLE " +
-                principal);
-        }
         for (const Action& action : actions) {
             for (const std::string& host : hosts) {
                 rules.push_back({.resource_type = action.type,
@@ -171,6 +145,7 @@ std::expected<std::vector<access::Rule>, std::string> named_rules(const Invocati
                                  .host = host,
                                  .operation = action.operation,
                                  .permission = permission});
+                DLOG_TRY(access::check_effective(rules.back()));
             }
         }
     }

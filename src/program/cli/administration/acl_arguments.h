@@ -3,17 +3,16 @@
 
 #include <expected>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "access/rule.h"
+#include "access/rule_input.h"
 
 namespace dlog::cli {
 
 struct Invocation;
 
-/// Turns `ann` into `User:ann`. A name with a type prefix, such as `Role:analyst`, is unchanged.
-[[nodiscard]] std::string principal_text(std::string_view name);
+using access::principal_text;
 
 /// One operation on one resource, or on all resources that match a pattern.
 struct Action {

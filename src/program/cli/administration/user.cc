@@ -23,9 +23,8 @@ namespace dlog::cli {
 
 namespace {
 
+using client::kPasswordBytesMax;
 using port::Task;
-
-constexpr std::size_t kPasswordBytesMax = 4'096;
 
 /// Reads the first line of a file, or of standard input if `path` is "-".
 std::expected<std::string, std::string> password_in(const std::string& path) {

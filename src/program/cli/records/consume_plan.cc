@@ -42,29 +42,11 @@ std::expected<void, std::string> plan_topics(const Invocation& invocation, Consu
     return {};
 }
 
-/// Returns a partition's start offset within [first, last]. `at_time` is the ListOffsets result for
-/// --from TIME.
-Offset begin_of(const StartPoint& start, Offset first, Offset last, Offset at_time) {
-    switch (start.kind) {
-        case StartPoint::Kind::kBeginning:
-            return first;
-        case StartPoint::Kind::kEnd:
-            return last;
-        case StartPoint::Kind::kBeforeEnd:
-            return start.number > last.since(first) ? first : last - start.number;
-        case StartPoint::Kind::kOffset:
-            return std::clamp(Offset{start.number}, first, last);
-        case StartPoint::Kind::kTime:
-            return at_time == kNoOffset ? last : at_time;
-    }
-    DLOG_UNREACHABLE();
-}
-
 /// Warns if the requested offset is out of range. Reading then starts at the nearest valid offset.
-void note_if_outside(const StartPoint& start, const std::string& topic,
+void note_if_outside(const client::StartPoint& start, const std::string& topic,
                      const client::ListedOffset& first, const client::ListedOffset& last) {
     const Offset wanted{start.number};
-    if (start.kind != StartPoint::Kind::kOffset) return;
+    if (start.kind != client::StartPoint::Kind::kOffset) return;
     if (wanted >= first.offset && wanted <= last.offset) return;
     static_cast<void>(tell(kOk, client::partition_text(topic, first.partition) + " has offsets " +
                                     std::to_string(first.offset.value) + " up to, not including, " +
@@ -79,7 +61,7 @@ std::expected<ConsumePlan, std::string> plan_consume(const Invocation& invocatio
     DLOG_TRY(plan_topics(invocation, plan));
     DLOG_TRY_ASSIGN(plan.format, RecordFormat::parse(invocation.option("format"),
                                                      invocation.option("null-marker")));
-    DLOG_TRY_ASSIGN(plan.start, parse_start_point(invocation.option("from"), now));
+    DLOG_TRY_ASSIGN(plan.start, client::parse_start_point(invocation.option("from"), now));
     plan.follows = invocation.is_on("follow");
     plan.is_json = invocation.is_on("json");
     if (invocation.option("isolation") == "read_committed") {
@@ -99,7 +81,7 @@ std::expected<ConsumePlan, std::string> plan_consume(const Invocation& invocatio
 port::Task<client::Result<std::map<TopicPartition, PartitionRange>>> find_ranges(
     Session& session, const ConsumePlan* plan, std::string topic,
     std::vector<std::int32_t> partitions) {
-    const StartPoint start = plan->start;
+    const client::StartPoint start = plan->start;
     client::Cluster& cluster = session.cluster;
     const Instant deadline = session.deadline();
     if (partitions.empty()) {
@@ -112,7 +94,7 @@ port::Task<client::Result<std::map<TopicPartition, PartitionRange>>> find_ranges
     DLOG_CO_TRY_ASSIGN(const auto first, co_await offsets_at(client::kEarliestOffset));
     DLOG_CO_TRY_ASSIGN(const auto last, co_await offsets_at(client::kLatestOffset));
     std::vector<client::ListedOffset> at_time = last;
-    if (start.kind == StartPoint::Kind::kTime) {
+    if (start.kind == client::StartPoint::Kind::kTime) {
         DLOG_CO_TRY_ASSIGN(at_time, co_await offsets_at(Timestamp{start.number}));
     }
     if (first.size() != last.size() || last.size() != at_time.size()) {
@@ -123,7 +105,7 @@ port::Task<client::Result<std::map<TopicPartition, PartitionRange>>> find_ranges
     for (std::size_t i = 0; i < first.size(); ++i) {
         note_if_outside(start, topic, first[i], last[i]);
         ranges[{topic, first[i].partition}] = {
-            .begin = begin_of(start, first[i].offset, last[i].offset, at_time[i].offset),
+            .begin = start.within(first[i].offset, last[i].offset, at_time[i].offset),
             .end = last[i].offset,
             .first = first[i].offset};
     }

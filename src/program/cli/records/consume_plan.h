@@ -13,9 +13,9 @@
 #include "cli/parse.h"
 #include "cli/record_format.h"
 #include "cli/session.h"
-#include "cli/start_point.h"
 #include "client/consumer/read_committed.h"
 #include "client/error.h"
+#include "client/start_point.h"
 #include "port/task.h"
 
 namespace dlog::cli {
@@ -24,7 +24,7 @@ struct ConsumePlan {
     std::vector<std::string> topics;
     std::string pattern;  ///< Used instead of `topics`; empty if topics are given.
     std::string group;    ///< Empty: reads without a group.
-    StartPoint start;
+    client::StartPoint start;
     std::vector<std::int32_t> partitions;  ///< Partitions of the only topic; empty: all.
     RecordFormat format;
     bool follows = false;

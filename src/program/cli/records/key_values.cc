@@ -13,7 +13,6 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "cli/start_point.h"
 #include "client/admin/admin.h"
 #include "client/compaction_strategy.h"
 #include "client/consumer/fetcher.h"
@@ -22,6 +21,7 @@
 #include "client/producer/single_record.h"
 #include "client/record_time.h"
 #include "client/sql_session.h"
+#include "client/start_point.h"
 #include "port/clock.h"
 #include "record/expectation.h"
 #include "record/reader.h"
@@ -45,8 +45,8 @@ std::expected<void, std::string> read_time(const Session& session, const Invocat
     plan.uses_record_time = invocation.is_on("record-time");
     if (text.empty() && plan.uses_record_time) return unexpected("--record-time needs --at");
     if (text.empty()) return {};
-    const auto point = parse_start_point(text, session.ports.clock.wall_now());
-    if (!point || point->kind != StartPoint::Kind::kTime) {
+    const auto point = client::parse_start_point(text, session.ports.clock.wall_now());
+    if (!point || point->kind != client::StartPoint::Kind::kTime) {
         return unexpected("--at takes a timestamp (2026-11-22T20:00:00Z) or a relative time (-1h)");
     }
     plan.as_of = Timestamp{point->number};

@@ -1,8 +1,8 @@
-#include "cli/start_point.h"
+#include "client/start_point.h"
 
 #include <doctest/doctest.h>
 
-namespace dlog::cli {
+namespace dlog::client {
 using Kind = StartPoint::Kind;
 
 namespace {
@@ -41,4 +41,4 @@ TEST_CASE("what --from cannot be is refused with what it can be") {
     }
 }
 
-}  // namespace dlog::cli
+}  // namespace dlog::client

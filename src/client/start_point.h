@@ -1,4 +1,4 @@
-/// The offset or time at which `dlog consume --from` begins.
+/// A position in a partition, as `dlog consume --from`, an offset reset and the console take it.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +6,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/ids.h"
 #include "base/time.h"
 
-namespace dlog::cli {
+namespace dlog::client {
 
 struct StartPoint {
     enum class Kind : std::uint8_t {
@@ -21,6 +22,9 @@ struct StartPoint {
     Kind kind = Kind::kBeginning;
     std::int64_t number = 0;
 
+    /// Returns the offset within [`first`, `end`]. `at_time` is the ListOffsets result for kTime.
+    [[nodiscard]] Offset within(Offset first, Offset end, Offset at_time) const;
+
     bool operator==(const StartPoint&) const = default;
 };
 
@@ -29,4 +33,4 @@ struct StartPoint {
 [[nodiscard]] std::expected<StartPoint, std::string> parse_start_point(std::string_view text,
                                                                        Timestamp now);
 
-}  // namespace dlog::cli
+}  // namespace dlog::client

@@ -1,0 +1,47 @@
+#include "console/record_query.h"
+
+#include <utility>
+
+#include "base/parse_number.h"
+#include "base/result.h"
+#include "web/json_response.h"
+#include "web/user_client.h"
+
+namespace dlog::console {
+
+std::vector<OffsetRange> RecordQuery::selected(std::vector<OffsetRange> ranges) const {
+    std::erase_if(ranges, [this](const OffsetRange& range) {
+        return partition && range.partition != *partition;
+    });
+    return ranges;
+}
+
+port::Task<RouteResult<RecordQuery>> record_query(const Request* question, std::string topic,
+                                                  std::int64_t default_limit) {
+    const std::string* const find = question->request.head.parameter("find");
+    if (find != nullptr && find->size() > Filter::kBytesMax) {
+        co_return unexpected(web::json_rejection(
+            400, "find is limited to " + std::to_string(Filter::kBytesMax) + " bytes."));
+    }
+    DLOG_CO_TRY_ASSIGN(const std::int64_t limit,
+                       int_parameter(*question, "limit", default_limit, kRecordLimitMax));
+    DLOG_CO_TRY(as_route_result(
+        authorize(*question, access::Operation::kRead, access::ResourceType::kTopic, topic)));
+    DLOG_CO_TRY_ASSIGN(
+        const client::TopicInfoPtr shape,
+        as_route_result(co_await question->cluster.shape_of(topic, question->deadline)));
+    RecordQuery query{.topic = shape,
+                      .filter = Filter(find == nullptr ? "" : *find),
+                      .limit = static_cast<std::size_t>(limit)};
+    const std::string* const partition = question->request.head.parameter("partition");
+    if (partition == nullptr) co_return query;
+    std::int32_t& number = query.partition.emplace();
+    if (parse_into(*partition, number) && number >= 0 &&
+        std::cmp_less(number, shape->partitions.size()))
+        co_return query;
+    co_return unexpected(web::json_rejection(400, "partition must be an integer from 0 to " +
+                                                      std::to_string(shape->partitions.size() - 1) +
+                                                      '.'));
+}
+
+}  // namespace dlog::console
