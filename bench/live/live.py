@@ -22,6 +22,13 @@ VIEWS = {
     "keyed table, a filter": "SELECT id, x FROM rows WHERE x < 500",
     "keyed table, count and sum": "SELECT u, count(*) AS n, sum(x) AS s FROM rows GROUP BY u",
     "keyed table, count, sum and max": "SELECT u, count(*) AS n, sum(x) AS s, max(x) AS m FROM rows GROUP BY u",
+    "log, a filtered subquery": "SELECT u, count(*) AS n FROM (SELECT u FROM events WHERE x < 500) GROUP BY u",
+    "log, top 10": "SELECT id, x FROM events ORDER BY _offset DESC LIMIT 10",
+    "log, top 10 groups": "SELECT u, max(_offset) AS o FROM events GROUP BY u ORDER BY o DESC LIMIT 10",
+    "log, latest row per key": "SELECT DISTINCT ON (u) u, id, x FROM events ORDER BY u, _offset DESC",
+    "log, arg_max": "SELECT u, arg_max(x, _offset) AS x FROM events GROUP BY u",
+    "log, top 3 per key": "SELECT u, x FROM events QUALIFY row_number() OVER (PARTITION BY u ORDER BY x DESC) <= 3",
+    "keyed table, top 10": "SELECT id, x FROM rows ORDER BY _offset DESC LIMIT 10",
 }
 
 

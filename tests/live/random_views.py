@@ -24,6 +24,10 @@ SOURCES = [
     ("people LEFT JOIN towns ON town = code JOIN buys ON buyer = id", PEOPLE, TOWNS, BUYS),
     ("clicks JOIN buys ON who = buyer AND bought_ms BETWEEN at_ms - 2000 AND at_ms + 5000", CLICKS, BUYS),
     ("people JOIN (SELECT buyer, max(cost) AS cost FROM buys GROUP BY 1) b ON buyer = id", PEOPLE, BUYS),
+    ("(SELECT who, page, n + 1 AS n, price, at_ms FROM clicks WHERE n <> 4) c JOIN people ON who = id", CLICKS, PEOPLE),
+    ("clicks LEFT JOIN (FROM people WHERE age > 10) p ON who = id", CLICKS, PEOPLE),
+    ("(FROM people WHERE id NOT IN (SELECT buyer FROM buys WHERE cost = 7)) p", PEOPLE),
+    ("(FROM clicks WHERE EXISTS (FROM people WHERE id = who)) c", CLICKS),
     ("people a JOIN people b ON a.town = b.id", {"keys": ["a.town", "b.town"], "numbers": ["a.age", "b.age"]}),
 ]
 SUMS = ["count(*)", "count({})", "sum({})", "avg({})", "sum({0}) FILTER (WHERE {0} > 3)"]
@@ -61,7 +65,25 @@ def random_query(chance: random.Random, number: int) -> str:
     else:
         outputs = [*chosen, chance.choice(numbers)]
     named = ", ".join(f"{output} AS c{i}" for i, output in enumerate(outputs))
-    return f"SELECT {'DISTINCT ' * (shape == 'distinct')}{named} FROM {source}{where}{tail}"
+    query = f"SELECT {'DISTINCT ' * (shape == 'distinct')}{named} FROM {source}{where}{tail}"
+    # The order of floating-point values can depend on their last digits.
+    is_ranked = chance.random() < 0.4 and "var_pop" not in query
+    return first_rows(chance, query, len(outputs)) if is_ranked else query
+
+
+def first_rows(chance: random.Random, query: str, column_count: int) -> str:
+    """The order has all columns, so rows that tie are equal."""
+    order = ", ".join(f"c{i}{chance.choice(['', ' DESC'])}" for i in reversed(range(column_count)))
+    columns = ", ".join(f"c{i}" for i in range(column_count))
+    numbered = f"SELECT {columns}, row_number() OVER (PARTITION BY c0 ORDER BY {order}) AS r FROM ({query}) q"
+    return chance.choice(
+        [
+            f"{query} ORDER BY {order} LIMIT 3",
+            f"SELECT DISTINCT ON (c0) {columns} FROM ({query}) q ORDER BY c0, {order}",
+            f"{numbered} QUALIFY r <= 2",
+            f"WITH numbered AS ({numbered}) SELECT {columns} FROM numbered WHERE r = 1",
+        ]
+    )
 
 
 def random_changes(chance: random.Random, step: int) -> list[str]:

@@ -149,7 +149,7 @@ def test_a_view_is_a_topic_of_its_changes_that_only_the_node_writes(node, sql):
     ]:
         assert error_of(sql, statement).startswith("42809"), statement
     assert "only the node writes" in dlog(node, "produce", "shelves", "--key-separator", ":", input="a:{}\n").stderr
-    assert "creation" in dlog(node, "topic", "alter", "shelves", "--config", "live.query=SELECT 1").stderr
+    assert "creation" in dlog(node, "topic", "alter", "shelves", "--config", "live.owner=User:eve").stderr
     assert dlog(node, "topic", "alter", "shelves", "--partitions", "2").returncode == 1
     assert dlog(node, "topic", "alter", "shelves", "--config", "live.error=made up").returncode == 0
     eventually(lambda: described(node, "shelves")["state"], equals="live")
@@ -194,7 +194,8 @@ def test_the_node_chooses_the_cheapest_way(node, sql):
         "SELECT k + 1 AS n, median(x) FROM l GROUP BY n": "touched groups",
         "SELECT y, sum(g) FROM p GROUP BY y": "touched groups",
         "SELECT * FROM l LEFT JOIN p USING (k)": "touched groups",
-        "SELECT x FROM l ORDER BY x LIMIT 3": "whole",
+        "SELECT x FROM l ORDER BY x LIMIT 3": "merge",
+        "SELECT x FROM l WHERE x > (SELECT min(y) FROM p)": "whole",
         "SELECT count(*) FROM l WHERE timestamp > now() - INTERVAL '1' HOUR": "whole",
         "SELECT max(age(t)) FROM l": "whole",
         "SELECT x FROM l WHERE t > localtimestamp": "whole",
@@ -321,7 +322,7 @@ def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):
         f"{view} count(*) FROM a EMIT FINAL": "need a window",
         f"{view} relname FROM pg_class": "catalog",
         f"{view} n, n FROM a": "42701",
-        f"{view} 1 / n FROM a": "22012",
+        f"{view} 1 / sum(n) FROM a": "22012",
         f"{view} key FROM private": "encrypted",
         f"{query} INTO c AS SELECT count(*) FROM a": "can only add rows",
         f"{query} AS SELECT n FROM a": "needs INTO",
@@ -373,7 +374,7 @@ def test_a_view_whose_input_changes_says_so_until_that_is_mended(node, sql, name
 
 def test_a_record_that_fails_the_query_stops_the_view_and_stays_secret(node, sql):
     sql.execute("CREATE TABLE texts (t TEXT)")
-    sql.execute("CREATE MATERIALIZED VIEW parsed AS SELECT sum(t::INT) FROM texts")
+    sql.execute("CREATE MATERIALIZED VIEW parsed WITH (on_error = 'stop') AS SELECT sum(t::INT) FROM texts")
     sql.execute("INSERT INTO texts VALUES ('pin-4711')")
     eventually(lambda: "SQLSTATE 22P02" in error_of(sql, "FROM parsed"), "it stops")
     assert "4711" not in error_of(sql, "FROM parsed") + node.log

@@ -35,13 +35,15 @@ std::string take_relation(SqlLexer& lexer) {
 }
 
 std::string target_of(const TopicDefinition& definition) {
-    SqlLexer lexer(value_in(definition.settings, schema::kLiveQuerySetting));
+    SqlLexer lexer(
+        schema::split_live_query(value_in(definition.settings, schema::kLiveQuerySetting)).query);
     if (!lexer.next().is("into")) return {};
     return take_relation(lexer);
 }
 
 std::vector<std::string> attached_topics(const std::string& topic) {
-    return {topic + std::string(schema::kConflictTableEnding), schema::late_topic_of(topic)};
+    return {topic + std::string(schema::kConflictTableEnding), schema::late_topic_of(topic),
+            schema::errors_topic_of(topic), schema::state_topic_of(topic)};
 }
 
 bool is_part_of(const TopicDefinition& needed, const std::string& topic) {

@@ -7,8 +7,8 @@
 
 #include "base/sqlstate.h"
 #include "columnstore/column_copies.h"
+#include "commands/copied_rows.h"
 #include "commands/ddl_statement.h"
-#include "commands/import_statement.h"
 #include "commands/index_statement.h"
 #include "contract/engine.h"
 #include "duck/errors.h"
@@ -26,6 +26,8 @@
 #include "graphs/model_statement.h"
 #include "graphs/sparql_functions.h"
 #include "graphs/sparql_statement.h"
+#include "import/import_functions.h"
+#include "import/import_statement.h"
 #include "instance/column_builder.h"
 #include "instance/column_maintainer.h"
 #include "operators/asof_joins.h"
@@ -43,6 +45,7 @@
 #include "session/windows.h"
 #include "streaming/live_statement.h"
 #include "streaming/subscription.h"
+#include "streamsession/record_guards.h"
 #include "syscatalog/node_calls.h"
 #include "syscatalog/pg_catalog.h"
 #include "tables/catalog.h"
@@ -69,7 +72,8 @@ const StatementHandlers& statement_handlers() {
                 prepare_ddl,             // CREATE, ALTER, DROP and the like
                 prepare_live_statement,  // materialized views and continuous queries
                 prepare_subscription,    // SUBSCRIBE
-                prepare_import,          // COPY FROM STDIN in Parquet
+                prepare_copied_rows,     // COPY FROM STDIN in PostgreSQL's formats
+                prepare_import,          // COPY FROM STDIN of a file
             },
         .for_call =
             {
@@ -100,7 +104,13 @@ class DuckEngine : public contract::Engine {
         limit_spill_space(*database_->instance, options_.spill_dir);
         auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
                                                      std::move(log), user);
-        if (column_maintainer_) session->state().columns = columns_;
+        if (!column_maintainer_) return session;
+        session->state().columns = columns_;
+        // A bulk load is a commit that fills a row group.
+        session->state().on_written = [columns = columns_, least = options_.column_group_rows](
+                                          const std::string& topic_id, std::int64_t count) {
+            if (count >= least) columns->note_load(topic_id, count);
+        };
         return session;
     }
 
@@ -211,7 +221,8 @@ class DuckEngine : public contract::Engine {
         add_view_function(database);
         add_tail_function(database);
         add_index_scan_function(database);
-        add_import_function(database);
+        add_import_functions(database);
+        add_copied_rows_function(database);
         add_offered_function(database);
         add_sequence_functions(database);
         add_row_function(database);
@@ -250,6 +261,7 @@ class DuckEngine : public contract::Engine {
         register_asof_joins(config);
         register_nested_bounds(config);
         register_shortcuts(config);
+        register_record_guards(config);
         register_keyed_tables(config);
         config.options.load_extensions = false;
         auto database =

@@ -57,6 +57,15 @@ TableTree bind_stored_view(duckdb::ClientContext& context, duckdb::TableFunction
 
 }  // namespace
 
+duckdb::unique_ptr<duckdb::SelectStatement> translated_query(duckdb::ClientContext& context,
+                                                             const contract::Topic& view) {
+    ParsedView parsed(view);
+    resolve_names(context, *parsed.query);
+    parsed.sql.translate(*parsed.query);
+    infer_literal_types(*parsed.query);
+    return std::move(parsed.query);
+}
+
 void add_view_function(duckdb::DatabaseInstance& database) {
     duckdb::TableFunction function(kViewFunction, {}, nullptr, nullptr);
     function.bind_replace = bind_stored_view;

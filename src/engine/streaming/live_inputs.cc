@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <duckdb/parser/expression/subquery_expression.hpp>
-
 #include "base/assert.h"
 #include "base/sorted.h"
 #include "duck/errors.h"
@@ -63,6 +61,27 @@ bool LiveInputs::have_lost_start() const {
     return false;
 }
 
+std::optional<std::string> LiveInputs::log_with_lost_start() const {
+    for (const auto& [id, input] : inputs_) {
+        const PinnedLog::Ranges& covered = progress_.inputs.at(id);
+        for (std::size_t i = 0; !input.topic->is_keyed() && i < covered.size(); ++i)
+            if (covered[i].first < std::min(input.ranges[i].first, covered[i].end))
+                return input.topic->name;
+    }
+    return std::nullopt;
+}
+
+bool LiveInputs::may_have_lost(std::size_t source, std::int64_t time) {
+    const PinnedLog::Ranges& ranges = input_of(source).ranges;
+    const bool has_index =
+        source == plan_.clock && plan_.sources[source].time && time > live::kNoTime;
+    for (std::size_t i = 0; i < ranges.size(); ++i)
+        if (ranges[i].first > 0 &&
+            (!has_index || times(source)[i].first_offset(time) < ranges[i].first))
+            return true;
+    return false;
+}
+
 bool LiveInputs::have_lost_end() const {
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
@@ -72,6 +91,7 @@ bool LiveInputs::have_lost_end() const {
 
 void LiveInputs::restart_empty() {
     progress_.times.clear();
+    progress_.counts = {};
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
             progress_.inputs.at(id)[i] = {.first = input.ranges[i].first,
@@ -199,10 +219,10 @@ std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
 /// it, and then only to its Kafka timestamp.
 void LiveInputs::count_future_records(std::int64_t now_us) {
     const Window& window = *plan_.window;
-    const std::string& alias = plan_.sources[*plan_.clock].alias;
+    const LiveSource& clock = plan_.sources[*plan_.clock];
     SelectTree records = copy_of(*window.records);
-    records->select_list[0] = column_named(alias, "_partition");
-    records->select_list.push_back(call_of("dlog_micros", column_named(alias, "_timestamp")));
+    records->select_list[0] = column_of_source(clock, "_partition");
+    records->select_list.push_back(call_of("dlog_micros", column_of_source(clock, "_timestamp")));
     add_condition(records->where_clause,
                   expression_of("dlog_micros($1) > " + std::to_string(now_us + kClockSkewMaxUs),
                                 {window.time.get()}));
@@ -228,7 +248,27 @@ std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
     for (const auto& [i, newest] : newest_new_)
         partitions.at(i).add_from(
             input.from[i], {.offset = input.ranges[i].end, .newest = std::min(newest, now_us)});
-    return hold_watermark(before, live::watermark_of(partitions, now_us));
+    const auto timeout = idle_timeout(now_us);
+    return hold_watermark(before, std::max(live::watermark_of(partitions, now_us),
+                                           timeout ? timeout->watermark(now_us) : live::kNoTime));
+}
+
+std::optional<live::IdleTimeout> LiveInputs::idle_timeout(std::int64_t now_us) {
+    if (plan_.idle_timeout_us == 0) return std::nullopt;
+    live::IdleTimeout timeout{.slide_us = plan_.window->slide_us,
+                              .size_us = plan_.window->size_us,
+                              .grace_us = plan_.within_us};
+    const std::vector<live::TimeIndex>& capped = event_times(now_us);
+    for (std::size_t i = 0; i < capped.size(); ++i) {
+        timeout.expires_at =
+            std::max(timeout.expires_at, capped[i].active_at + plan_.idle_timeout_us);
+        if (capped[i].last().newest == live::kNoTime) continue;
+        // This includes the windows of a producer with a fast clock, but not those of outliers.
+        const std::int64_t newest = std::min(times(*plan_.clock)[i].last().newest,
+                                             capped[i].last().newest + kClockSkewMaxUs);
+        timeout.newest = std::max(timeout.newest, newest);
+    }
+    return timeout;
 }
 
 /// The records of an open transaction were not late when they were written, so later records must
@@ -325,7 +365,7 @@ std::string LiveInputs::show_new(std::size_t source) {
 
 void LiveInputs::redirect(duckdb::SelectNode& select, std::size_t source,
                           const std::string& name) const {
-    change_source(*select.from_table, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
+    change_source(select, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
         table.table_name = name;
         table.at_clause.reset();
     });
@@ -394,27 +434,15 @@ void LiveInputs::turn_back(duckdb::SelectNode& select, std::size_t source) {
         return;
     }
     const duckdb::Value version = version_value(input_of(source).old);
-    change_source(*select.from_table, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
+    change_source(select, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
         table.at_clause = duckdb::make_uniq<duckdb::AtClause>(
             "VERSION", duckdb::make_uniq<duckdb::ConstantExpression>(version));
     });
 }
 
-/// A change on the right of a LEFT JOIN also affects rows that had no match or now have none. In
-/// the subquery, the source's alias refers to the changed rows.
-ExpressionTree LiveInputs::matches_change(std::size_t source) {
-    const LiveSource& right = plan_.sources[source];
-    const auto exists = [&](const std::string& name) {
-        SelectTree changed = select_of("SELECT 1", table_of(right));
-        redirect(*changed, source, name);
-        changed->where_clause = right.outer_condition->Copy();
-        ExpressionTree test = expression_of("EXISTS (SELECT 1)");
-        test->Cast<duckdb::SubqueryExpression>().subquery->node = std::move(changed);
-        return test;
-    };
-    if (right.is_log()) return exists(show_new(source));
-    const Images& images = images_.at(source);
-    return expression_of("$1 OR $2", {exists(images.before).get(), exists(images.after).get()});
+std::vector<std::string> LiveInputs::changed_tables(std::size_t source) {
+    if (plan_.sources[source].is_log()) return {show_new(source)};
+    return {images_.at(source).before, images_.at(source).after};
 }
 
 std::vector<SelectTree> LiveInputs::reached(const duckdb::SelectNode& select, bool is_old) {
@@ -429,7 +457,7 @@ std::vector<SelectTree> LiveInputs::reached(const duckdb::SelectNode& select, bo
         for (std::size_t other = 0; is_old && other < plan_.sources.size(); ++other)
             if (has_changed(other)) turn_back(variant, other);
         if (changed.outer_condition) {
-            add_condition(variant.where_clause, matches_change(source));
+            keep_affected(variant, changed, changed_tables(source));
         } else if (changed.is_log()) {
             keep_new(variant, source);
             narrow_others(variant, source, false);

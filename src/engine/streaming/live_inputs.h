@@ -11,7 +11,7 @@
 #include "contract/pause.h"
 #include "live/progress.h"
 #include "streaming/live_plan.h"
-#include "streaming/live_session.h"
+#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 
@@ -36,6 +36,8 @@ class LiveInputs {
     /// or truncated at the end of any input.
     [[nodiscard]] bool have_lost_start() const;
     [[nodiscard]] bool have_lost_end() const;
+    /// Returns a log from whose start such records were deleted.
+    [[nodiscard]] std::optional<std::string> log_with_lost_start() const;
     /// Resets the progress, so that all records count as new.
     void restart_empty();
     /// Pins the input ranges that statements see, with about `records_max` new offsets per log at
@@ -54,6 +56,10 @@ class LiveInputs {
     /// Updates each partition's event time from its new records, and returns the watermark. Call it
     /// once, after `read_times`, and only if `LivePlan::clock` is set.
     [[nodiscard]] std::int64_t advance_watermark(std::int64_t now_us);
+    /// Set if the plan has an idle timeout. Call it after `advance_watermark`.
+    [[nodiscard]] std::optional<live::IdleTimeout> idle_timeout(std::int64_t now_us);
+    /// Whether a record of the log from this event time on can have been deleted.
+    [[nodiscard]] bool may_have_lost(std::size_t source, std::int64_t time);
     /// Whether the watermark can advance without a new record, when a partition becomes idle.
     [[nodiscard]] bool has_active_partition(std::int64_t now_us);
     /// Returns the oldest time among the source's new records, or nullopt if none has a time.
@@ -107,7 +113,8 @@ class LiveInputs {
     /// records of `source` can match.
     void narrow_others(duckdb::SelectNode& select, std::size_t source, bool keeps_earlier_old);
     void turn_back(duckdb::SelectNode& select, std::size_t source);
-    ExpressionTree matches_change(std::size_t source);
+    /// Returns the tables that show the source's new records, or its changed rows.
+    std::vector<std::string> changed_tables(std::size_t source);
 
     LiveSession& session_;
     const LivePlan& plan_;

@@ -53,6 +53,28 @@ const Mergeable* find_mergeable(const ParsedExpression& expression) {
     return found == kMergeables.end() ? nullptr : found;
 }
 
+/// Returns "max" for `arg_max(value, by)`, "min" for `arg_min`, and otherwise null.
+const char* extreme_of_argument(const ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
+    const auto& call = expression.Cast<duckdb::FunctionExpression>();
+    if (call.distinct || call.export_state || call.children.size() != 2 ||
+        (call.order_bys && !call.order_bys->orders.empty()))
+        return nullptr;
+    const std::string name = lower_ascii(call.function_name);
+    if (name == "arg_max" || name == "argmax" || name == "max_by") return "max";
+    return name == "arg_min" || name == "argmin" || name == "min_by" ? "min" : nullptr;
+}
+
+/// Returns the aggregate for the `by` of the row that `arg_max(value, by)` chooses.
+ExpressionTree chosen_extreme(const ParsedExpression& expression) {
+    ExpressionTree extreme = copy_of(expression);
+    auto& call = extreme->Cast<duckdb::FunctionExpression>();
+    call.function_name = extreme_of_argument(expression);
+    add_condition(call.filter, expression_of("$1 IS NOT NULL", {call.children[0].get()}));
+    call.children.erase(call.children.begin());
+    return extreme;
+}
+
 ExpressionTree merged_column(const char* prefix, std::size_t number) {
     return column_named("$merged", prefix + std::to_string(number));
 }
@@ -60,11 +82,12 @@ ExpressionTree merged_column(const char* prefix, std::size_t number) {
 class MergePlanner {
   public:
     MergePlanner(const duckdb::SelectNode& select, const std::vector<std::string>& names,
-                 bool subtracts)
+                 MergeOptions options)
         : select_(select),
           groups_(select.groups.group_expressions),
           names_(names),
-          subtracts_(subtracts) {}
+          subtracts_(options.subtracts),
+          merges_arguments_(options.merges_arguments) {}
 
     MergePlan make() {
         MergePlan plan;
@@ -110,9 +133,8 @@ class MergePlanner {
         }
         set_groups(*select, std::move(keys));
         for (std::size_t i = 0; i < states_.size(); ++i)
-            select->select_list.push_back(duckdb::make_uniq<duckdb::CastExpression>(
-                state_types[i], expression_of(find_mergeable(*states_[i])->many,
-                                              {merged_column("$new", i).get()})));
+            select->select_list.push_back(
+                duckdb::make_uniq<duckdb::CastExpression>(state_types[i], regrouped_state(i)));
         return select;
     }
 
@@ -156,11 +178,43 @@ class MergePlanner {
         return name;
     }
 
-    ExpressionTree merged_state(const ParsedExpression& call) {
+    [[nodiscard]] std::size_t place_of(const ParsedExpression& call) const {
         const auto known =
             std::ranges::find_if(states_, [&](const auto& each) { return each->Equals(call); });
-        const auto place = static_cast<std::size_t>(known - states_.begin());
-        if (known == states_.end()) states_.push_back(copy_of(call));
+        return static_cast<std::size_t>(known - states_.begin());
+    }
+
+    std::size_t add_state(const ParsedExpression& call) {
+        const std::size_t place = place_of(call);
+        if (place == states_.size()) states_.push_back(copy_of(call));
+        return place;
+    }
+
+    [[nodiscard]] ExpressionTree regrouped_state(std::size_t place) const {
+        const ParsedExpression& state = *states_[place];
+        const ExpressionTree value = merged_column("$new", place);
+        if (const char* const extreme = extreme_of_argument(state))
+            return expression_of(
+                std::string("arg_") + extreme + "($1, $2)",
+                {value.get(), merged_column("$new", place_of(*chosen_extreme(state))).get()});
+        return expression_of(find_mergeable(state)->many, {value.get()});
+    }
+
+    /// Of two rows with the same `by`, the newer one is chosen.
+    ExpressionTree merged_argument(const ParsedExpression& call) {
+        const std::size_t value = add_state(call);
+        const std::size_t by = add_state(*chosen_extreme(call));
+        const bool is_max = extreme_of_argument(call) == std::string_view("max");
+        return expression_of(
+            std::string("CASE WHEN $2 IS NULL OR $1 ") + (is_max ? ">=" : "<=") +
+                " $2 THEN $3 ELSE $4 END",
+            {merged_column("$new", by).get(), merged_column("$old", by).get(),
+             merged_column("$new", value).get(), merged_column("$old", value).get()});
+    }
+
+    ExpressionTree merged_state(const ParsedExpression& call) {
+        if (extreme_of_argument(call) != nullptr) return merged_argument(call);
+        const std::size_t place = add_state(call);
         ExpressionTree both =
             expression_of(find_mergeable(call)->pair,
                           {merged_column("$new", place).get(), merged_column("$old", place).get()});
@@ -174,7 +228,9 @@ class MergePlanner {
     ExpressionTree merged_value(const ParsedExpression& part) {
         for (std::size_t i = 0; i < groups_.size(); ++i)
             if (is_same_value(*groups_[i], part)) return merged_column("$k", i);
-        if (find_mergeable(part) != nullptr) return merged_state(part);
+        if (find_mergeable(part) != nullptr ||
+            (merges_arguments_ && extreme_of_argument(part) != nullptr))
+            return merged_state(part);
         if (plain_call(part) != "avg") return nullptr;
         const ExpressionTree sum = merged_state(*renamed(part, "sum"));
         // A HUGEINT divisor is a `numeric`, so the quotient has the type of the average.
@@ -186,6 +242,7 @@ class MergePlanner {
     const ExpressionTrees& groups_;
     const std::vector<std::string>& names_;
     const bool subtracts_;
+    const bool merges_arguments_;
     ExpressionTrees states_;
 };
 
@@ -198,9 +255,10 @@ bool compares_as_text(const duckdb::LogicalType& type) {
 std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNode& select,
                                     const std::vector<std::string>& names,
                                     const duckdb::vector<duckdb::LogicalType>& types,
-                                    bool subtracts) {
+                                    MergeOptions options) {
+    const bool subtracts = options.subtracts;
     if (select.having || select.select_list.size() != names.size()) return std::nullopt;
-    MergePlanner planning(select, names, subtracts);
+    MergePlanner planning(select, names, options);
     MergePlan plan = planning.make();
     if (plan.partials->select_list.empty()) return std::nullopt;
     auto columns = session.types_of(*plan.partials);

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "duck/sql_trees.h"
-#include "streaming/live_session.h"
+#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 
@@ -39,11 +39,17 @@ struct MergePlan {
 /// through text. Intervals and JSONB do not: '1 day' equals '24 hours', and 1 equals 1.0.
 bool compares_as_text(const duckdb::LogicalType& type);
 
+struct MergeOptions {
+    bool subtracts = false;
+    /// Also merges arg_max and arg_min. Only a state table has always stored their hidden states.
+    bool merges_arguments = false;
+};
+
 /// Returns nullopt if the grouped SELECT has other aggregates or HAVING, or if `subtracts` is set
 /// and a state cannot be subtracted. `names` and `types` describe its columns.
 std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNode& select,
                                     const std::vector<std::string>& names,
                                     const duckdb::vector<duckdb::LogicalType>& types,
-                                    bool subtracts);
+                                    MergeOptions options);
 
 }  // namespace dlog::duck

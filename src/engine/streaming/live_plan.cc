@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <utility>
-
-#include <duckdb/planner/expression/bound_function_expression.hpp>
-#include <duckdb/planner/expression_iterator.hpp>
 
 #include "base/ascii.h"
 #include "base/assert.h"
@@ -16,20 +14,20 @@
 #include "ddl/syntax.h"
 #include "digest/hash.h"
 #include "duck/errors.h"
-#include "duck/plan_expressions.h"
-#include "duck/statement_walk.h"
 #include "live/progress.h"
 #include "session/group_by.h"
 #include "session/statement.h"
+#include "streaming/declared_key.h"
+#include "streaming/live_contents.h"
+#include "streaming/live_stages.h"
+#include "streaming/live_state.h"
+#include "streaming/live_subqueries.h"
 #include "tables/column_origins.h"
-#include "tables/keyed_table.h"
-#include "tables/scan_plan.h"
 #include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {
 
-using duckdb::ExpressionClass;
 using duckdb::SelectNode;
 using Strategy = LivePlan::Strategy;
 
@@ -37,68 +35,16 @@ constexpr std::int64_t kWindowMaxUs = 31 * duckdb::Interval::MICROS_PER_DAY;
 /// Limits the number of sources, because a refresh runs one query per changed source.
 constexpr std::size_t kSourcesMax = 16;
 
-bool depends_on_time(const duckdb::BoundFunctionExpression& call) {
-    const std::string& name = call.function.name;
-    // error() does not depend on the time. It is volatile only so that DuckDB does not call it
-    // early.
-    if (name == "error") return false;
-    // DuckDB treats these functions as constant, although they read the clock.
-    if (name.contains("current_") || name == "today" ||
-        (name == "age" && call.children.size() == 1))
-        return true;
-    return call.function.GetStability() != duckdb::FunctionStability::CONSISTENT;
-}
-
-/// What a bound plan contains, after macros and views are expanded.
-struct Contents {
-    std::size_t scan_count = 0;
-    std::size_t aggregate_count = 0;
-    std::size_t window_count = 0;
-    bool has_unnest = false;
-    bool has_subquery = false;
-    bool has_collation = false;
-    bool is_timed = false;
-
-    void add(duckdb::LogicalOperator& plan) {
-        if (plan.type == Operator::LOGICAL_GET) {
-            const std::string& name = plan.Cast<duckdb::LogicalGet>().function.name;
-            // A refresh can see only the query's inputs, so the catalog would be incomplete.
-            if (name == "dlog_catalog") reject("a live query cannot read the catalog");
-            const bool is_scan = name == kScanName || name == kKeyedScanName;
-            scan_count += is_scan ? 1 : 0;
-            is_timed |=
-                !is_scan && name != "range" && name != "generate_series" && name != "unnest";
-        }
-        aggregate_count += plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY ? 1 : 0;
-        window_count += plan.type == Operator::LOGICAL_WINDOW ? 1 : 0;
-        has_unnest |= plan.type == Operator::LOGICAL_UNNEST;
-        duckdb::LogicalOperatorVisitor::EnumerateExpressions(
-            plan, [&](auto* expression) { add(**expression); });
-        for (const auto& child : plan.children) add(*child);
-    }
-
-    void add(const duckdb::Expression& expression) {
-        if (expression.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION) {
-            is_timed |= depends_on_time(expression.Cast<duckdb::BoundFunctionExpression>());
-        }
-        duckdb::ExpressionIterator::EnumerateChildren(
-            expression, [&](const duckdb::Expression& part) { add(part); });
-    }
-};
-
 digest::Bytes sha256_of(const std::string& text) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(text));
 }
 
-bool has_modifier(const duckdb::QueryNode& query, duckdb::ResultModifierType type) {
-    return std::ranges::any_of(query.modifiers,
-                               [&](const auto& each) { return each->type == type; });
-}
-
 class LivePlanner {
   public:
-    LivePlanner(LiveSession& session, live::Definition definition) : session_(session) {
+    LivePlanner(LiveSession& session, live::Definition definition, std::string state_table)
+        : session_(session), text_(definition.query) {
         plan_.definition = std::move(definition);
+        plan_.state_table = std::move(state_table);
     }
 
     LivePlan make() && {
@@ -108,12 +54,17 @@ class LivePlanner {
         } catch (const std::exception& thrown) {
             explain(thrown);
         }
-        plan_.reason = find_obstacle();
-        if (plan_.reason.empty() && !plan_changes())
-            plan_.reason = "its groups cannot be identified by keys";
-        if (plan_.way == Strategy::kWhole) plan_whole();
-        DLOG_ASSERT(plan_.rows && plan_.sources.empty() == (plan_.way == Strategy::kWhole));
-        check_clauses();
+        QueryTree original = query_->Copy();
+        plan_incremental();
+        if (plan_.way == Strategy::kWhole) {
+            query_ = std::move(original);
+            plan_whole();
+        } else if (text_ != plan_.definition.query) {
+            plan_.with_views = std::move(original);
+        }
+        DLOG_ASSERT(plan_.rows &&
+                    plan_.first_stage().sources.empty() == (plan_.way == Strategy::kWhole));
+        check_clauses(plan_.state ? *plan_.state : plan_);
         note_inputs(session_.pinned().end_planning());
         return std::move(plan_);
     }
@@ -147,32 +98,148 @@ class LivePlanner {
         }
         session_.set_plain_names(statement->has_plain_names());
         plan_.window = statement->take_window();
-        const auto parsed = statement->parsed().Copy();
-        StatementWalk walk;
-        walk.at_expression = [&](const ExpressionTree& part) {
-            contents_.has_collation |= part->GetExpressionClass() == ExpressionClass::COLLATE;
-            contents_.has_subquery |= part->GetExpressionClass() == ExpressionClass::SUBQUERY;
-        };
-        walk.at_table = [&](const StatementWalk::TablePtr& table) {
-            if (table->type != duckdb::TableReferenceType::BASE_TABLE ||
-                table->Cast<duckdb::BaseTableRef>().at_clause == nullptr)
-                return;
-            contents_.is_timed = true;
-            session_.pinned().note_time_travel();
-        };
-        walk.visit(*parsed);
-        query_ = std::move(parsed->Cast<duckdb::SelectStatement>().node);
+        query_ = statement->parsed().Cast<duckdb::SelectStatement>().node->Copy();
+        describe();
+        plan_.has_windows = contents_.has_time_window;
+    }
+
+    void describe() {
+        contents_ = contents_of(session_, *query_);
         session_.bind(*query_, [&](duckdb::Planner& planner) {
             plan_.types = planner.types;
             ColumnOrigins origins(*planner.plan);
             plan_.stored_types = stored_types_of(origins, *planner.plan, planner.types);
             plan_.unstorable_column = find_unstorable_column(origins, *planner.plan, planner.types);
-            contents_.add(*planner.plan);
         });
         // A continuous query computes each row only once, so the passing of time does not affect
         // it.
         plan_.is_timed = contents_.is_timed && !plan_.is_continuous();
     }
+
+    /// Runs a step that only makes the plan cheaper. The query is valid even if the step throws.
+    void attempt(const std::function<void()>& step) {
+        try {
+            step();
+        } catch (const std::exception&) {
+            session_.check_interrupt();
+        }
+    }
+
+    /// Chooses the cheapest strategy with one stage.
+    void plan_strategy() {
+        plan_.reason = find_obstacle();
+        if (plan_.reason.empty() && !plan_changes())
+            plan_.reason = "its groups cannot be identified by keys";
+    }
+
+    /// Plans the query with its subqueries inlined, and then in two stages if that is cheaper.
+    void plan_incremental() {
+        InlinedQuery inlined;
+        if (!plan_.is_continuous())
+            attempt([&] { inlined = inline_subqueries(session_, plan_.definition.query); });
+        text_ += inlined.views;
+        if (inlined.has_subqueries) attempt([&] { adopt(inlined.query->Copy()); });
+        plan_strategy();
+        const bool can_gain = plan_.way == Strategy::kWhole || (plan_.is_grouped && !plan_.merge);
+        if (can_gain && inlined.query && !plan_.state_table.empty() && !plan_.is_timed &&
+            !contents_.has_collation && !ddl::mentions(text_, plan_.state_table))
+            attempt([&] { plan_stages(std::move(inlined.query)); });
+    }
+
+    void adopt(QueryTree inlined) {
+        std::optional<Window> window = expand_windows_in(session_, inlined);
+        if (session_.types_of(*inlined) != plan_.types) return;
+        contents_ = contents_of(session_, *inlined);
+        plan_.window = std::move(window);
+        query_ = std::move(inlined);
+        is_inlined_ = true;
+    }
+
+    // ---- Two stages
+
+    /// Returns null unless the first stage can be refreshed incrementally.
+    std::unique_ptr<LivePlan> plan_first_stage(Stages& stages) const {
+        live::Definition definition = plan_.definition;
+        // The state has the open windows too.
+        if (std::exchange(definition.is_final, false) && definition.within.empty())
+            definition.within = "INTERVAL '0' SECOND";
+        LivePlanner first(session_, std::move(definition), {});
+        first.is_inlined_ = first.is_first_stage_ = true;
+        first.text_ = text_;
+        first.query_ = std::move(stages.first);
+        first.plan_.window = std::move(stages.window);
+        first.plan_.ranking = std::move(stages.ranking);
+        first.plan_.has_windows = plan_.has_windows;
+        first.describe();
+        first.plan_.names = numbered_names("c", first.plan_.types.size());
+        first.plan_strategy();
+        if (first.plan_.way == Strategy::kWhole) return nullptr;
+        if (first.plan_.ranking) first.plan_ranks();
+        // The second stage would compare a char(n) as text.
+        const auto is_padded = [](const std::string& type) { return type.starts_with("CHAR"); };
+        if (first.plan_.unstorable_column ||
+            std::ranges::any_of(first.plan_.stored_types, is_padded))
+            return nullptr;
+        return std::make_unique<LivePlan>(std::move(first.plan_));
+    }
+
+    /// Turns the plan of the candidates into that of their first rows.
+    void plan_ranks() {
+        Ranking& ranking = *plan_.ranking;
+        ranking.identity_count = plan_.key_count;
+        ranking.candidates = copy_of(plan_.select());
+        const auto names = numbered_names("c", plan_.types.size() + plan_.key_count);
+        // Of rows that tie, the one from the newest record comes first.
+        for (std::size_t i = plan_.types.size(); i < names.size(); ++i)
+            ranking.order.push_back(names[i] + " DESC");
+        query_ = ranked_rows(ranking, copy_of(*ranking.candidates));
+        describe();
+        const auto partitions = std::span(plan_.types).first(ranking.partition_count);
+        if (!std::ranges::all_of(partitions, compares_as_text)) reject("it has no keys");
+        plan_.names = names;
+        plan_.key_count = ranking.key_count();
+        plan_.rows = with_leading_keys(copy_of(query_->Cast<SelectNode>()), plan_.key_count);
+        plan_.is_grouped = true;
+    }
+
+    void plan_stages(QueryTree inlined) {
+        std::optional<Stages> stages = split_stages(session_, std::move(inlined), plan_.definition);
+        std::unique_ptr<LivePlan> first = stages ? plan_first_stage(*stages) : nullptr;
+        if (!first || (plan_.way != Strategy::kWhole && !first->merge)) return;
+        const auto with_state = [&](const duckdb::QueryNode& second) {
+            return reading_state(second, empty_state(*first), stages->types);
+        };
+        QueryTree second = with_state(*stages->second);
+        const QueryContents contents = contents_of(session_, *second);
+        if (contents.scan_count + contents.subquery_count > 0 ||
+            session_.types_of(*second) != plan_.types)
+            return;
+        SelectTree keyed = copy_of(second->Cast<SelectNode>());
+        const bool has_keys = contents.aggregate_count == 0 && !contents.has_unnest &&
+                              pass_state_keys(*keyed, stages->key_count) && has_own_columns(*keyed);
+        const bool is_row_wise =
+            has_keys && contents.window_count == 0 && !has_limit_at_any_level(*keyed);
+        if (plan_.definition.is_final &&
+            (!is_row_wise || first->way != Strategy::kMerge || first->sources.size() > 1))
+            return;
+        plan_.way = first->way;
+        plan_.reason = first->reason;
+        plan_.state = std::move(first);
+        plan_.state_types = std::move(stages->types);
+        plan_.is_row_wise = is_row_wise;
+        plan_.is_grouped = true;
+        plan_.window.reset();
+        forget_sources();
+        if (has_keys) {
+            plan_.rows = std::move(keyed);
+            plan_.key_count = stages->key_count;
+        } else {
+            query_ = std::move(second);
+            plan_whole();
+        }
+    }
+
+    // ---- One stage
 
     /// Returns why the query cannot be maintained incrementally, or an empty string.
     std::string find_obstacle() {
@@ -181,21 +248,22 @@ class LivePlanner {
             return "it has a set operation such as UNION";
         const auto& select = query_->Cast<SelectNode>();
         if (!select.cte_map.map.empty()) return "it has WITH";
-        plan_.sources = read_sources(session_, plan_.window ? *plan_.window->records : select);
+        plan_.sources =
+            read_sources(session_, plan_.window ? *plan_.window->records : select, is_inlined_);
         if (plan_.sources.empty() || plan_.sources.size() > kSourcesMax || select.sample)
             return "its FROM is not just topics with inner and left joins";
-        if (contents_.has_subquery ||
-            contents_.scan_count != plan_.sources.size() * (plan_.has_sessions() ? 2 : 1))
+        const auto test_count = static_cast<std::size_t>(std::ranges::count_if(
+            plan_.sources, [](const LiveSource& source) { return source.test.has_value(); }));
+        if (contents_.subquery_count != (plan_.is_continuous() ? 0 : test_count) ||
+            contents_.scan_count !=
+                (plan_.sources.size() - test_count) * (plan_.has_sessions() ? 2 : 1))
             return "it has a subquery";
         if (contents_.window_count > (plan_.has_sessions() ? 2 : 0))
             return "it has a window function";
         if (contents_.has_unnest && !plan_.is_continuous()) return "it has unnest";
-        if (has_modifier(select, ResultModifierType::LIMIT_MODIFIER) ||
-            has_modifier(select, ResultModifierType::LIMIT_PERCENT_MODIFIER))
-            return "it has LIMIT";
+        if (has_limit(select)) return "it has LIMIT";
         if (contents_.has_collation && !plan_.is_continuous()) return "it has COLLATE";
-        const std::string& text = plan_.definition.query;
-        if ((ddl::mentions(text, "_rest") || ddl::mentions(text, "_error")) &&
+        if ((ddl::mentions(text_, "_rest") || ddl::mentions(text_, "_error")) &&
             !plan_.is_continuous() && !std::ranges::all_of(plan_.sources, &LiveSource::is_log))
             return "it has _rest or _error";
         if (plan_.is_timed) return "it depends on the clock or on random values";
@@ -210,14 +278,16 @@ class LivePlanner {
         return {};
     }
 
+    /// Finds the log from which the time of the windows comes.
     void find_clock() {
-        auto& sources = plan_.sources;
-        if (!plan_.window || std::ranges::count_if(sources, &LiveSource::is_log) != 1) return;
-        const auto log = std::ranges::find_if(sources, &LiveSource::is_log);
-        const SelectTree trial = select_of("SELECT 1", table_of(*log));
-        trial->select_list[0] = plan_.window->time->Copy();
-        if (!log->outer_condition && session_.types_of(*trial))
-            plan_.clock = static_cast<std::size_t>(log - sources.begin());
+        const auto& sources = plan_.sources;
+        for (std::size_t i = 0; plan_.window && !plan_.counted && i < sources.size(); ++i) {
+            if (!sources[i].is_log() || sources[i].outer_condition) continue;
+            plan_.record_time =
+                over_source(session_, *plan_.window->records, sources[i], *plan_.window->time);
+            if (plan_.record_time) plan_.counted = i;
+        }
+        if (std::ranges::count_if(sources, &LiveSource::is_log) == 1) plan_.clock = plan_.counted;
     }
 
     /// Returns the keys of an ungrouped row: the identities of its source records.
@@ -229,12 +299,12 @@ class LivePlanner {
                     keys.push_back(column_named(source.alias, column));
                 break;
             }
-            if (plan_.is_continuous()) continue;
+            if (plan_.is_continuous() || source.test) continue;
             // A record that a producer wrote to the wrong partition can have the same key as a row
             // in another partition.
-            if (source.is_log() || source.topic->partition_count > 1)
-                keys.push_back(column_named(source.alias, "_partition"));
-            keys.push_back(column_named(source.alias, source.is_log() ? "_offset" : "_key"));
+            if (source.is_log() || source.topic->partition_count > 1 || plan_.ranking)
+                keys.push_back(column_of_source(source, "_partition"));
+            keys.push_back(column_of_source(source, source.is_log() ? "_offset" : "_key"));
         }
         return keys;
     }
@@ -288,9 +358,11 @@ class LivePlanner {
             };
         };
         if (std::ranges::any_of(plan_.sources, is_merged(false)))
-            plan_.merge = plan_merge(session_, select, plan_.names, plan_.types, true);
+            plan_.merge =
+                plan_merge(session_, select, plan_.names, plan_.types, {.subtracts = true});
         if (!plan_.merge && std::ranges::any_of(plan_.sources, is_merged(true)))
-            plan_.merge = plan_merge(session_, select, plan_.names, plan_.types, false);
+            plan_.merge = plan_merge(session_, select, plan_.names, plan_.types,
+                                     {.merges_arguments = is_first_stage_});
     }
 
     void choose_way() {
@@ -310,15 +382,25 @@ class LivePlanner {
         plan_.way = plan_.reason.empty() ? Strategy::kMerge : Strategy::kTouched;
         // The merge strategy reads no old records, so it needs a time index only to close windows.
         if (plan_.clock && (!plan_.merge || plan_.definition.closes_windows()))
-            plan_.sources[*plan_.clock].time = plan_.window->time->Copy();
+            plan_.sources[*plan_.clock].time =
+                (!plan_.sources[*plan_.clock].path.empty() ? plan_.record_time : plan_.window->time)
+                    ->Copy();
+        if (plan_.way == Strategy::kMerge) plan_.counted.reset();
+    }
+
+    void forget_sources() {
+        plan_.sources.clear();
+        plan_.rows.reset();
+        plan_.keys.reset();
+        plan_.merge.reset();
+        plan_.clock.reset();
+        plan_.counted.reset();
     }
 
     /// Plans a full recomputation. A row's key is its group, or else a hash of its values and a
     /// duplicate number.
     void plan_whole() {
-        plan_.sources.clear();
-        plan_.merge.reset();
-        plan_.clock.reset();
+        forget_sources();
         if (query_->type == duckdb::QueryNodeType::SELECT_NODE &&
             !has_modifier(*query_, duckdb::ResultModifierType::DISTINCT_MODIFIER)) {
             SelectTree select = copy_of(query_->Cast<SelectNode>());
@@ -340,41 +422,55 @@ class LivePlanner {
         plan_.key_count = 2;
     }
 
-    void check_clauses() {
-        const live::Definition& definition = plan_.definition;
-        if (plan_.window && plan_.window->size_us > kWindowMaxUs)
+    void check_clauses(LivePlan& plan) const {
+        const live::Definition& definition = plan.definition;
+        if (plan.window && plan.window->size_us > kWindowMaxUs)
             raise(sqlstate::kInvalidParameterValue,
                   "a window of a live query cannot exceed 31 days",
                   "GROUP BY date_trunc('year', time) groups by the calendar.");
-        const bool has_log = std::ranges::any_of(plan_.sources, &LiveSource::is_log);
-        if (plan_.is_continuous() && (!plan_.only_adds() || !has_log))
+        const bool has_log = std::ranges::any_of(plan.sources, &LiveSource::is_log);
+        if (plan.is_continuous() && (!plan.only_adds() || !has_log))
             reject("a continuous query can only add rows for the new records of streams" +
-                       (plan_.way == Strategy::kWhole ? ", and " + plan_.reason : std::string()),
+                       (plan.way == Strategy::kWhole ? ", and " + plan.reason : std::string()),
                    "CREATE MATERIALIZED VIEW maintains the result of any query.");
+        read_idle_timeout(plan);
         if (!definition.closes_windows()) return;
-        if (!plan_.window)
+        if (!plan.window)
             reject("EMIT FINAL and WITHIN need a window in GROUP BY",
                    "For example: GROUP BY TUMBLE(timestamp, INTERVAL '1' MINUTE)");
-        if (!plan_.clock)
+        if (!plan.clock)
             reject("windows can close only if their time comes from the query's only stream" +
-                       (plan_.way == Strategy::kWhole ? ", and " + plan_.reason : std::string()),
+                       (plan.way == Strategy::kWhole ? ", and " + plan.reason : std::string()),
                    "Write the records to a topic with a continuous query, and group that topic.");
-        if (plan_.has_sessions() && !definition.is_final)
+        if (plan.has_sessions() && !definition.is_final)
             reject("session windows require EMIT FINAL, or EMIT CHANGES without WITHIN");
         if (definition.within.empty()) return;
         const auto within = duckdb::Parser::ParseExpressionList(definition.within);
         if (within.size() != 1) raise(sqlstate::kSyntaxError, "WITHIN takes one interval");
-        plan_.within_us = interval_us(session_.context(), *within[0]);
-        if (plan_.within_us < 0)
+        plan.within_us = interval_us(session_.context(), *within[0]);
+        if (plan.within_us < 0)
             raise(sqlstate::kInvalidParameterValue, "WITHIN cannot be negative");
     }
 
+    void read_idle_timeout(LivePlan& plan) const {
+        const std::string& text = plan.definition.options.idle_timeout;
+        if (text.empty()) return;
+        if (!plan.definition.closes_windows())
+            reject("idle_timeout applies only to windows that close",
+                   "Add EMIT FINAL or EMIT CHANGES WITHIN to the query.");
+        plan.idle_timeout_us =
+            interval_us(session_.context(), duckdb::ConstantExpression(duckdb::Value(text)));
+        if (plan.idle_timeout_us <= 0)
+            raise(sqlstate::kInvalidParameterValue, "idle_timeout must be greater than 0");
+    }
+
     void note_inputs(const std::vector<contract::TopicPtr>& topics) {
-        std::string described = live::definition_text(plan_.definition);
+        std::string described = live::query_text(plan_.definition);
         // A mirrored view may be ahead of its mirrored inputs, so it is recomputed. A windowed view
         // keeps its progress instead, because recomputation would lose the windows whose records
         // have been deleted.
-        const bool follows_copies = plan_.window && plan_.way != Strategy::kWhole;
+        const LivePlan& first = plan_.first_stage();
+        const bool follows_copies = first.window && first.way != Strategy::kWhole;
         for (const contract::TopicPtr& topic : topics) {
             for (const contract::TopicPtr& other : plan_.inputs)
                 if (other->id != topic->id && other->first_id() == topic->first_id())
@@ -389,23 +485,38 @@ class LivePlanner {
             // For a windowed view, changes to unused columns or to type decoding must not trigger a
             // rebuild, which would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)
-                if (!plan_.clock || field.is_key ||
-                    ddl::mentions(plan_.definition.query, field.name))
+                if (!first.clock || field.is_key || ddl::mentions(text_, field.name))
                     described += '\t' + field.name + ' ' + field.type + field.member_clause +
                                  (field.is_key ? " key" : "") +
-                                 (plan_.clock ? "" : decoding_revision(field.type));
+                                 (first.clock ? "" : decoding_revision(field.type));
         }
-        if (!plan_.clock) described += '\n' + std::to_string(live::kSemanticsRevision);
+        // An earlier release reruns such a query, and stores other keys.
+        if (plan_.way != Strategy::kWhole && (is_inlined_ || contents_.subquery_count > 0))
+            described += "\nsubqueries";
+        if (plan_.state) described += "\nstate";
+        if (!first.clock) described += '\n' + std::to_string(live::kSemanticsRevision);
         plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
+        if (!plan_.state) return;
+        plan_.named.push_back({.topic = plan_.state_table});
+        plan_.state->inputs = plan_.inputs;
+        plan_.state->shape = plan_.shape;
     }
 
     LiveSession& session_;
     LivePlan plan_;
     QueryTree query_;
-    Contents contents_;
+    QueryContents contents_;
+    /// The SQL of the query, and of its stored views if they can be inlined.
+    std::string text_;
+    bool is_inlined_ = false;  ///< whether `query_` comes from `inline_subqueries`
+    bool is_first_stage_ = false;
 };
 
 }  // namespace
+
+bool LivePlan::has_window_end_in(std::int64_t from, std::int64_t to) const {
+    return to > from && live::next_window_end(from, window->slide_us, window->size_us) <= to;
+}
 
 std::string_view LivePlan::strategy_name() const {
     return way == Strategy::kMerge     ? "merge"
@@ -413,8 +524,10 @@ std::string_view LivePlan::strategy_name() const {
                                        : "whole";
 }
 
-LivePlan plan_live(LiveSession& session, live::Definition definition) {
-    return LivePlanner(session, std::move(definition)).make();
+LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table) {
+    LivePlan plan = LivePlanner(session, std::move(definition), std::move(state_table)).make();
+    declare_key(plan);
+    return plan;
 }
 
 }  // namespace dlog::duck

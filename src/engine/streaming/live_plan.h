@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,8 +13,9 @@
 #include "schema/live.h"
 #include "session/windows.h"
 #include "streaming/live_merge.h"
-#include "streaming/live_session.h"
+#include "streaming/live_ranking.h"
 #include "streaming/live_sources.h"
+#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 
@@ -42,31 +44,62 @@ struct LivePlan {
     std::string reason;
     /// Whether the result can change while the inputs do not, as with now().
     bool is_timed = false;
+    /// Whether the query or any of its subqueries groups by a time window.
+    bool has_windows = false;
+    /// The query as written, if the plan has inlined its stored views.
+    QueryTree with_views;
 
     /// Selects the query's columns, then `key_count` columns that identify a row, then the hidden
     /// states of `merge`. For a continuous query, the last four columns are the key, timestamp,
     /// partition and offset of the row's source record in the first log.
     QueryTree rows;
     std::size_t key_count = 0;
+    /// The columns of a declared key (`declared_key.h`), and for each its position among the
+    /// `key_count` columns. Unless the query guarantees it, a refresh checks that keys are unique.
+    std::vector<std::size_t> key_columns;
+    std::vector<std::size_t> key_order;
+    bool may_repeat_keys = false;
 
-    // The remaining fields are set unless `way` is kWhole.
+    /// The first stage, if the query has two (`live_stages.h`). `rows` is then the second stage,
+    /// which reads the state in `state_types`. It is row-wise if it only filters and projects.
+    std::unique_ptr<LivePlan> state;
+    std::string state_table;
+    duckdb::vector<duckdb::LogicalType> state_types;
+    bool is_row_wise = false;
+
+    // The remaining fields are set unless `way` is kWhole or there is a `state`.
 
     std::vector<LiveSource> sources;
     bool is_grouped = false;
     /// Selects only the keys of all FROM rows that pass WHERE. Null if the plan has no keys.
     SelectTree keys;
     std::optional<MergePlan> merge;
+    std::optional<Ranking> ranking;
     std::optional<Window> window;
     /// The source that drives the watermark. Set if the query has exactly one append-only source,
     /// the window's time comes from it, and it is not on the right of a LEFT JOIN.
     std::optional<std::size_t> clock;
     std::int64_t within_us = 0;
+    std::int64_t idle_timeout_us = 0;  ///< 0 if there is none
+    /// If windows can be recomputed: the log from which their time comes, and that time as an
+    /// expression over the log alone (`live_retention.h`).
+    std::optional<std::size_t> counted;
+    ExpressionTree record_time;
 
     [[nodiscard]] bool is_continuous() const { return !definition.target.empty(); }
     /// Whether changed rows of keyed inputs can be subtracted from their groups.
     [[nodiscard]] bool subtracts() const { return merge && merge->negated; }
     /// Whether the result is append-only: records add rows, and rows never change.
     [[nodiscard]] bool only_adds() const { return way == Strategy::kMerge && !is_grouped; }
+    /// The plan that reads the inputs.
+    [[nodiscard]] const LivePlan& first_stage() const { return state ? *state : *this; }
+    /// Whether a first stage would lose windows with their records. A query that reads the clock
+    /// is meant to move on.
+    [[nodiscard]] bool drops_windows() const {
+        return has_windows && !is_timed && (!window || way == Strategy::kWhole);
+    }
+    /// Whether a window ends after `from`, and by `to`.
+    [[nodiscard]] bool has_window_end_in(std::int64_t from, std::int64_t to) const;
     [[nodiscard]] bool has_sessions() const {
         return window && window->kind == Window::Kind::kSession;
     }
@@ -77,7 +110,8 @@ struct LivePlan {
     [[nodiscard]] std::string_view strategy_name() const;
 };
 
-/// Throws if the query is invalid, or cannot be maintained as its clauses require.
-LivePlan plan_live(LiveSession& session, live::Definition definition);
+/// Throws if the query is invalid, or cannot be maintained as its clauses require. The plan
+/// has one stage unless `state_table` names a table for its state.
+LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table = {});
 
 }  // namespace dlog::duck

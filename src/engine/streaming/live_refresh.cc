@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <chrono>
 #include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "contract/node.h"
 #include "duck/errors.h"
-#include "streaming/live_originals.h"
+#include "streaming/declared_key.h"
+#include "streaming/live_retention.h"
+#include "streaming/live_state.h"
+#include "streaming/row_writer.h"
 #include "tables/scan_plan.h"
 #include "types/json_fields.h"
 
@@ -19,7 +21,6 @@ namespace {
 
 using duckdb::DataChunk;
 using duckdb::SelectNode;
-using KeySet = std::unordered_set<std::string>;
 
 /// If the changes affect more keys than this, the whole query runs, since the keys are held in
 /// memory.
@@ -30,22 +31,6 @@ constexpr duckdb::idx_t kMergedChunksMax = 256;
 constexpr std::int64_t kRestMinMs = 30;
 constexpr std::int64_t kWholeRestMinMs = 1000;
 
-std::vector<std::string> keys_of(const std::vector<contract::NewRecord>& records) {
-    std::vector<std::string> keys;
-    keys.reserve(records.size());
-    for (const contract::NewRecord& record : records) keys.push_back(*record.key);
-    return keys;
-}
-
-/// Removes the records that would change nothing.
-void drop_unchanged(std::vector<contract::NewRecord>& records,
-                    const std::unordered_map<std::string, std::string>& old) {
-    std::erase_if(records, [&](const contract::NewRecord& record) {
-        const auto found = old.find(*record.key);
-        return found != old.end() && found->second == record.value;
-    });
-}
-
 class Refresh {
   public:
     Refresh(LiveSession& session, const LivePlan& plan, InputCuts cuts, live::Progress& progress,
@@ -55,10 +40,16 @@ class Refresh {
           progress_(progress),
           store_(store),
           inputs_(session, plan, std::move(cuts), progress),
+          retention_(session, plan, inputs_, progress),
+          writer_(session, plan, store),
           encoder_(plan),
           was_closed_(progress.closed) {}
 
     void run(const RefreshOptions& options, Refreshed& refreshed) {
+        if (options.is_stored && plan_.drops_windows() && progress_.shape == plan_.shape)
+            if (const auto log = inputs_.log_with_lost_start()) reject_dropped_windows(plan_, *log);
+        // After a restart, only the stored counts show that an open window has lost records.
+        refreshed.must_store = plan_.definition.is_final && inputs_.log_with_lost_start();
         const bool is_whole = !options.only_appends && !plan_.definition.is_final && needs_whole();
         if (is_whole) inputs_.restart_empty();
         // A part of a backlog is no snapshot, so a result with a state takes all of it.
@@ -72,7 +63,8 @@ class Refresh {
         refreshed.watched = inputs_.watched();
         const std::int64_t now_us = now_ms() * 1000;
         inputs_.read_times(now_us);
-        if (plan_.definition.closes_windows()) close_windows(now_us);
+        retention_.count_new_records();
+        if (plan_.definition.closes_windows()) refreshed.due_at_us = close_windows(now_us);
         refreshed.is_timed = plan_.is_timed || (plan_.definition.closes_windows() &&
                                                 inputs_.has_active_partition(now_us));
         refreshed.has_worked =
@@ -81,7 +73,8 @@ class Refresh {
         if (has_computed_window_keys()) check_stored_keys();
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
         if (plan_.definition.is_final) return write_closed();
-        if (is_whole || plan_.way == LivePlan::Strategy::kWhole || !write_changes()) write_whole();
+        if (is_whole || plan_.way == LivePlan::Strategy::kWhole || !write_changes())
+            write_whole(is_whole);
     }
 
   private:
@@ -114,6 +107,7 @@ class Refresh {
     /// Refreshes incrementally. Returns false, with the store unchanged, if the whole query must
     /// run.
     bool write_changes() {
+        if (plan_.ranking) return write_ranks();
         bool only_grows = true;
         bool may_merge = plan_.merge.has_value();
         for (std::size_t i = 0; i < plan_.sources.size(); ++i) {
@@ -122,9 +116,9 @@ class Refresh {
             only_grows &= source.is_log() ? !source.outer_condition : plan_.is_continuous();
             may_merge &= !source.outer_condition && (source.is_log() || plan_.subtracts());
         }
-        if (only_grows && !plan_.is_grouped) {
+        if (only_grows && !plan_.is_grouped && !plan_.may_repeat_keys) {
             for (SelectTree& variant : inputs_.added(plan_.select()))
-                add(*session_.run(std::move(variant)));
+                writer_.add(*session_.run(std::move(variant)));
         } else if (may_merge) {
             if (!inputs_.read_changed_rows()) return false;
             return merge() || (plan_.keys && write_groups(false));
@@ -137,63 +131,26 @@ class Refresh {
         return true;
     }
 
-    // ---- Writing to the store
-
-    void add(duckdb::ColumnDataCollection& rows) {
-        for (DataChunk& chunk : rows.Chunks()) {
-            session_.check_interrupt();
-            std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
-            if (plan_.is_continuous()) restore_bytes(session_.pinned(), plan_, chunk, records);
-            store_.put(std::move(records));
-        }
-    }
-
-    /// Writes the rows that differ from the stored ones. `look` may remove records first. `offsets`
-    /// receives the offsets of the stored rows that were found.
-    void replace(duckdb::ColumnDataCollection& rows,
-                 const std::function<void(std::vector<contract::NewRecord>&)>& look,
-                 std::vector<std::int64_t>* offsets = nullptr) {
-        for (DataChunk& chunk : rows.Chunks()) {
-            session_.check_interrupt();
-            std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
-            look(records);
-            std::unordered_map<std::string, std::string> old;
-            for (RowImage& row : store_.find(keys_of(records))) {
-                if (offsets != nullptr) offsets->push_back(row.offset);
-                old.emplace(std::move(row.key), std::move(row.value));
-            }
-            drop_unchanged(records, old);
-            store_.put(std::move(records));
-        }
-    }
-
-    /// Writes `rows`, which may have duplicate keys. Then deletes the stored rows whose keys are in
-    /// `old` (starting at column `first_key`) but not in `rows`.
-    void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
-                  std::size_t first_key = 0) {
-        KeySet seen;
-        replace(rows, [&](std::vector<contract::NewRecord>& records) {
-            std::erase_if(records,
-                          [&](const auto& record) { return !seen.insert(*record.key).second; });
-        });
-        if (old == nullptr) return;
-        for (DataChunk& chunk : old->Chunks()) {
-            std::vector<std::string> gone = keys_in(chunk, first_key, plan_.key_count);
-            std::erase_if(gone, [&](const std::string& key) { return !seen.insert(key).second; });
-            store_.remove(store_.find(gone));
-        }
-    }
-
     // ---- The three strategies
 
-    void write_whole() {
+    void write_whole(bool is_rebuild) {
         QueryTree query = plan_.rows->Copy();
-        if (keeps_windows()) keep_open(query->Cast<SelectNode>());
-        std::vector<std::int64_t> offsets;
-        replace(*session_.run(std::move(query)), [](const auto& /*records*/) {}, &offsets);
-        if (keeps_windows() && (was_closed_ != live::kNoTime || inputs_.is_trimmed())) return;
-        std::ranges::sort(offsets);
-        store_.keep_only(offsets);
+        if (keeps_windows()) {
+            keep_open(query->Cast<SelectNode>());
+            // A rebuild has counted only the remaining records, so it would find none missing.
+            if (!is_rebuild) keep_complete(query->Cast<SelectNode>(), was_closed_);
+        }
+        const bool has_old_windows =
+            keeps_windows() && (was_closed_ != live::kNoTime || inputs_.is_trimmed());
+        writer_.replace_all(*session_.run(std::move(query)), !has_old_windows);
+    }
+
+    /// Step 5 for a plan with a `ranking`.
+    bool write_ranks() {
+        if (!inputs_.read_changed_rows()) return false;
+        const auto reranked = rerank(session_, plan_, inputs_, store_, kReachedMax);
+        if (reranked) writer_.exchange(*reranked->rows, reranked->stored.get());
+        return reranked.has_value();
     }
 
     /// Earlier versions summed quotients as DOUBLE, without the counts that subtraction needs.
@@ -284,7 +241,7 @@ class Refresh {
             for (std::size_t i = 0; i < plan.state_names.size(); ++i)
                 states.push_back({plan.state_names[i], plan.state_types[i],
                                   &rows.data[chunk.ColumnCount() + i]});
-            const std::vector<std::string> keys = keys_in(chunk, 0, plan_.key_count);
+            const std::vector<std::string> keys = keys_in(chunk, 0, plan_);
             for (RowImage& row : store_.find(keys))
                 old.emplace(std::move(row.key), std::move(row.value));
             for (std::size_t row = 0; row < keys.size(); ++row) {
@@ -301,11 +258,14 @@ class Refresh {
     /// Refreshes an ungrouped query, for which only the affected rows need to be recomputed.
     bool write_rows() {
         const Collected rows = session_.run(union_of(inputs_.reached(plan_.select(), false)));
-        std::vector<SelectTree> variants = inputs_.reached(*plan_.keys, true);
+        std::vector<SelectTree> variants =
+            inputs_.reached(plan_.may_repeat_keys ? plan_.select() : *plan_.keys, true);
         const Collected old =
             variants.empty() ? nullptr : session_.run(union_of(std::move(variants)));
         if (rows->Count() + (old ? old->Count() : 0) > kReachedMax) return false;
-        exchange(*rows, old.get());
+        if (plan_.may_repeat_keys && !keeps_keys_unique(session_, plan_, store_, *rows, old.get()))
+            return false;
+        writer_.exchange(*rows, old.get(), plan_.may_repeat_keys ? plan_.names.size() : 0);
         return true;
     }
 
@@ -313,6 +273,9 @@ class Refresh {
     bool write_groups(bool only_grows) {
         const SelectTree open = copy_of(*plan_.keys);
         keep_open(*open);
+        const auto oldest =
+            only_grows && plan_.clock ? inputs_.oldest_new(*plan_.clock) : std::nullopt;
+        keep_complete(*open, std::max(oldest.value_or(live::kNoTime), was_closed_));
         std::vector<SelectTree> variants = inputs_.reached(*open, false);
         std::ranges::move(inputs_.reached(*open, true), back_inserter(variants));
         const Collected touched = session_.run(union_of(std::move(variants)));
@@ -327,11 +290,10 @@ class Refresh {
                                                      column_named("$touched", names[i]).get()}));
         add_join(*select, as_table(*touched, "$touched", names), duckdb::JoinRefType::REGULAR,
                  duckdb::JoinType::SEMI, std::move(is_touched));
-        if (const auto oldest =
-                only_grows && plan_.clock ? inputs_.oldest_new(*plan_.clock) : std::nullopt)
+        if (oldest)
             inputs_.keep_since(*select, *plan_.clock,
                                std::max(*oldest, was_closed_) - plan_.window->size_us, false);
-        exchange(*session_.run(std::move(select)), touched.get());
+        writer_.exchange(*session_.run(std::move(select)), touched.get());
         return true;
     }
 
@@ -348,19 +310,28 @@ class Refresh {
 
     void keep_open(SelectNode& select) const { keep_ending(select, true, was_closed_); }
 
-    void close_windows(std::int64_t now_us) {
+    /// Restricts a SELECT of windows that end after `time` to those that have all their records.
+    void keep_complete(SelectNode& select, std::int64_t time) {
+        if (!plan_.counted) return;
+        const std::int64_t before = retention_.incomplete_before(time - plan_.window->size_us);
+        if (before == live::kNoTime) return;
+        retention_.check_new_records(before, was_closed_);
+        retention_.keep_complete(select, before);
+    }
+
+    /// Returns the time at which the idle timeout will close further windows.
+    std::optional<std::int64_t> close_windows(std::int64_t now_us) {
         DLOG_ASSERT(plan_.window && plan_.clock);
         const std::int64_t watermark = inputs_.advance_watermark(now_us);
         if (watermark != live::kNoTime)
             progress_.closed = std::max(progress_.closed, watermark - plan_.within_us);
+        const auto timeout = inputs_.idle_timeout(now_us);
+        return timeout ? timeout->due_at(progress_.closed) : std::nullopt;
     }
 
     /// Whether any window has closed since the previous refresh.
     bool has_closed_some() const {
-        if (!plan_.definition.is_final || progress_.closed == was_closed_) return false;
-        const std::int64_t slide = plan_.window->slide_us;
-        const std::int64_t start = progress_.closed - plan_.window->size_us;
-        return progress_.closed - (start % slide + slide) % slide > was_closed_;
+        return plan_.definition.is_final && plan_.has_window_end_in(was_closed_, progress_.closed);
     }
 
     void set_late_aside() {
@@ -371,7 +342,7 @@ class Refresh {
         SelectTree late = select_of("SELECT DISTINCT 1", window.records->from_table->Copy());
         late->select_list.clear();
         for (const char* const column : {"_partition", "_offset", "_timestamp"})
-            late->select_list.push_back(column_named(plan_.sources[clock].alias, column));
+            late->select_list.push_back(column_of_source(plan_.sources[clock], column));
         if (window.records->where_clause) late->where_clause = window.records->where_clause->Copy();
         add_condition(late->where_clause, expression_of("dlog_micros(dlog_window($1, " +
                                                             std::to_string(window.slide_us) + ", " +
@@ -420,7 +391,7 @@ class Refresh {
     /// query, because the merge strategy keeps no time index.
     std::int64_t read_oldest_new_time() {
         SelectTree records = select_of("SELECT 1", table_of(plan_.sources[*plan_.clock]));
-        records->select_list[0] = expression_of("min(dlog_micros($1))", {plan_.window->time.get()});
+        records->select_list[0] = expression_of("min(dlog_micros($1))", {plan_.record_time.get()});
         inputs_.keep_new(*records, *plan_.clock);
         const Collected rows = session_.run(std::move(records));
         const duckdb::Value oldest = rows->GetRows().GetValue(0, 0);
@@ -440,8 +411,7 @@ class Refresh {
             plan_.has_sessions() ? start_of_sessions(time) : time - plan_.window->size_us;
         const Collected old = session_.run(windows_after(time, start, true));
         for (DataChunk& chunk : old->Chunks())
-            if (store_.find(keys_in(chunk, plan_.names.size(), plan_.key_count)).size() <
-                chunk.size())
+            if (store_.find(keys_in(chunk, plan_.names.size(), plan_)).size() < chunk.size())
                 raise(
                     sqlstate::kObjectNotInPrerequisiteState,
                     "an earlier DLog release computed different GROUP BY values for an open window",
@@ -452,21 +422,39 @@ class Refresh {
 
     /// A new record starts a session window, extends one, or merges two.
     void write_sessions() {
-        const auto oldest = inputs_.oldest_new(*plan_.clock);
+        auto oldest = inputs_.oldest_new(*plan_.clock);
+        if (!oldest) return;
+        const std::int64_t before = retention_.incomplete_before(*oldest - plan_.window->size_us);
+        if (before != live::kNoTime) oldest = retention_.check_new_records(before, was_closed_);
         if (!oldest) return;
         const std::int64_t start = start_of_sessions(*oldest);
+        expect_complete_sessions(*oldest, start, live::kNoTime);
         const Collected old = session_.run(windows_after(*oldest, start, true));
-        exchange(*session_.run(windows_after(*oldest, start, false)), old.get(),
-                 plan_.names.size());
+        writer_.exchange(*session_.run(windows_after(*oldest, start, false)), old.get(),
+                         plan_.names.size());
+    }
+
+    /// Checks the session windows that end after `time`, and unless it is kNoTime by `until`.
+    void expect_complete_sessions(std::int64_t time, std::int64_t start, std::int64_t until) {
+        const SelectTree sessions = copy_of(plan_.select());
+        sessions->having.reset();
+        keep_ending(*sessions, true, time);
+        keep_ending(*sessions, false, until);
+        inputs_.keep_since(*sessions, *plan_.clock, start, false);
+        retention_.expect_complete_sessions(*sessions, start);
     }
 
     void write_closed() {
         if (!has_closed_some()) return;
         const std::int64_t start = plan_.has_sessions() ? start_of_sessions(was_closed_)
                                                         : was_closed_ - plan_.window->size_us;
+        const Window& window = *plan_.window;
+        retention_.expect_complete(
+            live::next_window_end(was_closed_, window.slide_us, window.size_us) - window.size_us);
+        if (plan_.has_sessions()) expect_complete_sessions(was_closed_, start, progress_.closed);
         SelectTree select = windows_after(was_closed_, start, false);
         keep_ending(*select, false, progress_.closed);
-        add(*session_.run(std::move(select)));
+        writer_.add(*session_.run(std::move(select)));
     }
 
     LiveSession& session_;
@@ -474,6 +462,8 @@ class Refresh {
     live::Progress& progress_;
     LiveStore& store_;
     LiveInputs inputs_;
+    WindowRetention retention_;
+    LiveRowWriter writer_;
     RowEncoder encoder_;
     /// The value of `Progress::closed` before this refresh.
     const std::int64_t was_closed_;
@@ -487,7 +477,17 @@ Refreshed refresh(LiveSession& session, const LivePlan& plan, InputCuts cuts,
     session.check_interrupt();
     const std::int64_t was_closed = progress.closed;
     Refreshed refreshed{.progress = std::move(progress)};
-    Refresh(session, plan, std::move(cuts), refreshed.progress, store).run(options, refreshed);
+    // The plan has the stored views inlined, so only this checks their authors' privileges.
+    if (plan.with_views) session.bind(*plan.with_views, [](const auto& /*planner*/) {});
+    if (plan.state) {
+        DLOG_ASSERT(options.state != nullptr);
+        StateStore state(session, plan, *options.state, store, refreshed.progress);
+        Refresh(session, *plan.state, std::move(cuts), refreshed.progress, state)
+            .run(options, refreshed);
+        refreshed.has_worked |= state.write_view();
+    } else {
+        Refresh(session, plan, std::move(cuts), refreshed.progress, store).run(options, refreshed);
+    }
     DLOG_ASSERT(refreshed.progress.closed >= was_closed, refreshed.progress.closed, was_closed);
     return refreshed;
 }
@@ -502,6 +502,7 @@ bool Pace::is_idle(LiveSession& session) {
     std::vector<std::string> topics;
     for (const contract::Pause::Watched& one : pause_.watched) topics.push_back(one.topic);
     if (!topics.empty()) offsets_ = value_or_raise(node->offsets_of(std::move(topics)));
+    if (due_at_us_ && now_ms() * 1000 >= *due_at_us_) return false;
     if (!can_idle_ || (offsets_ && *offsets_ != pause_.watched)) return false;
     pause_.least_ms = 0;
     return true;
@@ -509,6 +510,7 @@ bool Pace::is_idle(LiveSession& session) {
 
 void Pace::after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms) {
     pause_ = {.watched = std::exchange(offsets_, std::nullopt).value_or(refreshed.watched)};
+    due_at_us_ = refreshed.due_at_us;
     can_idle_ = !refreshed.is_timed && !refreshed.is_behind;
     worked_at_ms_ = refreshed.has_worked ? std::optional(steady_ms()) : std::nullopt;
     // No topic has the end offset -1, so the wait ends at once.

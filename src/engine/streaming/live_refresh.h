@@ -14,8 +14,12 @@
 ///      aggregates to each group's stored states and subtract those of removed rows.
 ///    - Touched: recompute the rows, groups or session windows that the changes affect, and
 ///      delete those that no longer exist.
+///      Windows whose records have been deleted are left alone (`live_retention.h`).
+///    - Ranks: merge the new rows into the first N of their partitions (`live_ranking.h`).
 ///    - Whole: rerun the query and write the difference. This is also the fallback if too many
 ///      keys changed, or if a keyed input no longer has the history of its old rows.
+///    If the plan has two stages, this changes its state, from which the rows follow
+///    (`live_state.h`).
 /// 6. Commit, in the caller. A view writes the changes and the new progress atomically
 ///    (`materialized_view.h`). A subscription keeps both in memory.
 ///
@@ -36,7 +40,7 @@
 #include "streaming/live_inputs.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_rows.h"
-#include "streaming/live_session.h"
+#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 
@@ -47,15 +51,23 @@ struct RefreshOptions {
     std::int64_t records_max = 1'000'000;
     /// With `only_appends`: marks the existing records as read without processing them.
     bool skips_records = false;
+    /// Whether the result must keep its windows when records are deleted, or else fail.
+    bool is_stored = false;
+    /// The state table, if the plan has a `state`.
+    LiveStore* state = nullptr;
 };
 
 struct Refreshed {
     live::Progress progress;
     bool has_worked = false;
+    /// Whether the progress must be stored even if no row has changed.
+    bool must_store = false;
     /// Whether the inputs had more new records than one refresh processes.
     bool is_behind = false;
     /// Whether the result can change with the passing of time alone.
     bool is_timed = false;
+    /// The wall-clock time at which the idle timeout needs a refresh, even without new records.
+    std::optional<std::int64_t> due_at_us = {};
     std::vector<contract::Pause::Watched> watched = {};
 };
 
@@ -82,6 +94,7 @@ class Pace {
     /// The end of the last refresh, if it has worked.
     std::optional<std::int64_t> worked_at_ms_;
     bool can_idle_ = false;
+    std::optional<std::int64_t> due_at_us_;
     /// The inputs' offsets before this refresh. A cut's end omits open transactions at the end of
     /// the log, so a wait for a different offset than the cut's could return at once, forever.
     std::optional<std::vector<contract::Pause::Watched>> offsets_;

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/row_key.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "tables/row_records.h"
 #include "tables/scan_plan.h"
+#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {
@@ -81,8 +84,40 @@ std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, std
     return keys;
 }
 
+std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, const LivePlan& plan) {
+    if (plan.key_order.empty()) return keys_in(rows, first, plan.key_count);
+    duckdb::DataChunk ordered;
+    for (std::size_t i = 0; i < plan.key_order.size(); ++i) {
+        duckdb::Vector& column = rows.data[first + plan.key_order[i]];
+        if (duckdb::VectorOperations::HasNull(column, rows.size()))
+            raise(sqlstate::kNotNullViolation,
+                  "the query returns NULL in the key column \"" + plan.names[plan.key_columns[i]] +
+                      '"',
+                  "Exclude such rows with WHERE, or use coalesce.");
+        ordered.data.emplace_back(column);
+    }
+    ordered.SetCardinality(rows.size());
+    std::vector<std::string> keys = keys_in(ordered, 0, plan.key_count);
+    // Without NULLs, a single column needs no escape.
+    for (std::string& key : keys)
+        if (key.starts_with('\\')) key.erase(0, 1);
+    return keys;
+}
+
+void decode_rows(duckdb::ClientContext& context, const LivePlan& plan,
+                 const std::vector<RowImage>& rows, duckdb::DataChunk& chunk) {
+    DLOG_ASSERT(rows.size() <= STANDARD_VECTOR_SIZE, rows.size());
+    std::vector<JsonFields::Target> columns;
+    for (std::size_t i = 0; i < plan.names.size(); ++i)
+        columns.push_back({plan.names[i], plan.types[i], &chunk.data[i]});
+    JsonFields reader(context);
+    for (std::size_t row = 0; row < rows.size(); ++row)
+        reader.read(rows[row].value, columns, row, nullptr);
+    chunk.SetCardinality(rows.size());
+}
+
 RowEncoder::RowEncoder(const LivePlan& plan)
-    : first_key_(plan.names.size()), key_count_(plan.key_count) {
+    : plan_(&plan), first_key_(plan.names.size()), key_count_(plan.key_count) {
     if (plan.is_continuous()) {
         add_record_parts(plan);
         return;
@@ -149,7 +184,8 @@ std::vector<contract::NewRecord> RowEncoder::encode(duckdb::ClientContext& conte
     if (parts_) {
         set_record_parts(rows, records);
     } else {
-        std::vector<std::string> keys = keys_in(rows, first_key_, key_count_);
+        std::vector<std::string> keys =
+            plan_ ? keys_in(rows, first_key_, *plan_) : keys_in(rows, first_key_, key_count_);
         for (idx_t row = 0; row < rows.size(); ++row) records[row].key = std::move(keys[row]);
     }
     if (members_.empty()) return records;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "streaming/live_plan.h"
-#include "streaming/pinned_log.h"
+#include "streamsession/pinned_log.h"
 #include "types/json_column.h"
 
 namespace dlog::duck {
@@ -36,12 +36,19 @@ const std::vector<contract::Field>& late_fields();
 /// Returns record keys built from `count` columns starting at `first`. One column yields its text,
 /// with `\N` for NULL and a leading backslash doubled. Several yield a JSON array, and none `[]`.
 std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, std::size_t count);
+/// Returns the record keys of the plan's rows. A declared key is encoded as a table's primary key,
+/// and throws 23502 for a NULL.
+std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, const LivePlan& plan);
+
+/// Fills the first columns of `chunk` with the plan's columns of at most one chunk of rows.
+void decode_rows(duckdb::ClientContext& context, const LivePlan& plan,
+                 const std::vector<RowImage>& rows, duckdb::DataChunk& chunk);
 
 /// Encodes rows as records. A value is a JSON object with a member for every column, including
 /// NULLs.
 class RowEncoder {
   public:
-    /// Encodes the results of `LivePlan::rows`.
+    /// Encodes the results of `LivePlan::rows`. The plan must outlive the encoder.
     explicit RowEncoder(const LivePlan& plan);
     /// Encodes rows that have these columns.
     explicit RowEncoder(const std::vector<contract::Field>& fields);
@@ -64,6 +71,7 @@ class RowEncoder {
     void add_record_parts(const LivePlan& plan);
     void set_record_parts(duckdb::DataChunk& rows, std::vector<contract::NewRecord>& records) const;
 
+    const LivePlan* plan_ = nullptr;
     std::vector<JsonColumn> members_;
     std::vector<std::size_t> places_;
     std::size_t first_key_ = 0;

@@ -17,8 +17,11 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "schema/live.h"
+#include "schema/sql_parts.h"
 #include "session/statement.h"
+#include "streaming/live_replace.h"
 #include "streaming/live_rows.h"
+#include "streaming/live_state.h"
 #include "streaming/materialized_view.h"
 #include "streaming/view_refresh.h"
 #include "tables/column_origins.h"
@@ -45,6 +48,7 @@ void notice(DuckSession& session, std::string message) {
 
 /// Returns once the view has caught up with its base tables.
 void refresh_until_current(DuckSession& session, TopicPtr topic) {
+    const std::string errors = ddl::quoted(schema::errors_topic_of(topic->name));
     ViewRefresh view(session, std::move(topic), ViewRefresh::Kind::kRequested);
     for (bool is_done = false; !is_done;) {
         try {
@@ -56,6 +60,9 @@ void refresh_until_current(DuckSession& session, TopicPtr topic) {
         }
         if (!is_done) std::this_thread::sleep_for(std::chrono::milliseconds(view.pause().least_ms));
     }
+    if (const std::int64_t count = view.view().progress().errors; count > 0)
+        notice(session, "the query has failed for " + std::to_string(count) +
+                            (count == 1 ? " record" : " records") + " so far, listed in " + errors);
 }
 
 /// The rows of REFRESH ... CONTINUOUSLY.
@@ -90,6 +97,8 @@ class Reports final : public contract::Rows {
         std::string text = "refresh=" + std::string(view_.plan().strategy_name()) +
                            ";because=" + view_.plan().reason +
                            ";missed=" + std::to_string(progress.missed);
+        if (view_.plan().definition.options.skips_errors || progress.errors > 0)
+            text += ";errors=" + std::to_string(progress.errors);
         if (view_.plan().definition.closes_windows())
             text += ";late=" + std::to_string(progress.late);
         if (progress.closed != live::kNoTime)
@@ -205,8 +214,8 @@ bool take_data_clause(std::string_view& text) {
 class CreateStatement final : public contract::Statement {
   public:
     /// `text` is the rest of the statement after VIEW or QUERY.
-    CreateStatement(DuckSession& session, std::string_view text, bool is_continuous)
-        : session_(session), text_(text), is_continuous_(is_continuous) {}
+    CreateStatement(DuckSession& session, std::string_view text, bool is_continuous, bool replaces)
+        : session_(session), text_(text), is_continuous_(is_continuous), replaces_(replaces) {}
 
     std::string_view tag() const override {
         return is_continuous_ ? "CREATE CONTINUOUS QUERY" : "CREATE MATERIALIZED VIEW";
@@ -227,6 +236,10 @@ class CreateStatement final : public contract::Statement {
                 refresh_until_current(session_, std::move(topic));
             return std::make_unique<NoRows>(0);
         });
+        if (!filled && has_replaced_) {
+            filled.error().hint = "The query was replaced, and the view stops until it succeeds.";
+            return filled;
+        }
         // As in PostgreSQL, no view remains if its query fails. If the drop fails too, the view
         // shows as broken.
         if (!filled)
@@ -257,15 +270,77 @@ class CreateStatement final : public contract::Statement {
                              is_continuous_ ? "a continuous query needs INTO and a topic"
                                             : "a view cannot have INTO",
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
-        if (!is_continuous_)
-            definition.query = ddl::with_stars_expanded(database, definition.query);
+        definition.query = is_continuous_ ? with_fixed_output(database, definition.query)
+                                          : ddl::with_stars_expanded(database, definition.query);
         return definition;
     }
 
-    LivePlan plan_of(LiveSession& session, live::Definition definition) const {
+    /// Over a topic without a schema, `*` copies records. It must still do so once there is one.
+    static std::string with_fixed_output(ddl::Database& database, const std::string& query) {
+        SqlReader reader(query);
+        if (reader.take({"select"}) && reader.take_sign('*') && reader.take({"from"})) {
+            const std::string from(ddl::rest_of(reader));
+            const auto name = schema::take_relation(reader);
+            const TopicPtr topic = name ? database.find(*name).value_or(nullptr) : nullptr;
+            const auto columns = database.column_names(query);
+            // A join has more than the six columns of one such topic.
+            if (topic != nullptr && topic->fields.empty() && topic->view.empty() && columns &&
+                columns->size() == 6)
+                return "SELECT _key, _value, _timestamp, _headers FROM " + from;
+        }
+        return ddl::with_stars_expanded(database, query);
+    }
+
+    /// Whether the cluster's feature level allows options and state tables.
+    bool has_options_level() const {
+        const live::Definition probe{.query = "SELECT 1", .options = {.skips_errors = true}};
+        const auto checked =
+            log_of(session_.context())
+                .check_create({.name = name_, .fields = {}, .settings = live_settings(probe, {})});
+        return checked || !checked.error().message.contains("needs feature level");
+    }
+
+    /// A view whose query stays the same keeps its stages, and with them its progress.
+    std::string state_table_for(const live::Definition& definition,
+                                const TopicPtr& replaced) const {
+        std::string name = schema::state_topic_of(name_);
+        const bool is_same =
+            replaced != nullptr &&
+            schema::split_live_query(replaced->live.query).query == live::query_text(definition);
+        const bool is_allowed = is_same ? schema::has_input(replaced->live.inputs, name)
+                                        : !is_continuous_ && has_options_level();
+        return is_allowed ? name : std::string();
+    }
+
+    /// Moves the options out of `settings`. Skipping is the default if the cluster supports it.
+    Result<live::Options> read_options(ddl::Database& database, ddl::Settings& settings) const {
+        if (settings.contains("on_error")) return live::take_options(settings);
+        const bool can_skip = has_options_level();
+        if (!can_skip)
+            database.notice("a record that fails the query will stop " + ddl::quoted(name_) +
+                            ", because the cluster's feature level is below 16");
+        return live::take_options(settings, {.skips_errors = can_skip});
+    }
+
+    /// Returns the view or query that the statement replaces, or null if the name is free.
+    Result<TopicPtr> find_replaced(ddl::Database& database) const {
+        DLOG_TRY_ASSIGN(TopicPtr topic, replaces_ ? database.lock(name_) : TopicPtr());
+        if (topic == nullptr) {
+            DLOG_TRY(ddl::check_free(database, name_));
+        } else if (!topic->is_live() || topic->is_materialized() == is_continuous_) {
+            return ddl::fail(sqlstate::kWrongObjectType,
+                             ddl::quoted(name_) + " is not a " +
+                                 (is_continuous_ ? "continuous query" : "materialized view"));
+        }
+        return topic;
+    }
+
+    LivePlan plan_of(LiveSession& session, live::Definition definition,
+                     const TopicPtr& replaced) const {
+        std::string state_table = state_table_for(definition, replaced);
         const bool names_itself = ddl::mentions(definition.query, name_);
         try {
-            return plan_live(session, std::move(definition));
+            return plan_live(session, std::move(definition), std::move(state_table));
         } catch (const std::exception& thrown) {
             const contract::Error error = error_from(duckdb::ErrorData(thrown), {});
             if (!names_itself || error.message != "table " + name_ + " does not exist") throw;
@@ -285,29 +360,43 @@ class CreateStatement final : public contract::Statement {
         if (reader.take({"with"})) {
             DLOG_TRY_ASSIGN(settings, ddl::read_settings(database, reader));
         }
-        if (ddl::Done is_free = ddl::check_free(database, name_); !is_free) {
-            if (!is_optional || is_free.error().sqlstate != sqlstate::kDuplicateTable)
-                return is_free;
-            database.notice(is_free.error().message + ", skipping");
+        if (is_optional && replaces_)
+            return ddl::fail(sqlstate::kSyntaxError, "OR REPLACE excludes IF NOT EXISTS");
+        const Result<TopicPtr> replaced = find_replaced(database);
+        if (!replaced) {
+            if (!is_optional || replaced.error().sqlstate != sqlstate::kDuplicateTable)
+                return std::unexpected(replaced.error());
+            database.notice(replaced.error().message + ", skipping");
             return {};
         }
+        has_replaced_ = *replaced != nullptr;
+        if (has_replaced_) name_ = (*replaced)->name;
         DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader));
+        DLOG_TRY_ASSIGN(definition.options, read_options(database, settings));
         // Use the transaction's log, because the transaction may have created the inputs.
         contract::Log& log = log_of(session_.context());
         LiveSession session(
             session_, std::shared_ptr<contract::Log>(&log, [](contract::Log* /*borrowed*/) {}));
-        const LivePlan plan = plan_of(session, std::move(definition));
+        const LivePlan plan = plan_of(session, std::move(definition), *replaced);
         if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
         check_keepable(log, name_, plan);
         if (plan.unstorable_column)
             reject_unstorable_column(plan.names.at(*plan.unstorable_column));
+        if (has_replaced_) {
+            if (!settings.empty())
+                database.notice("OR REPLACE keeps the topic settings: use dlog topic alter");
+            replace_live_query(database, session, *replaced, plan);
+            return {};
+        }
+        DLOG_TRY(ddl::check_free(database, schema::errors_topic_of(name_)));
         return is_continuous_ ? create_query(database, plan, std::move(settings))
                               : create_view(database, plan, std::move(settings));
     }
 
-    static ddl::Settings live_settings(const LivePlan& plan) {
-        return {{std::string(schema::kLiveQuerySetting), live::definition_text(plan.definition)},
-                {std::string(schema::kLiveInputsSetting), schema::inputs_text(plan.named)},
+    static ddl::Settings live_settings(const live::Definition& definition,
+                                       const std::vector<schema::LiveInput>& inputs) {
+        return {{std::string(schema::kLiveQuerySetting), live::definition_text(definition)},
+                {std::string(schema::kLiveInputsSetting), schema::inputs_text(inputs)},
                 {"cleanup.policy", "compact"},
                 {"message.timestamp.type", "LogAppendTime"},
                 {"partitions", "1"}};
@@ -315,7 +404,7 @@ class CreateStatement final : public contract::Statement {
 
     ddl::Done create_view(ddl::Database& database, const LivePlan& plan,
                           ddl::Settings asked) const {
-        ddl::Settings settings = live_settings(plan);
+        ddl::Settings settings = live_settings(plan.definition, plan.named);
         settings.emplace("model", "table");
         for (const auto& [name, value] : settings)
             if (asked.contains(name) && asked.at(name) != value)
@@ -324,13 +413,20 @@ class CreateStatement final : public contract::Statement {
         settings.merge(asked);
         settings.merge(
             ddl::Settings{{"min.compaction.lag.ms", kHistoryMs}, {"segment.ms", kHistoryMs}});
-        if (plan.definition.closes_windows()) {
+        // A tombstone may carry the progress, without which expired windows could not be rebuilt.
+        if (plan.definition.closes_windows() || (plan.window && !plan.has_sessions()))
             settings.emplace(live::kTombstoneRetentionSetting, live::kTombstoneRetentionMs);
+        if (plan.definition.closes_windows()) {
             const std::string late = schema::late_topic_of(name_);
             DLOG_TRY(ddl::check_free(database, late));
             DLOG_TRY(database.create(
                 {.name = late, .fields = late_fields(), .settings = ddl::keyed_settings()}));
         }
+        DLOG_TRY(create_view_state(database, plan));
+        if (plan.first_stage().drops_windows())
+            database.notice(ddl::quoted(name_) +
+                            " will stop when records of its windows are deleted, because it cannot "
+                            "refresh them incrementally");
         return database.create(
             {.name = name_, .fields = fields_of(plan), .settings = std::move(settings)});
     }
@@ -350,14 +446,17 @@ class CreateStatement final : public contract::Statement {
         else if (!settings.empty())
             return ddl::reject("WITH applies only to a new topic, but " + ddl::quoted(name) +
                                " already exists");
-        return database.create({.name = name_, .fields = {}, .settings = live_settings(plan)});
+        return database.create(
+            {.name = name_, .fields = {}, .settings = live_settings(plan.definition, plan.named)});
     }
 
     DuckSession& session_;
     const std::string text_;
     const bool is_continuous_;
+    const bool replaces_;
     // The name of the view or query, set by the last execution.
     std::string name_;
+    bool has_replaced_ = false;
     bool is_filled_ = false;  ///< Whether the statement waits for the initial refresh.
 };
 
@@ -372,9 +471,9 @@ std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session
     const bool is_continuous = reader.take({"continuous", "query"});
     if (!is_continuous && !reader.take({"materialized", "view"})) return nullptr;
     session.expect_no_failure();
-    if (replaces) reject("OR REPLACE is not supported: it would delete a topic", "Drop it first.");
     if (creates)
-        return std::make_unique<CreateStatement>(session, ddl::rest_of(reader), is_continuous);
+        return std::make_unique<CreateStatement>(session, ddl::rest_of(reader), is_continuous,
+                                                 replaces);
     return std::make_unique<RefreshStatement>(
         session, reader, is_continuous ? "REFRESH CONTINUOUS QUERY" : "REFRESH MATERIALIZED VIEW");
 }

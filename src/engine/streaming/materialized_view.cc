@@ -12,7 +12,9 @@
 #include "duck/vectors.h"
 #include "live/cut_delta.h"
 #include "schema/live.h"
+#include "streaming/error_table.h"
 #include "streaming/live_rows.h"
+#include "streaming/live_state.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
 
@@ -47,20 +49,23 @@ std::shared_ptr<ViewMemory> memory_of(const std::string& view_id) {
     return memory;
 }
 
-/// Whether records of the topic `written` flow back into the plan's inputs through the live queries
-/// that the user can see.
-bool forms_cycle(contract::Log& log, const std::string& written, const LivePlan& plan) {
+/// Whether records of the topics `written` flow back into the plan's inputs through the live
+/// queries that the user can see.
+bool forms_cycle(contract::Log& log, const std::vector<std::string>& written,
+                 const LivePlan& plan) {
     std::multimap<std::string, std::string> feeds;
     for (const TopicPtr& topic : value_or_raise(log.topics())) {
         if (!topic->is_live()) continue;
         const auto definition = live::read_definition(topic->live.query);
         const std::string& output =
             definition && !definition->target.empty() ? definition->target : topic->name;
-        for (const schema::LiveInput& input : schema::parse_inputs(topic->live.inputs))
+        for (const schema::LiveInput& input : schema::parse_inputs(topic->live.inputs)) {
             feeds.emplace(input.topic, output);
+            feeds.emplace(input.topic, schema::errors_topic_of(topic->name));
+        }
     }
-    std::set<std::string> reached = {written};
-    for (std::vector<std::string> open = {written}; !open.empty();) {
+    std::set<std::string> reached(written.begin(), written.end());
+    for (std::vector<std::string> open = written; !open.empty();) {
         auto [at, end] = feeds.equal_range(open.back());
         for (open.pop_back(); at != end; ++at)
             if (reached.insert(at->second).second) open.push_back(at->second);
@@ -88,13 +93,13 @@ void check_target(const contract::Topic& target, const LivePlan& plan) {
     }
 }
 
-/// The view's topic as of one end offset. Records are written as they arrive, except the newest,
-/// which is held back to carry the progress.
+/// The view's topic or its state table, as of one end offset. Records are written as they arrive,
+/// except the newest, which is held back to carry the progress. The two stores share one `writer`.
 class TopicStore final : public LiveStore {
   public:
     TopicStore(LiveSession& session, const LivePlan& plan, TopicPtr view,
-               const contract::OffsetRange& range)
-        : session_(session), plan_(plan), view_(std::move(view)), range_(range) {}
+               const contract::OffsetRange& range, std::unique_ptr<contract::Writer>& writer)
+        : session_(session), plan_(plan), view_(std::move(view)), range_(range), writer_(writer) {}
 
     std::vector<RowImage> find(const std::vector<std::string>& keys) override {
         return is_empty() ? std::vector<RowImage>() : session_.look_up(view_, {&keys, 1});
@@ -119,10 +124,9 @@ class TopicStore final : public LiveStore {
     }
 
     void put(std::vector<NewRecord> rows) override {
+        if (plan_.definition.options.skips_errors) check_record_sizes(rows);
         if (!plan_.is_continuous()) return write_own(std::move(rows));
-        // Write to the query's own topic first, so that after a crash the next node finds the open
-        // transaction there.
-        if (!has_records()) write({first_record({.topic = view_, .key = "progress", .value = ""})});
+        begin_in_own_topic();
         write_to(plan_.definition.target, std::move(rows));
     }
 
@@ -136,23 +140,33 @@ class TopicStore final : public LiveStore {
         write_to(schema::late_topic_of(view_->name), std::move(rows));
     }
 
+    /// Lists the records in the view's error table. Returns how many were not listed before.
+    std::size_t list_errors(const FailedRecords& failed) {
+        std::vector<NewRecord> rows = new_error_rows(session_, view_->name, failed);
+        const std::size_t count = rows.size();
+        if (count == 0) return 0;
+        begin_in_own_topic();
+        write(std::move(rows));
+        return count;
+    }
+
     [[nodiscard]] bool has_records() const { return writer_ != nullptr; }
 
-    /// Returns false if no record was written to the view's topic, so the progress was not stored.
-    bool commit(const std::string& progress) {
+    /// Writes the last record. Returns false if the topic gets none, and so not the progress.
+    bool finish(const std::string& progress, bool must_store = false) {
         if (plan_.is_continuous())
             write_own({NewRecord{.topic = view_, .key = "progress", .value = progress}});
         // The progress must be stored, so that late records stay late after a restart. If no row
         // was written to carry it, write a tombstone for an unused key.
-        if (has_records() && !last_) write_own({NewRecord{.topic = view_, .key = "progress"}});
+        const bool needs_own = (has_records() || must_store) && !plan_.state;
+        if (needs_own && !last_) write_own({NewRecord{.topic = view_, .key = unused_key()}});
         const bool has_own = last_.has_value();
         // Every commit is conditional on the end offset, and carries the progress.
-        DLOG_ASSERT(!has_records() || (has_begun_ && has_own), view_->name);
+        DLOG_ASSERT(!needs_own || (has_begun_ && has_own), view_->name);
         if (has_own) {
             last_->headers.emplace_back(schema::kProgressHeader, progress);
             write({*std::exchange(last_, std::nullopt)});
         }
-        if (writer_ != nullptr) value_or_raise(writer_->commit());
         return has_own;
     }
 
@@ -168,6 +182,20 @@ class TopicStore final : public LiveStore {
 
   private:
     bool is_empty() const { return range_.first == range_.end; }
+
+    /// The key of a window has a time. Otherwise, `keys_in` doubles a leading backslash, and a
+    /// declared key is valid UTF-8.
+    std::string unused_key() const {
+        if (plan_.window) return "progress";
+        return plan_.key_columns.empty() ? "\\progress" : "\xFFprogress";
+    }
+
+    /// Writes to the query's own topic first, so that after a crash the next node finds the open
+    /// transaction there.
+    void begin_in_own_topic() {
+        if (plan_.is_continuous() && !has_records())
+            write({first_record({.topic = view_, .key = "progress", .value = ""})});
+    }
 
     void write(std::vector<NewRecord> records) {
         if (writer_ == nullptr) writer_ = session_.log().write();
@@ -206,7 +234,7 @@ class TopicStore final : public LiveStore {
     const LivePlan& plan_;
     const TopicPtr view_;
     const contract::OffsetRange range_;
-    std::unique_ptr<contract::Writer> writer_;
+    std::unique_ptr<contract::Writer>& writer_;
     bool has_begun_ = false;  ///< Whether the first, conditional record was written.
     std::optional<NewRecord> last_;
 };
@@ -266,7 +294,9 @@ std::vector<contract::Field> fields_of(const LivePlan& plan) {
     const RowEncoder encoder(plan);
     for (const std::size_t place : encoder.places())
         if (place < plan.names.size())
-            fields.push_back({.name = plan.names[place], .type = plan.stored_types[place]});
+            fields.push_back({.name = plan.names[place],
+                              .type = plan.stored_types[place],
+                              .is_key = std::ranges::count(plan.key_columns, place) > 0});
     return fields;
 }
 
@@ -279,7 +309,8 @@ void check_keepable(contract::Log& log, const std::string& name, const LivePlan&
     const TopicPtr target =
         plan.is_continuous() ? value_or_raise(log.find(plan.definition.target)) : nullptr;
     if (target != nullptr) check_target(*target, plan);
-    if (forms_cycle(log, target != nullptr ? target->name : name, plan))
+    if (forms_cycle(log, {target != nullptr ? target->name : name, schema::errors_topic_of(name)},
+                    plan))
         raise(sqlstate::kInvalidObjectDefinition, ddl::quoted(name) + " would read its own rows");
 }
 
@@ -297,12 +328,20 @@ MaterializedView::MaterializedView(DuckSession& outer, TopicPtr view)
 void MaterializedView::follow_topics() {
     const TopicPtr view = find_exact_topic(session_.log(), view_->name);
     if (view->id != view_->id) stop(ddl::quoted(view_->name) + " was dropped", "");
-    const bool is_same = view->fields == view_->fields && view->view == view_->view;
+    const bool is_same = view->fields == view_->fields && view->view == view_->view &&
+                         view->live.query == view_->live.query &&
+                         view->live.inputs == view_->live.inputs;
     view_ = view;
-    if (plan_ && is_same && !session_.pinned().is_outdated()) return;
+    const std::string state_table = schema::state_topic_of(view_->name);
+    if (plan_ && is_same && !session_.pinned().is_outdated() &&
+        (!state_ || state_ == value_or_raise(session_.log().find(state_table))))
+        return;
     plan_.reset();
     pace_ = {};
-    LivePlan plan = plan_live(session_, value_or_raise(live::read_definition(view_->live.query)));
+    LivePlan plan =
+        plan_live(session_, value_or_raise(live::read_definition(view_->live.query)),
+                  schema::has_input(view_->live.inputs, state_table) ? state_table : "");
+    state_ = plan.state ? find_exact_topic(session_.log(), state_table) : nullptr;
     check_plan(plan);
     plan_ = std::move(plan);
 }
@@ -325,34 +364,60 @@ void MaterializedView::check_plan(const LivePlan& plan) {
         const duckdb::LogicalType declared = type_of(session_.context(), other);
         if (computed != declared && declared.IsFloating() && is_window_key(plan, one.name))
             return false;
-        return one.name == other.name && !other.is_key && fits_declared_type(computed, declared);
+        return one.name == other.name && one.is_key == other.is_key &&
+               fits_declared_type(computed, declared);
     };
     bool are_same = false;
     session_.context().RunFunctionInTransaction(
         [&] { are_same = std::ranges::equal(fields_of(plan), view_->fields, is_same); });
     if (!are_same) stop("its query's columns have changed since it was created", kAnew);
+    if (!state_) return;
+    const auto has_same_type = [&](const contract::Field& one, const contract::Field& other) {
+        return one.name == other.member() && one.name == other.name && one.is_key == other.is_key &&
+               type_of(session_.context(), one) == type_of(session_.context(), other);
+    };
+    session_.context().RunFunctionInTransaction([&] {
+        are_same = std::ranges::equal(state_fields_of(plan), state_->fields, has_same_type);
+    });
+    if (!are_same || state_->partition_count != 1)
+        stop("its state table " + ddl::quoted(state_->name) + " does not match its query", kAnew);
 }
 
-/// Returns the stable range, so that this refresh conflicts with any uncommitted refresh.
-contract::OffsetRange MaterializedView::own_range() {
-    return value_or_raise(session_.log().ranges({&view_, 1})).at(0).at(0).stable();
+/// The ranges are stable, so that this refresh conflicts with any uncommitted refresh.
+std::vector<contract::OffsetRange> MaterializedView::own_ranges() {
+    std::vector<TopicPtr> topics = {view_};
+    if (state_) topics.push_back(state_);
+    std::vector<contract::OffsetRange> ranges;
+    for (const auto& partitions : value_or_raise(session_.log().ranges(topics)))
+        ranges.push_back(partitions.at(0).stable());
+    return ranges;
 }
 
-void MaterializedView::follow_view(const contract::OffsetRange& range) {
-    if (memory_->end == range.end) return;
+void MaterializedView::follow_view(const std::vector<contract::OffsetRange>& ranges) {
+    const TopicPtr& topic = state_ ? state_ : view_;
+    const contract::OffsetRange& range = ranges.back();
+    if (memory_->end == range.end && memory_->topic_id == topic->id) return;
     // A windowed view over append-only inputs can safely repeat a refresh that only deleted rows,
     // whereas a rebuild would reopen its closed windows.
     const bool can_repeat = plan_->definition.closes_windows() &&
                             std::ranges::none_of(plan_->inputs, &contract::Topic::is_keyed);
     const bool has_deletions =
         !plan_->is_continuous() && !plan_->definition.is_final && !can_repeat;
-    const std::string text = read_progress(session_.log(), view_, range, has_deletions);
+    const std::string text = read_progress(session_.log(), topic, range, has_deletions && !state_);
     if (text.empty() || text != memory_->written) {
         live::Progress stored = live::parse_progress(text).value_or(live::Progress());
+        // The state is new, or something else has written to it. It is rebuilt, but the windows
+        // that the view has closed stay closed.
+        if (state_ && text.empty())
+            stored.closed =
+                live::parse_progress(read_progress(session_.log(), view_, ranges[0], false))
+                    .value_or(live::Progress())
+                    .closed;
         stored.keep_activity_of(memory_->progress);
         memory_->progress = std::move(stored);
     }
     memory_->end = range.end;
+    memory_->topic_id = topic->id;
 }
 
 bool MaterializedView::is_ahead_of(const InputCuts& cuts) const {
@@ -370,25 +435,63 @@ bool MaterializedView::is_ahead_of(const InputCuts& cuts) const {
 bool MaterializedView::refresh(std::optional<InputCuts> cuts) {
     const std::unique_lock turn(memory_->turn, std::try_to_lock);
     if (!turn.owns_lock()) reject_outdated_refresh(*view_);
+    try {
+        return refresh_once(cuts, std::exchange(checks_rows_, false));
+    } catch (const std::exception& thrown) {
+        if (!plan_->definition.options.skips_errors || !is_data_error(sqlstate_of(thrown))) throw;
+    }
+    // A row may not be storable. Finding it encodes all rows twice, so the first attempt does not.
+    // The abort of that attempt can make this one conflict, and then the next one must check too.
+    checks_rows_ = true;
+    const bool is_current = refresh_once(std::move(cuts), true);
+    checks_rows_ = false;
+    return is_current;
+}
+
+bool MaterializedView::refresh_once(std::optional<InputCuts> cuts, bool checks_rows) {
     const std::int64_t began_ms = steady_ms();
-    const contract::OffsetRange range = own_range();
-    follow_view(range);
+    const std::vector<contract::OffsetRange> ranges = own_ranges();
+    follow_view(ranges);
     // A view that is also ahead of a new snapshot has an input that has lost records.
     if (cuts && is_ahead_of(*cuts) && !is_ahead_of(current_cuts(session_, *plan_)))
         reject_outdated_refresh(*view_);
     if (!cuts) cuts = current_cuts(session_, *plan_);
-    session_.pinned().pin(view_, {range});
-    TopicStore store(session_, *plan_, view_, range);
-    Refreshed refreshed = duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress,
-                                        store, {.only_appends = plan_->is_continuous()});
-    result_ = range;
-    if (store.has_records() ||
+    std::unique_ptr<contract::Writer> writer;
+    session_.pinned().pin(view_, {ranges[0]});
+    TopicStore store(session_, *plan_, view_, ranges[0], writer);
+    std::optional<TopicStore> state;
+    if (state_) {
+        session_.pinned().pin(state_, {ranges[1]});
+        state.emplace(session_, *plan_, state_, ranges[1], writer);
+    }
+    (void)session_.take_failed_records();
+    if (plan_->definition.options.skips_errors)
+        session_.skip_failed_records(
+            checks_rows ? storable_rows_check(session_, plan_->first_stage()) : ResultCheck());
+    Refreshed refreshed =
+        duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress, store,
+                      {.only_appends = plan_->is_continuous(),
+                       .is_stored = true,
+                       .state = state ? &*state : nullptr});
+    const FailedRecords failed = session_.take_failed_records();
+    const std::size_t newly_listed = store.list_errors(failed);
+    // A view that has lost its progress counts again, although its table lists the records.
+    refreshed.progress.errors +=
+        static_cast<std::int64_t>(memory_->progress.shape == 0 ? failed.size() : newly_listed);
+    result_ = ranges[0];
+    if (store.has_records() || refreshed.must_store ||
         (refreshed.has_worked && began_ms - memory_->written_at_ms >= kQuietMaxMs)) {
         std::string text = live::progress_text(refreshed.progress);
-        if (store.commit(text)) {
-            result_ = memory_->written = std::move(text);
+        if (state)
+            state->put({NewRecord{.topic = state_, .key = kStateProgressKey, .value = "{}"}});
+        const bool is_in_state = state && state->finish(text);
+        const bool is_in_view = store.finish(text, refreshed.must_store);
+        if (writer != nullptr) value_or_raise(writer->commit());
+        if (is_in_view) result_ = text;
+        if (is_in_view || is_in_state) {
+            memory_->written = std::move(text);
             memory_->written_at_ms = began_ms;
-            memory_->end = store.new_end();
+            memory_->end = (state ? *state : store).new_end();
         }
     }
     pace_.after(*plan_, refreshed, steady_ms() - began_ms);
@@ -401,7 +504,7 @@ contract::OffsetRange MaterializedView::result_cut() {
     DLOG_ASSERT(has_refreshed_, view_->name);
     if (const auto* const unchanged = std::get_if<contract::OffsetRange>(&result_))
         return *unchanged;
-    contract::OffsetRange range = own_range();
+    contract::OffsetRange range = own_ranges().front();
     if (read_progress(session_.log(), view_, range, false) != std::get<std::string>(result_))
         reject_outdated_refresh(*view_);
     return range;

@@ -3,9 +3,13 @@
 ///
 /// 1. Read the progress from a header of the topic's last record, unless it is cached.
 /// 2. Run the refresh. Its first record in the topic requires the topic's end offset to be
-///    unchanged, and its last one carries the new progress.
+///    unchanged, and its last one carries the new progress. With `on_error = 'skip'`, the records
+///    that fail the query are left out (`record_guards.h`), and added to `NAME.errors`.
 /// 3. Commit all records as one batch or one transaction. If another writer came first, the log
 ///    rejects them all and the next call starts over, so each input record takes effect once.
+///
+/// If the view has a state table (`live_state.h`), every refresh writes its progress there, and the
+/// view's topic gets records only when its rows change.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +23,7 @@
 #include "live/progress.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_refresh.h"
-#include "streaming/live_session.h"
+#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 
@@ -38,7 +42,8 @@ struct ViewMemory {
     std::mutex turn;
     /// May be ahead of the progress stored in the topic, after refreshes that changed no row.
     live::Progress progress;
-    /// The end offset of the view's topic at which `progress` is valid.
+    /// The topic that stores the progress, and its end offset at which `progress` is valid.
+    std::string topic_id;
     std::optional<std::int64_t> end;
     /// The last progress that this process has written, and when.
     std::string written;
@@ -71,19 +76,24 @@ class MaterializedView {
 
   private:
     void check_plan(const LivePlan& plan);
-    [[nodiscard]] contract::OffsetRange own_range();
+    /// With `checks_rows`, also skips the records whose rows cannot be stored.
+    bool refresh_once(std::optional<InputCuts> cuts, bool checks_rows);
+    /// Returns the range of the view's topic, and then that of its state table if it has one.
+    [[nodiscard]] std::vector<contract::OffsetRange> own_ranges();
     /// Reloads the progress from the topic if another writer has appended to it.
-    void follow_view(const contract::OffsetRange& range);
+    void follow_view(const std::vector<contract::OffsetRange>& ranges);
     [[nodiscard]] bool is_ahead_of(const InputCuts& cuts) const;
 
     LiveSession session_;
     contract::TopicPtr view_;
+    contract::TopicPtr state_;  ///< null unless the plan has two stages
     const std::shared_ptr<ViewMemory> memory_;
     std::optional<LivePlan> plan_;
     live::Progress progress_;  ///< after this object's last refresh
     /// The result of that refresh: its cut if it has written nothing, or else the stored progress.
     std::variant<contract::OffsetRange, std::string> result_;
     bool has_refreshed_ = false;
+    bool checks_rows_ = false;  ///< whether the next refresh starts with that check
     Pace pace_;
 };
 

@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(UpgradedView, "a view stops before it splits a group that it c
         create(by_minutes);
     }
     SUBCASE("touched groups") {
-        create(by_minutes + " HAVING count(*) > 0");
+        create(by_minutes + " HAVING median(x) >= 0");
     }
     SUBCASE("sessions") {
         create(by_ties + ", SESSION(ms, INTERVAL '1' SECOND)");

@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
@@ -217,6 +218,7 @@ class SubscriptionRows final : public contract::Rows {
                       "the PRIMARY KEY of an input of the subscription has changed");
         }
         if (pace_.is_idle(session_)) return;
+        if (plan_.definition.options.skips_errors) session_.skip_failed_records();
         const bool only_adds = plan_.only_adds();
         store_.begin(++refresh_count_, !only_adds && !plan_.definition.is_final, tells);
         const RefreshOptions options{.only_appends = only_adds,
@@ -325,11 +327,17 @@ class Subscription final : public contract::Statement {
 
 void read_options(SqlReader& reader, SubscribeCommand& asked) {
     SqlReader ahead = reader;
-    if (!ahead.take({"with"}) || !ahead.take_sign('(')) return;
-    const bool is_known = ahead.take({"snapshot"}) && ahead.take_sign('=');
-    asked.has_snapshot = ahead.take({"true"});
-    if (!is_known || !(asked.has_snapshot || ahead.take({"false"})) || !ahead.take_sign(')'))
-        raise(sqlstate::kSyntaxError, "the only option of SUBSCRIBE is WITH (snapshot = false)");
+    const auto text = ahead.take({"with"}) ? schema::take_bracketed(ahead) : std::nullopt;
+    if (!text) return;
+    live::NamedValues given = value_or_raise(live::parse_named_values(*text));
+    live::Options& options = asked.definition.options;
+    options = value_or_raise(live::take_options(given, options));
+    const auto snapshot = given.extract("snapshot");
+    const std::string value = snapshot ? lower_ascii(snapshot.mapped()) : "true";
+    if (!given.empty() || !options.key.empty() || (value != "true" && value != "false"))
+        raise(sqlstate::kSyntaxError,
+              "the options of SUBSCRIBE are snapshot = false, on_error and idle_timeout");
+    if (snapshot) asked.has_snapshot = value == "true";
     reader = ahead;
 }
 
@@ -348,7 +356,9 @@ SubscribeCommand read_subscription(SqlReader reader) {
     if (bracketed || table) read_options(ahead, asked);
     if ((bracketed || table) && ddl::rest_of(ahead).empty())
         query = table ? "SELECT * FROM " + ddl::quoted(*table) : std::string(*bracketed);
+    const live::Options options = asked.definition.options;
     asked.definition = value_or_raise(live::read_definition(query));
+    asked.definition.options = options;
     if (!asked.definition.target.empty())
         reject("SUBSCRIBE cannot have INTO", "CREATE CONTINUOUS QUERY writes to a topic.");
     return asked;

@@ -4,9 +4,18 @@
 
 #include "base/joined.h"
 #include "base/split.h"
+#include "base/sql_reader.h"
 #include "base/trim.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::schema {
+
+LiveQueryParts split_live_query(std::string_view text) {
+    SqlReader reader(text);
+    const auto options = reader.take({"options"}) ? take_bracketed(reader) : std::nullopt;
+    if (!options || reader.is_at_end()) return {.options = {}, .query = text};
+    return {.options = *options, .query = {reader.peek().text.data(), text.data() + text.size()}};
+}
 
 std::string inputs_text(const std::vector<LiveInput>& inputs) {
     return joined(inputs, ",", [](const LiveInput& input) {

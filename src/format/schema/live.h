@@ -8,7 +8,7 @@
 
 namespace dlog::schema {
 
-/// `[INTO topic] SELECT ... [EMIT ...]`
+/// `[OPTIONS (...)] [INTO topic] SELECT ... [EMIT ...]`
 inline constexpr std::string_view kLiveQuerySetting = "live.query";
 /// The topics that the query may read, in the format of `inputs_text`.
 inline constexpr std::string_view kLiveInputsSetting = "live.inputs";
@@ -40,6 +40,27 @@ inline constexpr std::string_view kKeepingEnding = " CONTINUOUSLY";
 [[nodiscard]] inline std::string late_topic_of(std::string_view view) {
     return std::string(view) + ".late";
 }
+
+/// The table that lists the records for which the query has failed.
+[[nodiscard]] inline std::string errors_topic_of(std::string_view view) {
+    return std::string(view) + ".errors";
+}
+
+inline constexpr std::string_view kStateEnding = ".state";
+/// The table of a view's groups or ranked rows. Only a view that lists it as an input has one.
+[[nodiscard]] inline std::string state_topic_of(std::string_view view) {
+    return std::string(view) + std::string(kStateEnding);
+}
+
+/// The primary key of a state table.
+inline constexpr std::string_view kStateKeyColumn = "state_key";
+
+struct LiveQueryParts {
+    std::string_view options;  ///< Without the parentheses. Empty if there are none.
+    std::string_view query;
+};
+/// Splits the value of `live.query` after its OPTIONS clause.
+[[nodiscard]] LiveQueryParts split_live_query(std::string_view text);
 
 struct LiveInput {
     std::string topic;

@@ -12,6 +12,11 @@ bool is_live(const node::TopicView& topic) {
     return topic.config.cleanup_compact && topic.topic->configs.contains(schema::kLiveQuerySetting);
 }
 
+bool checks_end_offset(const node::TopicView& topic) {
+    return is_live(topic) ||
+           (topic.config.cleanup_compact && topic.topic->name.ends_with(schema::kStateEnding));
+}
+
 std::optional<std::string> find_end_conflict(ByteView batch, Offset log_end,
                                              record::ReaderScratch& scratch) {
     record::Conflict conflict{.key = "", .expected = kNoOffset, .actual = log_end};

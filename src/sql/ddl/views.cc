@@ -143,13 +143,26 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
     return {};
 }
 
+Done drop_view_state(Database& database, const contract::Topic& view) {
+    const std::string name = schema::state_topic_of(view.name);
+    if (!schema::has_input(view.live.inputs, name)) return {};
+    DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
+    const bool is_its_own =
+        table != nullptr && table->find_field(schema::kStateKeyColumn) != nullptr;
+    return is_its_own ? database.purge(table) : Done();
+}
+
 Done drop_view(Database& database, const contract::TopicPtr& view) {
     DLOG_TRY(view->is_live() ? database.purge(view) : database.drop(view));
-    if (!view->is_materialized()) return {};
-    DLOG_TRY_ASSIGN(const contract::TopicPtr late,
-                    database.find(schema::late_topic_of(view->name)));
-    const bool is_its_own = late != nullptr && late->find_field("source_offset") != nullptr;
-    return is_its_own ? database.purge(late) : Done();
+    if (!view->is_live()) return {};
+    DLOG_TRY(drop_view_state(database, *view));
+    for (const std::string& name :
+         {schema::late_topic_of(view->name), schema::errors_topic_of(view->name)}) {
+        DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
+        if (table != nullptr && table->find_field("source_offset") != nullptr)
+            DLOG_TRY(database.purge(table));
+    }
+    return {};
 }
 
 Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {

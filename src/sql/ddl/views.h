@@ -17,8 +17,10 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 /// Only temporary views can be altered. The engine runs `text`, the whole statement, directly.
 [[nodiscard]] Done alter_view(Database& database, SqlReader& reader, const std::string& text);
 [[nodiscard]] Done drop_views(Database& database, SqlReader& reader, ViewKind kind);
-/// Drops the topic of a view of any kind, and the table of its late records.
+/// Drops the topic of a view of any kind, and the tables of its late and failed records.
 [[nodiscard]] Done drop_view(Database& database, const contract::TopicPtr& view);
+/// Drops the state table of a materialized view, if it has one.
+[[nodiscard]] Done drop_view_state(Database& database, const contract::Topic& view);
 
 /// Recursively drops the views that read the table. A view that the user may not drop, or that has
 /// its own records, remains but can no longer be queried.

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "base/quotes.h"
+#include "base/result.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
+#include "schema/live.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::live {
@@ -38,7 +40,11 @@ class TextCopy {
 
 contract::Result<Definition> read_definition(std::string_view text) {
     Definition definition{.query = ""};
-    SqlReader reader(text);
+    const schema::LiveQueryParts parts = schema::split_live_query(text);
+    DLOG_TRY_ASSIGN(NamedValues given, parse_named_values(parts.options));
+    DLOG_TRY_ASSIGN(definition.options, take_options(given));
+    if (!given.empty()) return no_syntax("unknown option " + given.begin()->first, "");
+    SqlReader reader(parts.query);
     TextCopy copy;
     std::string* part = &definition.query;
     int depth = 0;
@@ -66,6 +72,11 @@ contract::Result<Definition> read_definition(std::string_view text) {
 }
 
 std::string definition_text(const Definition& definition) {
+    const std::string options = options_text(definition.options);
+    return (options.empty() ? "" : "OPTIONS (" + options + ") ") + query_text(definition);
+}
+
+std::string query_text(const Definition& definition) {
     std::string text = definition.query;
     if (!definition.target.empty()) text = "INTO " + in_quotes(definition.target, '"') + ' ' + text;
     if (definition.closes_windows()) text += definition.is_final ? " EMIT FINAL" : " EMIT CHANGES";

@@ -1,10 +1,11 @@
-/// A parsed live query definition: `[INTO topic] SELECT ... [EMIT ...]`.
+/// A parsed live query definition: `[OPTIONS (...)] [INTO topic] SELECT ... [EMIT ...]`.
 #pragma once
 
 #include <string>
 #include <string_view>
 
 #include "contract/error.h"
+#include "live/options.h"
 
 namespace dlog::live {
 
@@ -17,6 +18,7 @@ struct Definition {
     bool is_final = false;
     /// SQL for the interval after which a window is closed. Empty if the query names none.
     std::string within = {};
+    Options options = {};
 
     [[nodiscard]] bool closes_windows() const { return is_final || !within.empty(); }
     bool operator==(const Definition&) const = default;
@@ -25,5 +27,7 @@ struct Definition {
 /// INTO may appear anywhere outside parentheses. Fails with 42601 on a syntax error.
 [[nodiscard]] contract::Result<Definition> read_definition(std::string_view text);
 [[nodiscard]] std::string definition_text(const Definition& definition);
+/// Like `definition_text`, without the options.
+[[nodiscard]] std::string query_text(const Definition& definition);
 
 }  // namespace dlog::live

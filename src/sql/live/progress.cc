@@ -56,10 +56,21 @@ bool parse_hold(std::span<const std::string_view> words, Progress& progress) {
     return numbers.has_value();
 }
 
+bool parse_counts(std::span<const std::int64_t> numbers, Progress& progress) {
+    for (std::size_t i = 0; i < numbers.size(); i += 4) {
+        if (numbers[i] >= numbers[i + 1] || numbers[i + 2] < 0) return false;
+        progress.counts.add({.from = numbers[i], .to = numbers[i + 1], .count = numbers[i + 2]});
+    }
+    return true;
+}
+
 bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exclusions) {
     const std::vector<std::string_view> words = split_at(part, ' ');
     if (words.size() == 5 && words[0] == "x")
         return parse_excluded(std::span(words).subspan(1), progress, exclusions);
+    if (words.size() == 2 && words[0] == "e")
+        return parse_into(words[1], progress.errors) && progress.errors > 0 &&
+               progress.errors <= -kNoTime;
     if (words.size() == 4 && words[0] == "w")
         return parse_hold(std::span(words).subspan(1), progress);
     const auto parsed =
@@ -77,6 +88,7 @@ bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exc
         progress.key_check = {.revision = numbers[0], .time = numbers[1]};
         return true;
     }
+    if (name == "counts") return parse_counts(numbers, progress);
     for (std::size_t i = 0; i < numbers.size(); i += 4)
         progress.times[name].push_back(
             TimeIndex({numbers[i], numbers[i + 1]}, {numbers[i + 2], numbers[i + 3]}));
@@ -118,6 +130,10 @@ std::string progress_text(const Progress& progress) {
             append(text, {index.used().offset, index.used().newest, index.last().offset,
                           index.last().newest});
     }
+    if (progress.errors > 0) text += ";e " + std::to_string(progress.errors);
+    if (!progress.counts.spans().empty()) text += ";t counts";
+    for (const RecordCounts::Span& span : progress.counts.spans())
+        append(text, {span.from, span.to, span.count, 0});
     if (progress.key_check.revision != 0) {
         text += ";t keys";
         append(text, {progress.key_check.revision, progress.key_check.time, 0, 0});

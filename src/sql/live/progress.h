@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "contract/offset_range.h"
+#include "live/record_counts.h"
 #include "live/time_index.h"
 
 namespace dlog::live {
@@ -53,17 +54,24 @@ struct Progress {
     /// offset: the watermark before it began. Windows close no further until it has ended.
     std::map<std::pair<std::int64_t, std::int64_t>, std::int64_t> holds = {};
 
+    /// The number of records that have failed the query, and are listed in `NAME.errors`.
+    std::int64_t errors = 0;
+
+    /// Empty unless the query recomputes time windows from their records.
+    RecordCounts counts = {};
+
     /// Copies `TimeIndex::active_at`, which is not stored, for the partitions that have had no
     /// records since `earlier`.
     void keep_activity_of(const Progress& earlier);
 };
 
 /// Serializes as `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest
-/// ...`, optionally followed by `;t keys revision time 0 0`. Earlier versions discard that last
-/// part as the time index of an unknown input.
+/// ...`, optionally followed by `;t counts from to count 0 ...` and `;t keys revision time 0 0`.
+/// Earlier versions discard these parts as the time indexes of unknown inputs.
 ///
 /// Open transactions add `;x ID partition first producer` and `;w partition first watermark`.
-/// Earlier versions reject these parts, but cuts exclude nothing below feature level 14.
+/// Earlier versions reject these parts, but cuts exclude nothing below feature level 14. Failed
+/// records add `;e count`, and occur only from level 16 on.
 [[nodiscard]] std::string progress_text(const Progress& progress);
 /// Returns `nullopt` for malformed input or an unknown version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);

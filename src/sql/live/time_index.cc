@@ -70,4 +70,23 @@ std::int64_t watermark_of(std::span<const TimeIndex> partitions, std::int64_t no
     return std::min(slowest.value_or(fastest), now);
 }
 
+std::int64_t last_window_end(std::int64_t time, std::int64_t slide_us, std::int64_t size_us) {
+    return time - (time % slide_us + slide_us) % slide_us + size_us;
+}
+
+std::int64_t next_window_end(std::int64_t time, std::int64_t slide_us, std::int64_t size_us) {
+    return last_window_end(time - size_us, slide_us, size_us) + slide_us;
+}
+
+std::int64_t IdleTimeout::watermark(std::int64_t now) const {
+    if (now < expires_at || newest == kNoTime) return kNoTime;
+    return std::min(now, last_window_end(newest, slide_us, size_us) + grace_us);
+}
+
+std::optional<std::int64_t> IdleTimeout::due_at(std::int64_t closed) const {
+    if (newest == kNoTime || closed >= last_window_end(newest, slide_us, size_us))
+        return std::nullopt;
+    return std::max(expires_at, next_window_end(closed, slide_us, size_us) + grace_us);
+}
+
 }  // namespace dlog::live

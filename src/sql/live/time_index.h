@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -54,5 +55,30 @@ class TimeIndex {
 /// all are idle. It is capped at `now`, so a future timestamp cannot close a window early. Returns
 /// kNoTime while any non-idle partition has had no timestamped record.
 [[nodiscard]] std::int64_t watermark_of(std::span<const TimeIndex> partitions, std::int64_t now);
+
+/// Closes the last windows of an input that has stopped. A window still does not close before its
+/// end by the wall clock, since records that arrive in time must not become late.
+struct IdleTimeout {
+    /// The wall-clock time from which the input counts as stopped.
+    std::int64_t expires_at = 0;
+    /// The event time of the newest record, or kNoTime.
+    std::int64_t newest = kNoTime;
+    /// The windows, as in `duck::Window`, and their grace period.
+    std::int64_t slide_us = 1;
+    std::int64_t size_us = 0;
+    std::int64_t grace_us = 0;
+
+    /// Returns the watermark that the timeout allows, or kNoTime.
+    [[nodiscard]] std::int64_t watermark(std::int64_t now) const;
+    /// Returns the wall-clock time at which it closes the next window after `closed`, if any.
+    [[nodiscard]] std::optional<std::int64_t> due_at(std::int64_t closed) const;
+};
+
+/// Returns the end of the last window that contains `time`.
+[[nodiscard]] std::int64_t last_window_end(std::int64_t time, std::int64_t slide_us,
+                                           std::int64_t size_us);
+/// Returns the first end of a window that is after `time`.
+[[nodiscard]] std::int64_t next_window_end(std::int64_t time, std::int64_t slide_us,
+                                           std::int64_t size_us);
 
 }  // namespace dlog::live

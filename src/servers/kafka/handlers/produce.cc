@@ -107,7 +107,7 @@ void select_rules(const node::Core& owner, ProducePart& part, const ProduceWork&
 /// only once the records that caused it are as durable as an append would be.
 bool meets_expectations(node::Core& owner, ProducePart& part,
                         const partition::PartitionPtr& partition) {
-    if (is_live(*part.topic)) {
+    if (checks_end_offset(*part.topic)) {
         // A live view's writer rereads the topic after a conflict, so this conflict can be reported
         // without waiting for durability.
         auto conflict =

@@ -1,4 +1,4 @@
-#include "streaming/pinned_log.h"
+#include "streamsession/pinned_log.h"
 
 #include <algorithm>
 #include <tuple>
@@ -176,6 +176,11 @@ std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic,
     }
     part_of(slot, topic).rows = std::make_shared<const std::vector<RowImage>>(std::move(rows));
     return show(slot, topic, std::move(ranges));
+}
+
+TopicPtr PinnedLog::source_of(const TopicPtr& topic) const {
+    const auto part = parts_.find(topic->name);
+    return part == parts_.end() ? topic : part->second.source;
 }
 
 void PinnedLog::hide_parts() {

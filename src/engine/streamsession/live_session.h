@@ -13,7 +13,8 @@
 #include "duck/duckdb.h"
 #include "duck/sql_trees.h"
 #include "session/session.h"
-#include "streaming/pinned_log.h"
+#include "streamsession/pinned_log.h"
+#include "streamsession/record_guards.h"
 
 namespace dlog::duck {
 
@@ -41,6 +42,10 @@ class LiveSession {
     /// Returns the types of the query's columns, or nullopt if it cannot be bound.
     std::optional<duckdb::vector<duckdb::LogicalType>> types_of(const duckdb::QueryNode& query);
     Collected run(QueryTree query);
+    /// From now on, `run` leaves out the records that fail a query (`record_guards.h`).
+    void skip_failed_records(ResultCheck check = {});
+    /// Ends that, and returns the records that were left out.
+    FailedRecords take_failed_records();
     /// Looks up rows of a keyed topic by key; `keys` has one list per partition. Reads the pinned
     /// state, or the state at the `earlier` cuts.
     std::vector<RowImage> look_up(const contract::TopicPtr& topic,
@@ -48,10 +53,13 @@ class LiveSession {
                                   const PinnedLog::Ranges& earlier = {});
 
   private:
+    Collected execute(QueryTree query);
+
     const std::shared_ptr<contract::Log> log_;
     const std::shared_ptr<PinnedLog> pinned_;
     const std::shared_ptr<DuckSession> session_;
     bool has_plain_names_ = false;
+    duckdb::shared_ptr<RecordGuards> guards_;
 };
 
 /// Runs a statement in the user's session. If `run` throws, the session's transaction is aborted.

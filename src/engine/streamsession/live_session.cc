@@ -1,4 +1,4 @@
-#include "streaming/live_session.h"
+#include "streamsession/live_session.h"
 
 #include <array>
 #include <numeric>
@@ -139,7 +139,28 @@ std::optional<duckdb::vector<duckdb::LogicalType>> LiveSession::types_of(
     return types;
 }
 
+void LiveSession::skip_failed_records(ResultCheck check) {
+    guards_ = duckdb::make_shared_ptr<RecordGuards>(pinned_, std::move(check));
+}
+
+FailedRecords LiveSession::take_failed_records() {
+    const auto ended = std::exchange(guards_, nullptr);
+    return ended ? ended->take_failed() : FailedRecords();
+}
+
 Collected LiveSession::run(QueryTree query) {
+    if (!guards_) return execute(std::move(query));
+    try {
+        // A query that fails for no record needs no guards, unless they must check its rows.
+        if (!guards_->check().run) return execute(query->Copy());
+    } catch (const std::exception& thrown) {
+        if (!is_data_error(sqlstate_of(thrown))) throw;
+    }
+    const RecordGuards::Scope scope(context(), guards_);
+    return execute(std::move(query));
+}
+
+Collected LiveSession::execute(QueryTree query) {
     session_->state().has_plain_names = has_plain_names_;
     session_->state().is_describing = false;
     session_->state().read_stores.clear();

@@ -51,6 +51,8 @@ class PinnedLog final : public contract::Log {
                      Ranges except = {});
     std::string show(const std::string& slot, const contract::TopicPtr& topic,
                      std::vector<RowImage> rows);
+    /// Returns the real topic of a virtual one, and any other topic unchanged.
+    [[nodiscard]] contract::TopicPtr source_of(const contract::TopicPtr& topic) const;
     /// Frees the rows that were passed to `show`.
     void hide_parts();
 

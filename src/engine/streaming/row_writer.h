@@ -1,0 +1,47 @@
+/// Writes the results of `LivePlan::rows` to a store.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "streaming/live_rows.h"
+#include "streamsession/live_session.h"
+
+namespace dlog::duck {
+
+/// Removes the records that would not change the `old` values, which are given by key.
+void drop_unchanged(std::vector<contract::NewRecord>& records,
+                    const std::unordered_map<std::string, std::string>& old);
+
+/// The constructor's arguments must outlive it, and its functions throw on error.
+class LiveRowWriter {
+  public:
+    LiveRowWriter(LiveSession& session, const LivePlan& plan, LiveStore& store)
+        : session_(session), plan_(plan), store_(store), encoder_(plan) {}
+
+    /// Writes rows that the store does not have.
+    void add(duckdb::ColumnDataCollection& rows);
+    /// Writes the rows that differ from the stored ones. If `is_complete`, deletes all others.
+    void replace_all(duckdb::ColumnDataCollection& rows, bool is_complete);
+    /// Writes `rows`, which may have duplicate keys. Then deletes the stored rows whose keys are in
+    /// `old` (starting at column `first_key`) but not in `rows`.
+    void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
+                  std::size_t first_key = 0);
+
+  private:
+    /// Writes the rows that differ from the stored ones. `look` may remove records first. `offsets`
+    /// receives the offsets of the stored rows that were found.
+    void replace(duckdb::ColumnDataCollection& rows,
+                 const std::function<void(std::vector<contract::NewRecord>&)>& look,
+                 std::vector<std::int64_t>* offsets = nullptr);
+
+    LiveSession& session_;
+    const LivePlan& plan_;
+    LiveStore& store_;
+    RowEncoder encoder_;
+};
+
+}  // namespace dlog::duck

@@ -1,0 +1,536 @@
+#include "streamsession/record_guards.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <duckdb/planner/expression/bound_case_expression.hpp>
+#include <duckdb/planner/expression/bound_conjunction_expression.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
+#include <duckdb/planner/expression/bound_operator_expression.hpp>
+#include <duckdb/planner/expression/bound_reference_expression.hpp>
+#include <duckdb/planner/operator/logical_any_join.hpp>
+#include <duckdb/planner/operator/logical_comparison_join.hpp>
+#include <duckdb/planner/operator/logical_filter.hpp>
+#include <duckdb/planner/operator/logical_projection.hpp>
+#include <duckdb/planner/planner_extension.hpp>
+
+#include "base/assert.h"
+#include "base/sqlstate.h"
+#include "duck/errors.h"
+#include "duck/plan_expressions.h"
+#include "tables/keyed_table.h"
+#include "tables/scan_plan.h"
+
+namespace dlog::duck {
+namespace guards {
+namespace {
+
+using duckdb::BoundColumnRefExpression;
+using duckdb::ColumnBinding;
+using duckdb::DataChunk;
+using duckdb::Expression;
+using duckdb::ExpressionClass;
+using duckdb::idx_t;
+using duckdb::LogicalOperator;
+using duckdb::LogicalType;
+using Bindings = duckdb::vector<ColumnBinding>;
+using Plan = duckdb::unique_ptr<LogicalOperator>;
+
+constexpr const char* kStateName = "dlog_record_guards";
+/// A marker is `hash(kMarker, rank, topic, _partition, _offset) IS NOT NULL`. It uses a function of
+/// the catalog, because DuckDB copies plans by serializing them.
+constexpr const char* kMarker = "dlog source record";
+/// The failed records of a refresh are held in memory.
+constexpr std::size_t kFailedMax = 1'000'000;
+
+/// The columns that identify a row's record in one scan.
+struct Origin {
+    /// A failed row of a join is blamed on the record with the lowest rank: that of its first log.
+    std::int64_t rank = 0;
+    std::string topic;
+    ColumnBinding partition;
+    ColumnBinding offset;
+};
+using Origins = std::vector<Origin>;
+
+BoundPtr partition_column(ColumnBinding binding) {
+    return duckdb::make_uniq<BoundColumnRefExpression>(LogicalType::INTEGER, binding);
+}
+BoundPtr offset_column(ColumnBinding binding) {
+    return duckdb::make_uniq<BoundColumnRefExpression>(LogicalType::BIGINT, binding);
+}
+
+duckdb::LogicalFilter& add_filter_above(Plan& plan) {
+    auto filter = duckdb::make_uniq<duckdb::LogicalFilter>();
+    filter->children.push_back(std::move(plan));
+    plan = std::move(filter);
+    return plan->Cast<duckdb::LogicalFilter>();
+}
+
+// ---- Step 1: markers
+
+ColumnBinding read_column(duckdb::LogicalGet& get, const LogTable& table, Source source) {
+    const auto& ids = get.GetColumnIds();
+    for (idx_t i = 0; i < ids.size(); ++i)
+        if (table.source(ids[i].GetPrimaryIndex()) == source) return {get.table_index, i};
+    const auto own = std::ranges::find(table.sources(), source);
+    get.AddColumnId(own == table.sources().end()
+                        ? hidden_column(source)
+                        : static_cast<duckdb::column_t>(own - table.sources().begin()));
+    return {get.table_index, ids.size() - 1};
+}
+
+void mark_scans(duckdb::ClientContext& context, const PinnedLog& log, Plan& plan,
+                std::int64_t& count) {
+    for (Plan& child : plan->children) mark_scans(context, log, child, count);
+    if (plan->type != Operator::LOGICAL_GET) return;
+    auto& get = plan->Cast<duckdb::LogicalGet>();
+    const bool is_keyed_scan = get.function.name == kKeyedScanName;
+    if (!is_keyed_scan && get.function.name != kScanName) return;
+    const LogTable& table = is_keyed_scan ? get.bind_data->Cast<KeyedScanData>().table
+                                          : get.bind_data->Cast<ScanData>().table;
+    const contract::TopicPtr topic = log.source_of(table.topic());
+    const std::int64_t rank = ++count + (topic->is_keyed() ? INT32_MAX : 0);
+    BoundArguments arguments;
+    for (const duckdb::Value& value :
+         {duckdb::Value(kMarker), duckdb::Value::BIGINT(rank), duckdb::Value(topic->name)})
+        arguments.push_back(duckdb::make_uniq<duckdb::BoundConstantExpression>(value));
+    arguments.push_back(partition_column(read_column(get, table, Source::kPartition)));
+    arguments.push_back(offset_column(read_column(get, table, Source::kOffset)));
+    auto marker = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
+        duckdb::ExpressionType::OPERATOR_IS_NOT_NULL, LogicalType::BOOLEAN);
+    marker->children.push_back(bind_function(context, "hash", std::move(arguments)));
+    if (is_keyed_scan) {
+        // LIMIT ALL keeps the query's filters out of the row store, which has superseded rows too.
+        Plan barrier = duckdb::make_uniq<duckdb::LogicalLimit>(duckdb::BoundLimitNode(),
+                                                               duckdb::BoundLimitNode());
+        barrier->children.push_back(std::move(plan));
+        plan = std::move(barrier);
+    }
+    add_filter_above(plan).expressions.push_back(std::move(marker));
+}
+
+bool is_barrier(const LogicalOperator& plan) {
+    if (plan.type != Operator::LOGICAL_LIMIT) return false;
+    const auto& limit = plan.Cast<duckdb::LogicalLimit>();
+    return limit.limit_val.Type() == duckdb::LimitNodeType::UNSET &&
+           limit.offset_val.Type() == duckdb::LimitNodeType::UNSET;
+}
+
+/// Checks every part, because a query can contain such an expression too.
+std::optional<Origin> parse_marker(Expression& condition) {
+    if (condition.GetExpressionType() != duckdb::ExpressionType::OPERATOR_IS_NOT_NULL) return {};
+    const BoundArguments* const arguments =
+        call_arguments(*condition.Cast<duckdb::BoundOperatorExpression>().children[0], "hash");
+    const std::array types = {LogicalType::VARCHAR, LogicalType::BIGINT, LogicalType::VARCHAR,
+                              LogicalType::INTEGER, LogicalType::BIGINT};
+    if (arguments == nullptr || arguments->size() != types.size()) return {};
+    for (std::size_t i = 0; i < types.size(); ++i) {
+        const auto kind =
+            i < 3 ? ExpressionClass::BOUND_CONSTANT : ExpressionClass::BOUND_COLUMN_REF;
+        const Expression& argument = *(*arguments)[i];
+        if (argument.GetExpressionClass() != kind || argument.return_type != types[i]) return {};
+    }
+    const auto value = [&](std::size_t i) -> const duckdb::Value& {
+        return (*arguments)[i]->Cast<duckdb::BoundConstantExpression>().value;
+    };
+    if (value(0).ToString() != kMarker || value(1).IsNull()) return {};
+    return Origin{.rank = value(1).GetValue<std::int64_t>(),
+                  .topic = value(2).ToString(),
+                  .partition = (*arguments)[3]->Cast<BoundColumnRefExpression>().binding,
+                  .offset = (*arguments)[4]->Cast<BoundColumnRefExpression>().binding};
+}
+
+// ---- Step 3: the guard function
+
+enum class Kind : std::uint8_t {
+    kCondition,  ///< passes the rows for which its one expression is true
+    kValues,     ///< passes the rows for which its expressions can be evaluated
+    kResult,     ///< passes the rows that the `ResultCheck` accepts
+};
+
+/// The function's arguments are the columns that `expressions` read, and then a partition and an
+/// offset for each of `topics`.
+struct Guard {
+    RecordGuards& owner;
+    Kind kind;
+    BoundArguments expressions;
+    duckdb::vector<LogicalType> column_types = {};
+    std::vector<std::string> topics = {};
+};
+
+struct GuardData : duckdb::FunctionData {
+    explicit GuardData(std::shared_ptr<const Guard> of) : guard(std::move(of)) {}
+    std::shared_ptr<const Guard> guard;
+
+    duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<GuardData>(guard);
+    }
+    bool Equals(const duckdb::FunctionData& other) const override {
+        return guard == other.Cast<GuardData>().guard;
+    }
+};
+
+/// Evaluates a guard for one chunk.
+class Evaluation {
+  public:
+    Evaluation(duckdb::ClientContext& context, const Guard& guard, DataChunk& rows, bool* passes)
+        : context_(context), guard_(guard), rows_(rows), passes_(passes), executor_(context) {
+        for (const BoundPtr& expression : guard.expressions) executor_.AddExpression(*expression);
+    }
+
+    void bisect(idx_t first, idx_t count) {
+        if (context_.IsInterrupted()) throw duckdb::InterruptException();
+        std::fill_n(passes_ + first, count, false);
+        try {
+            return evaluate(first, count);
+        } catch (const std::exception& thrown) {
+            std::string state = error_from(duckdb::ErrorData(thrown), {}).sqlstate;
+            if (!is_data_error(state)) throw;
+            if (count == 1 && !blame(first, std::move(state))) throw;
+        }
+        if (count == 1) return;
+        bisect(first, count / 2);
+        bisect(first + count / 2, count - count / 2);
+    }
+
+  private:
+    void evaluate(idx_t first, idx_t count) {
+        DataChunk part;
+        part.InitializeEmpty(guard_.column_types);
+        const duckdb::SelectionVector range(first, count);
+        for (idx_t i = 0; i < part.ColumnCount(); ++i)
+            part.data[i].Slice(rows_.data[i], range, count);
+        part.SetCardinality(count);
+        part.Flatten();
+        if (guard_.kind == Kind::kCondition) {
+            duckdb::SelectionVector chosen(count);
+            const idx_t chosen_count = executor_.SelectExpression(part, chosen);
+            for (idx_t i = 0; i < chosen_count; ++i) passes_[first + chosen.get_index(i)] = true;
+            return;
+        }
+        if (guard_.kind == Kind::kResult) guard_.owner.check().run(part);
+        executor_.SetChunk(part);
+        for (idx_t i = 0; guard_.kind == Kind::kValues && i < guard_.expressions.size(); ++i) {
+            duckdb::Vector values(guard_.expressions[i]->return_type);
+            executor_.ExecuteExpression(i, values);
+        }
+        std::fill_n(passes_ + first, count, true);
+    }
+
+    /// Returns false if the row has no record, because an outer join has added it.
+    bool blame(idx_t row, std::string state) {
+        for (std::size_t i = 0; i < guard_.topics.size(); ++i) {
+            const idx_t column = guard_.column_types.size() + 2 * i;
+            const duckdb::Value partition = rows_.GetValue(column, row);
+            const duckdb::Value offset = rows_.GetValue(column + 1, row);
+            if (partition.IsNull() || offset.IsNull()) continue;
+            guard_.owner.note({.topic = guard_.topics[i],
+                               .partition = partition.GetValue<std::int32_t>(),
+                               .offset = offset.GetValue<std::int64_t>()},
+                              std::move(state));
+            return true;
+        }
+        return false;
+    }
+
+    duckdb::ClientContext& context_;
+    const Guard& guard_;
+    DataChunk& rows_;
+    bool* const passes_;
+    duckdb::ExpressionExecutor executor_;
+};
+
+void run_guard(DataChunk& rows, duckdb::ExpressionState& state, duckdb::Vector& result) {
+    const auto& call = state.expr.Cast<duckdb::BoundFunctionExpression>();
+    result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
+    Evaluation(state.GetContext(), *call.bind_info->Cast<GuardData>().guard, rows,
+               duckdb::FlatVector::GetData<bool>(result))
+        .bisect(0, rows.size());
+}
+
+/// Moves the expression's columns to `columns`, and refers to them by position.
+void extract_columns(BoundPtr& expression, BoundArguments& columns) {
+    if (expression->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
+        return duckdb::ExpressionIterator::EnumerateChildren(
+            *expression, [&](BoundPtr& child) { extract_columns(child, columns); });
+    const LogicalType type = expression->return_type;
+    columns.push_back(std::move(expression));
+    expression = duckdb::make_uniq<duckdb::BoundReferenceExpression>(type, columns.size() - 1);
+}
+
+// ---- Step 2: placing the guards
+
+class Placement {
+  public:
+    explicit Placement(RecordGuards& owner) : owner_(owner) {}
+
+    void guard_query(Plan& plan) {
+        plan->ResolveOperatorTypes();
+        const Bindings columns = plan->GetColumnBindings();
+        const auto types = plan->types;
+        const Origins origins = visit(plan);
+        if (owner_.check().run && types == owner_.check().types && !origins.empty()) {
+            BoundArguments row;
+            for (idx_t i = 0; i < columns.size(); ++i)
+                row.push_back(duckdb::make_uniq<BoundColumnRefExpression>(types[i], columns[i]));
+            add_filter_above(plan).expressions.push_back(
+                make_guard(Kind::kResult, std::move(row), origins));
+        }
+        restore_columns(plan, columns);
+    }
+
+  private:
+    /// Guards the plan. Its result may gain columns, which are those of the returned origins.
+    Origins visit(Plan& plan) {
+        if (is_barrier(*plan)) {
+            plan = std::move(plan->children[0]);
+            return visit(plan);
+        }
+        std::vector<Bindings> before;
+        std::vector<Origins> below;
+        for (Plan& child : plan->children) {
+            before.push_back(child->GetColumnBindings());
+            below.push_back(visit(child));
+        }
+        switch (plan->type) {
+            case Operator::LOGICAL_FILTER:
+                return guard_filter(plan->Cast<duckdb::LogicalFilter>(), before[0], below[0]);
+            case Operator::LOGICAL_PROJECTION:
+                return guard_projection(plan->Cast<duckdb::LogicalProjection>(), below[0]);
+            case Operator::LOGICAL_AGGREGATE_AND_GROUP_BY:
+                guard_aggregate(plan->Cast<duckdb::LogicalAggregate>(), below[0]);
+                return {};
+            case Operator::LOGICAL_WINDOW:
+            case Operator::LOGICAL_UNNEST:
+                guard_values(plan->children[0], arguments_of(plan->expressions), below[0]);
+                return below[0];
+            case Operator::LOGICAL_ORDER_BY:
+                pass_on(plan->Cast<duckdb::LogicalOrder>().projection_map, before[0],
+                        *plan->children[0], below[0]);
+                return below[0];
+            case Operator::LOGICAL_LIMIT:
+            case Operator::LOGICAL_TOP_N:
+                return below[0];
+            case Operator::LOGICAL_CROSS_PRODUCT:
+                return both(below);
+            case Operator::LOGICAL_ANY_JOIN:
+            case Operator::LOGICAL_COMPARISON_JOIN:
+            case Operator::LOGICAL_DELIM_JOIN:
+                return guard_join(static_cast<duckdb::LogicalJoin&>(*plan), before, below);
+            default:
+                for (std::size_t i = 0; i < before.size(); ++i)
+                    restore_columns(plan->children[i], before[i]);
+                return {};
+        }
+    }
+
+    Origins guard_filter(duckdb::LogicalFilter& filter, const Bindings& before, Origins origins) {
+        auto all = duckdb::make_uniq<duckdb::BoundConjunctionExpression>(
+            duckdb::ExpressionType::CONJUNCTION_AND);
+        for (BoundPtr& condition : std::exchange(filter.expressions, {})) {
+            if (auto origin = parse_marker(*condition))
+                origins.push_back(*std::move(origin));
+            else
+                all->children.push_back(std::move(condition));
+        }
+        if (all->children.size() == 1)
+            filter.expressions = std::move(all->children);
+        else if (!all->children.empty())
+            filter.expressions.push_back(std::move(all));
+        for (BoundPtr& condition : filter.expressions) guard_condition(condition, origins);
+        pass_on(filter.projection_map, before, *filter.children[0], origins);
+        return origins;
+    }
+
+    Origins guard_projection(duckdb::LogicalProjection& projection, Origins origins) {
+        BoundArguments& columns = projection.expressions;
+        BoundArguments values;
+        for (const BoundPtr& column : columns) values.push_back(column->Copy());
+        guard_values(projection.children[0], std::move(values), origins);
+        for (Origin& origin : origins) {
+            columns.push_back(partition_column(origin.partition));
+            origin.partition = {projection.table_index, columns.size() - 1};
+            columns.push_back(offset_column(origin.offset));
+            origin.offset = {projection.table_index, columns.size() - 1};
+        }
+        return origins;
+    }
+
+    void guard_aggregate(duckdb::LogicalAggregate& aggregate, const Origins& origins) {
+        // DuckDB evaluates the arguments even of rows that FILTER excludes. Such a row is not bad.
+        for (BoundPtr& expression : aggregate.expressions) {
+            auto& call = expression->Cast<duckdb::BoundAggregateExpression>();
+            for (BoundPtr& argument : call.children) {
+                if (!call.filter || !can_fail(*argument)) continue;
+                auto null = duckdb::make_uniq<duckdb::BoundConstantExpression>(
+                    duckdb::Value(argument->return_type));
+                argument = duckdb::make_uniq<duckdb::BoundCaseExpression>(
+                    call.filter->Copy(), std::move(argument), std::move(null));
+            }
+        }
+        BoundArguments values = arguments_of(aggregate.expressions);
+        for (const BoundPtr& group : aggregate.groups) values.push_back(group->Copy());
+        guard_values(aggregate.children[0], std::move(values), origins);
+    }
+
+    Origins guard_join(duckdb::LogicalJoin& join, const std::vector<Bindings>& before,
+                       const std::vector<Origins>& below) {
+        pass_on(join.left_projection_map, before[0], *join.children[0], below[0]);
+        pass_on(join.right_projection_map, before[1], *join.children[1], below[1]);
+        // A semi join, for example, returns the columns of only one side.
+        const Bindings columns = join.GetColumnBindings();
+        Origins origins = both(below);
+        std::erase_if(origins, [&](const Origin& origin) {
+            return std::ranges::count(columns, origin.offset) == 0;
+        });
+        if (join.type == Operator::LOGICAL_ANY_JOIN) {
+            guard_condition(join.Cast<duckdb::LogicalAnyJoin>().condition, both(below));
+            return origins;
+        }
+        auto& comparison = join.Cast<duckdb::LogicalComparisonJoin>();
+        if (comparison.predicate) guard_condition(comparison.predicate, origins);
+        for (const std::size_t side : {0U, 1U}) {
+            BoundArguments keys;
+            for (const duckdb::JoinCondition& condition : comparison.conditions)
+                keys.push_back((side == 0 ? condition.left : condition.right)->Copy());
+            guard_values(join.children[side], std::move(keys), below[side]);
+        }
+        return origins;
+    }
+
+    /// An expression without columns fails for every record, so it is the query's fault.
+    static bool can_fail(const Expression& expression) {
+        return expression.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF &&
+               !expression.IsScalar();
+    }
+
+    void guard_condition(BoundPtr& condition, const Origins& origins) {
+        if (origins.empty() || !can_fail(*condition)) return;
+        BoundArguments one;
+        one.push_back(std::move(condition));
+        condition = make_guard(Kind::kCondition, std::move(one), origins);
+    }
+
+    void guard_values(Plan& input, BoundArguments values, const Origins& origins) {
+        std::erase_if(values, [](const BoundPtr& value) { return !can_fail(*value); });
+        if (origins.empty() || values.empty()) return;
+        add_filter_above(input).expressions.push_back(
+            make_guard(Kind::kValues, std::move(values), origins));
+    }
+
+    BoundPtr make_guard(Kind kind, BoundArguments expressions, Origins origins) {
+        BoundArguments arguments;
+        for (BoundPtr& expression : expressions) extract_columns(expression, arguments);
+        Guard guard{.owner = owner_, .kind = kind, .expressions = std::move(expressions)};
+        for (const BoundPtr& column : arguments) guard.column_types.push_back(column->return_type);
+        std::ranges::sort(origins, {}, &Origin::rank);
+        for (const Origin& origin : origins) {
+            guard.topics.push_back(origin.topic);
+            arguments.push_back(partition_column(origin.partition));
+            arguments.push_back(offset_column(origin.offset));
+        }
+        duckdb::ScalarFunction function("dlog_guard", {}, LogicalType::BOOLEAN, run_guard);
+        function.SetVolatile();
+        function.SetFallible();
+        function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+        return duckdb::make_uniq<duckdb::BoundFunctionExpression>(
+            LogicalType::BOOLEAN, std::move(function), std::move(arguments),
+            duckdb::make_uniq<GuardData>(std::make_shared<const Guard>(std::move(guard))));
+    }
+
+    static BoundArguments arguments_of(const BoundArguments& calls) {
+        BoundArguments arguments;
+        for (const BoundPtr& call : calls)
+            duckdb::ExpressionIterator::EnumerateChildren(
+                std::as_const(*call),
+                [&](const Expression& argument) { arguments.push_back(argument.Copy()); });
+        return arguments;
+    }
+
+    static Origins both(const std::vector<Origins>& sides) {
+        Origins all = sides[0];
+        all.insert(all.end(), sides[1].begin(), sides[1].end());
+        return all;
+    }
+
+    static idx_t position_in(const Bindings& columns, ColumnBinding column) {
+        const auto found = std::ranges::find(columns, column);
+        DLOG_ASSERT(found != columns.end(), column.table_index, column.column_index);
+        return static_cast<idx_t>(found - columns.begin());
+    }
+
+    /// Updates an operator's map of the columns that it takes from `input`, which had the columns
+    /// `before`, and adds those of the origins. An empty map takes all columns.
+    static void pass_on(duckdb::vector<idx_t>& map, const Bindings& before, LogicalOperator& input,
+                        const Origins& origins) {
+        if (map.empty()) return;
+        const Bindings now = input.GetColumnBindings();
+        for (idx_t& position : map) position = position_in(now, before[position]);
+        for (const Origin& origin : origins)
+            for (const ColumnBinding column : {origin.partition, origin.offset})
+                if (const idx_t at = position_in(now, column); std::ranges::count(map, at) == 0)
+                    map.push_back(at);
+    }
+
+    /// Removes the added columns for a consumer that reads columns by position.
+    static void restore_columns(Plan& plan, const Bindings& columns) {
+        const Bindings now = plan->GetColumnBindings();
+        if (now == columns) return;
+        auto& map = add_filter_above(plan).projection_map;
+        for (const ColumnBinding column : columns) map.push_back(position_in(now, column));
+    }
+
+    RecordGuards& owner_;
+};
+
+}  // namespace
+}  // namespace guards
+
+bool is_data_error(std::string_view state) {
+    // A value can also exceed a limit, or be NULL in a declared key.
+    return state.starts_with("22") || state.starts_with("54") ||
+           state == sqlstate::kNotNullViolation;
+}
+
+RecordGuards::Scope::Scope(duckdb::ClientContext& context,
+                           const duckdb::shared_ptr<RecordGuards>& active)
+    : context_(context) {
+    context.registered_state->Insert(guards::kStateName, active);
+}
+
+RecordGuards::Scope::~Scope() {
+    context_.registered_state->Remove(guards::kStateName);
+}
+
+void RecordGuards::note(SourceRecord record, std::string state) {
+    const std::lock_guard lock(mutex_);
+    failed_.try_emplace(std::move(record), std::move(state));
+    if (failed_.size() > guards::kFailedMax)
+        raise(sqlstate::kProgramLimitExceeded,
+              "the query fails for more than a million records of one refresh",
+              "Run the query to see the error, and correct it with CREATE OR REPLACE.");
+}
+
+void register_record_guards(duckdb::DBConfig& config) {
+    duckdb::PlannerExtension marking;
+    marking.post_bind_function = [](duckdb::PlannerExtensionInput& input,
+                                    duckdb::BoundStatement& statement) {
+        const auto active = input.context.registered_state->Get<RecordGuards>(guards::kStateName);
+        std::int64_t count = 0;
+        if (active && statement.plan)
+            guards::mark_scans(input.context, active->log(), statement.plan, count);
+    };
+    duckdb::PlannerExtension::Register(config, std::move(marking));
+    duckdb::OptimizerExtension placing;
+    placing.optimize_function = [](duckdb::OptimizerExtensionInput& input, guards::Plan& plan) {
+        const auto active = input.context.registered_state->Get<RecordGuards>(guards::kStateName);
+        if (active) guards::Placement(*active).guard_query(plan);
+    };
+    duckdb::OptimizerExtension::Register(config, std::move(placing));
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,87 @@
+/// Runs a query without the records that make it fail.
+///
+/// A query runs unchanged first. Only if it fails with an error that a record can cause, it runs
+/// again with *guards*:
+///
+/// 1. After binding, each topic scan also reads `_partition` and `_offset`, and gets a marker: a
+///    filter that passes every row, and keeps the optimizer from removing those columns.
+/// 2. After optimization, the markers are removed, and the two columns are passed upwards through
+///    all operators whose rows still belong to records. Aggregates and set operations end that.
+/// 3. Below each such operator that evaluates expressions, a guard evaluates them first. If a chunk
+///    of rows fails, the guard bisects it, drops the rows that fail alone, and notes their records.
+///
+/// The guards follow the optimized plan, so they evaluate nothing that the query would not. Whether
+/// a row is dropped depends only on that row. Nothing is remembered, and yet a recomputation drops
+/// the same rows, and an update never subtracts a row that was not added. Any other error, such as
+/// an overflowing sum or a lack of memory, fails the query as before.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "duck/duckdb.h"
+#include "streamsession/pinned_log.h"
+
+namespace dlog::duck {
+
+/// Whether the values of a single row can cause this error.
+[[nodiscard]] bool is_data_error(std::string_view sqlstate);
+
+struct SourceRecord {
+    std::string topic;
+    std::int32_t partition = 0;
+    std::int64_t offset = 0;
+
+    auto operator<=>(const SourceRecord&) const = default;
+};
+/// The SQLSTATE of each record's failure.
+using FailedRecords = std::map<SourceRecord, std::string>;
+
+/// An additional guard for the results that have these types. `run` throws if a row is invalid, and
+/// must be thread-safe.
+struct ResultCheck {
+    duckdb::vector<duckdb::LogicalType> types = {};
+    std::function<void(duckdb::DataChunk&)> run = nullptr;
+};
+
+/// The guards of one refresh, and the records that they have dropped.
+class RecordGuards final : public duckdb::ClientContextState {
+  public:
+    RecordGuards(std::shared_ptr<PinnedLog> log, ResultCheck check)
+        : log_(std::move(log)), check_(std::move(check)) {}
+
+    /// Guards the queries of the context for its own lifetime.
+    class Scope {
+      public:
+        Scope(duckdb::ClientContext& context, const duckdb::shared_ptr<RecordGuards>& guards);
+        Scope(const Scope&) = delete;
+        Scope& operator=(const Scope&) = delete;
+        ~Scope();
+
+      private:
+        duckdb::ClientContext& context_;
+    };
+
+    [[nodiscard]] const PinnedLog& log() const { return *log_; }
+    [[nodiscard]] const ResultCheck& check() const { return check_; }
+    /// Thread-safe. Throws 54000 if too many records have failed.
+    void note(SourceRecord record, std::string sqlstate);
+    [[nodiscard]] FailedRecords take_failed() { return std::exchange(failed_, {}); }
+
+  private:
+    const std::shared_ptr<PinnedLog> log_;
+    const ResultCheck check_;
+    std::mutex mutex_;
+    FailedRecords failed_;
+};
+
+/// Call it after all other optimizer passes are registered, and before `register_keyed_tables`.
+void register_record_guards(duckdb::DBConfig& config);
+
+}  // namespace dlog::duck
