@@ -122,6 +122,7 @@ SqlFailure read_failure(Reader& reader) {
         if (field == 'M') failure.message = text;
         if (field == 'D') failure.detail = text;
         if (field == 'H') failure.hint = text;
+        if (field == 'W') failure.context = text;
         if (field != 'P') continue;
         for (const char c : text.substr(0, 9)) {
             if (c < '0' || c > '9') break;

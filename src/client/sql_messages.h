@@ -29,6 +29,7 @@ struct SqlFailure {
     std::string detail;
     std::string hint;
     std::uint32_t position = 0;  ///< 1-based character position; 0: none
+    std::string context = {};    ///< such as the line of a COPY
 };
 
 // The server's messages. Each statement yields its columns and rows, if any, then SqlDone or

@@ -158,6 +158,25 @@ void flip_bit(const fs::path& path, std::uint64_t bit) {
     file.seekp(at).put(static_cast<char>(byte ^ (1 << (bit % 8))));
 }
 
+TEST_CASE("a bulk load gets its column files at once, without a statement that reads it") {
+    Lake lake(kNumbers, ColumnPolicy::kAuto);
+    const auto load = [&](const std::string& sql) {
+        REQUIRE((*lake.session)(sql) == "");
+        while (lake.turn().value()) {
+        }
+        return lake.stretches();
+    };
+    CHECK(load("INSERT INTO t (id) FROM range(100)") == "");
+    // The second file is smaller than a row group, and does not wait to grow.
+    CHECK(load("INSERT INTO t (id) FROM range(17000)") == "0-16384 16384-17100");
+    CHECK(lake.compare(kSumOfIds) == 0);
+    REQUIRE((*lake.session)("BEGIN") == "");
+    REQUIRE((*lake.session)("CREATE TABLE u (id BIGINT)") == "");
+    for (int i = 0; i < 3; ++i) REQUIRE((*lake.session)("INSERT INTO u FROM range(1000)") == "");
+    (void)load("COMMIT");
+    CHECK(lake.compare("SELECT sum(id) FROM u") == 0);
+}
+
 TEST_CASE("a statement reads column files for what they cover, and records for the rest") {
     Lake lake(kNumbers);
     lake.add_numbers(5000);

@@ -270,6 +270,19 @@ void ColumnStore::note_read(const std::string& topic_id, std::int32_t partition,
     topic.partitions[partition].demand.add_read(read);
 }
 
+void ColumnStore::note_load(const std::string& topic_id, std::int64_t record_count) {
+    const std::lock_guard lock(mutex_);
+    Topic& topic = topics_[topic_id];
+    ++topic.read_count;
+    topic.loaded_count += record_count;
+}
+
+std::int64_t ColumnStore::take_load(const std::string& topic_id) {
+    const std::lock_guard lock(mutex_);
+    const auto topic = topics_.find(topic_id);
+    return topic == topics_.end() ? 0 : std::exchange(topic->second.loaded_count, 0);
+}
+
 std::int64_t ColumnStore::read_count(const std::string& topic_id) {
     const std::lock_guard lock(mutex_);
     const auto topic = topics_.find(topic_id);

@@ -118,7 +118,11 @@ class ColumnStore {
     /// Records demand: a statement read these offsets from the log, and a file would have been
     /// faster.
     void note_read(const std::string& topic_id, std::int32_t partition, columnar::OffsetSpan read);
-    /// Returns the number of `note_read` calls for the topic.
+    /// Records that a bulk load has just committed this many records to the topic.
+    void note_load(const std::string& topic_id, std::int64_t record_count);
+    /// Returns the number of records that were loaded since the last call.
+    [[nodiscard]] std::int64_t take_load(const std::string& topic_id);
+    /// Returns the number of `note_read` and `note_load` calls for the topic.
     [[nodiscard]] std::int64_t read_count(const std::string& topic_id);
     /// See `Demand::read_at_least`.
     [[nodiscard]] std::vector<columnar::OffsetSpan> read_at_least(const std::string& topic_id,
@@ -138,6 +142,7 @@ class ColumnStore {
     struct Topic {
         std::map<std::int32_t, Partition> partitions;
         std::int64_t read_count = 0;
+        std::int64_t loaded_count = 0;
     };
 
     /// Adds a file, replacing those that it overlaps. A sorted copy is dropped if its column file

@@ -80,6 +80,8 @@ struct Visits {
     std::int64_t failed_pause_ms = kVisitPauseMinMs;
     /// By partition: when it began to have uncovered offsets that are too few for a column file.
     std::map<std::int32_t, std::int64_t> waits_since_ms = {};
+    /// By partition: the end offset after the last bulk load, before which no gap waits to grow.
+    std::map<std::int32_t, std::int64_t> load_ends = {};
     std::map<std::int32_t, ColumnCopies> copies = {};  ///< by partition
 };
 
@@ -208,7 +210,10 @@ class Refresher final : public contract::ColumnMaintainer {
         if (turn.now_ms < visits.due_ms && read_count == visits.read_count) return false;
         if (visits.ranges.empty()) {
             visits.read_count = read_count;
+            // The ranges must include the load, so they are requested afterwards.
+            const std::int64_t loaded_count = store_->take_load(visits.topic->id);
             visits.ranges = value_or_raise(turn.log.ranges({&visits.topic, 1})).at(0);
+            if (loaded_count > 0) demand_load(visits, loaded_count);
             // A file serves later snapshots, which may show a transaction that this one excludes.
             for (contract::OffsetRange& range : visits.ranges) range = range.stable();
             visits.partitions_left = visits.ranges.size();
@@ -230,6 +235,18 @@ class Refresher final : public contract::ColumnMaintainer {
         if (visits.has_worked) return visit(turn, visits);
         visits.due_ms = turn.now_ms + visits.pause_ms;
         return false;
+    }
+
+    /// Treats the records of a bulk load as if statements had read them often. Their offsets are
+    /// not known, but they are near the partitions' ends, among those of concurrent writers.
+    void demand_load(Visits& visits, std::int64_t record_count) {
+        for (std::int32_t i = 0; i < std::ssize(visits.ranges); ++i) {
+            const contract::OffsetRange& range = visits.ranges[static_cast<std::size_t>(i)];
+            const OffsetSpan last{std::max(range.first, range.end - 2 * record_count), range.end};
+            for (int read = 0; read < kReadsForFile; ++read)
+                store_->note_read(visits.topic->id, i, last);
+            visits.load_ends[i] = range.end;
+        }
     }
 
     /// Removes the partition's obsolete files and returns the remaining ones.
@@ -277,18 +294,21 @@ class Refresher final : public contract::ColumnMaintainer {
             waits.try_emplace(place.partition, place.turn.now_ms).first->second;
         const std::int64_t waited = place.turn.now_ms - since;
         const columnar::Sizes sizes = sizes_for(topic);
-        partition.least = waited < kSlowMs ? sizes.group : sizes_.least();
+        const std::vector<OffsetSpan> gaps = columnar::find_gaps(partition);
+        const bool is_loaded =
+            !gaps.empty() && gaps.back().first < place.visits.load_ends[place.partition];
+        partition.least = waited < kSlowMs && !is_loaded ? sizes.group : sizes_.least();
         if (waited >= kLatestMs && wants_all) partition.least = 1;
         const std::optional<Job> job = columnar::next_job(partition, sizes);
         const bool makes = job && job->kind == Job::Kind::kMake;
         if (makes && is_second(place) && wants_all) {
             const bool trims = !known.empty() && known.front().offsets.first < place.range.first;
-            if (waited < kCopyWaitMs && !trims) return std::nullopt;
+            if (waited < kCopyWaitMs && !trims && !is_loaded) return std::nullopt;
             // A file of maximum size leaves more offsets to cover. Keep the timer, so that they do
             // not wait again.
             if (job->offsets.size() == sizes.made_max()) return job;
         }
-        if (job ? makes : columnar::find_gaps(partition).empty()) waits.erase(place.partition);
+        if (job ? makes : gaps.empty()) waits.erase(place.partition);
         return job;
     }
 

@@ -23,8 +23,9 @@ namespace {
 using duckdb::ClientContext;
 using duckdb::idx_t;
 
-/// A statement passes its buffered records to the log when they reach either limit.
-constexpr std::size_t kRecordsAtOnce = 10000;
+/// A statement passes its buffered records to the log when they reach either limit. A few
+/// thousand records stay in the CPU's cache until they are sent.
+constexpr std::size_t kRecordsAtOnce = 2048;
 constexpr std::size_t kBytesAtOnce = std::size_t{4} << 20;
 
 std::size_t payload_bytes(const contract::NewRecord& record) {
@@ -43,6 +44,7 @@ class RecordAppender {
         rows_.read(context_, rows);
         collector_.add_after(rows);
         for (idx_t row = 0; row < rows.size(); ++row) {
+            if (records_.empty()) records_.reserve(rows.size() - row);
             bytes_ += payload_bytes(records_.emplace_back(rows_.record(row)));
             if (records_.size() >= kRecordsAtOnce || bytes_ >= kBytesAtOnce) flush();
         }

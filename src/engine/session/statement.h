@@ -50,6 +50,7 @@ class DuckStatement : public contract::Statement {
 
     /// The parse tree that DuckDB receives. Continuous queries derive their statements from it.
     const duckdb::SQLStatement& parsed() const { return *parsed_; }
+    const duckdb::vector<duckdb::LogicalType>& column_types() const { return column_types_; }
     bool has_plain_names() const { return has_plain_names_; }
     /// Returns the window by which the outermost SELECT groups, if any.
     std::optional<Window> take_window() { return std::move(window_); }

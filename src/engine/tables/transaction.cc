@@ -545,6 +545,8 @@ void LogTransaction::commit() {
     try {
         discard_stores();
         if (has_changes) update_stores(*SessionState::of(*client)->views);
+        if (session().on_written)
+            for (const auto& [id, count] : staged().sent_counts()) session().on_written(id, count);
     } catch (const std::bad_alloc&) {
         // Ignore the allocation failure: the commit has succeeded, and the row stores will read its
         // records from the log.

@@ -118,6 +118,8 @@ struct SessionState : ClientState {
     std::shared_ptr<RowStores> views;
     /// Null if the engine has no column files.
     std::shared_ptr<ColumnStore> columns;
+    /// Called after a commit with the number of records that it has written to each topic, by id.
+    std::function<void(const std::string& topic_id, std::int64_t count)> on_written;
     /// True if the statement is only being described, and so needs no rows.
     bool is_describing = false;
     /// The ON CONFLICT clause of the running statement.

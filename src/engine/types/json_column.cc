@@ -31,7 +31,7 @@ template <class T>
 void append_number(T number, std::string& to) {
     std::array<char, 24> digits{};
     const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
-    to.append(digits.data(), end);
+    to.append(digits.data(), static_cast<std::size_t>(end - digits.data()));
 }
 
 template <class T8, class T16, class T32, class T64>

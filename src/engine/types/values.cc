@@ -257,13 +257,14 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
     std::string reason;
     const bool fits = literal_of(context, duckdb::Value(*text), type)
                           .TryCastAs(context, type, value, &reason, true);
-    if (!fits || (value.IsNull() && type.id() != LogicalTypeId::SQLNULL))
-        raise({.sqlstate = is_number(*text, type) ? sqlstate::kNumericValueOutOfRange
-                                                  : sqlstate::kInvalidTextRepresentation,
-               .message = "invalid value for a parameter of type " + type.ToString() + ": \"" +
-                          text->substr(0, 100) + '"',
-               .detail = reason});
-    return value;
+    if (fits && (!value.IsNull() || type.id() == LogicalTypeId::SQLNULL)) return value;
+    const std::string shown = '"' + text->substr(0, 100) + '"';
+    if (is_number(*text, type))
+        raise(sqlstate::kNumericValueOutOfRange,
+              "value " + shown + " is out of range for type " + postgres_name(type));
+    raise({.sqlstate = sqlstate::kInvalidTextRepresentation,
+           .message = "invalid input syntax for type " + postgres_name(type) + ": " + shown,
+           .detail = type.IsNumeric() ? "" : reason});
 }
 
 void check_value_count(std::size_t parameters, std::size_t values) {

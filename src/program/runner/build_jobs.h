@@ -2,13 +2,14 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string_view>
+#include <utility>
 
 #include "contract/engine.h"
+#include "runner/throttle.h"
 
 namespace dlog::runner {
 
@@ -16,8 +17,8 @@ namespace dlog::runner {
 class BuildJobs {
   public:
     /// `cpu_percent` is from 1 to 100.
-    BuildJobs(contract::Engine& engine, std::uint32_t cpu_percent)
-        : engine_(engine), cpu_percent_(cpu_percent) {}
+    BuildJobs(contract::Engine& engine, std::uint32_t cpu_percent, Throttle::ReadTimes read_times)
+        : engine_(engine), read_times_(std::move(read_times)), throttle_(cpu_percent) {}
 
     /// See `Engine::build_column_file`.
     [[nodiscard]] std::unique_ptr<contract::TableCopy> run(contract::Log& log,
@@ -25,13 +26,10 @@ class BuildJobs {
                                                            const std::atomic<bool>& is_unwanted);
 
   private:
-    using Clock = std::chrono::steady_clock;
-
     contract::Engine& engine_;
-    const std::uint32_t cpu_percent_;
+    const Throttle::ReadTimes read_times_;
     std::mutex mutex_;
-    /// The end of the throttling pause for the CPU time used so far.
-    Clock::time_point resume_at_;
+    Throttle throttle_;
 };
 
 }  // namespace dlog::runner

@@ -1,13 +1,9 @@
 #include "runner/column_thread.h"
 
 #include <pthread.h>
-#include <time.h>
 
-#include <algorithm>
 #include <string>
 #include <utility>
-
-#include "base/assert.h"
 
 namespace dlog::runner {
 namespace {
@@ -24,21 +20,11 @@ std::int64_t now_ms() {
 
 }  // namespace
 
-nanoseconds cpu_time_of_thread() {
-    timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return std::chrono::seconds(time.tv_sec) + nanoseconds(time.tv_nsec);
-}
-
-nanoseconds rest_after(nanoseconds worked, std::uint32_t percent) {
-    DLOG_ASSERT(percent >= 1 && percent <= 100, percent);
-    return worked * (100 - percent) / percent;
-}
-
 ColumnThread::ColumnThread(contract::ColumnMaintainer& keeper, std::uint32_t cpu_percent,
-                           Callbacks callbacks)
+                           Throttle::ReadTimes read_times, Callbacks callbacks)
     : keeper_(keeper),
-      cpu_percent_(cpu_percent),
+      throttle_(cpu_percent),
+      read_times_(std::move(read_times)),
       callbacks_(std::move(callbacks)),
       thread_([this] { work(); }) {}
 
@@ -52,14 +38,17 @@ ColumnThread::~ColumnThread() {
 }
 
 bool ColumnThread::rest(nanoseconds least) {
-    const nanoseconds used = cpu_time_of_thread();
-    const nanoseconds due = rest_after(used - std::exchange(paid_cpu_, used), cpu_percent_);
     std::unique_lock lock(mutex_);
-    return !stopped_.wait_for(lock, std::max(due, least), [this] { return is_stopping_; });
+    for (nanoseconds due = least; !stopped_.wait_for(lock, due, [this] { return is_stopping_; });) {
+        due = throttle_.next_sleep(read_times_());
+        if (due == nanoseconds(0)) return true;
+    }
+    return false;
 }
 
 void ColumnThread::work() {
     ::pthread_setname_np(::pthread_self(), "dlog-columns");
+    throttle_.begin(read_times_());
     contract::ColumnUsage reported;
     std::string last_error;
     for (bool has_worked = false; rest(has_worked ? nanoseconds(0) : kIdlePause);) {

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "contract/column_maintainer.h"
+#include "runner/throttle.h"
 
 namespace dlog::runner {
 
@@ -30,7 +31,7 @@ class ColumnThread {
 
     /// `cpu_percent` is from 1 to 100.
     ColumnThread(contract::ColumnMaintainer& keeper, std::uint32_t cpu_percent,
-                 Callbacks callbacks);
+                 Throttle::ReadTimes read_times, Callbacks callbacks);
     ColumnThread(const ColumnThread&) = delete;
     ColumnThread& operator=(const ColumnThread&) = delete;
     /// Joins the thread, which abandons its job after the next row group.
@@ -43,18 +44,13 @@ class ColumnThread {
     bool rest(std::chrono::nanoseconds least);
 
     contract::ColumnMaintainer& keeper_;
-    const std::uint32_t cpu_percent_;
+    Throttle throttle_;
+    const Throttle::ReadTimes read_times_;
     const Callbacks callbacks_;
-    std::chrono::nanoseconds paid_cpu_{0};
     std::mutex mutex_;
     std::condition_variable stopped_;
     bool is_stopping_ = false;
     std::thread thread_;
 };
-
-[[nodiscard]] std::chrono::nanoseconds cpu_time_of_thread();
-/// Returns how long to sleep after `worked` to limit CPU usage to `percent`.
-[[nodiscard]] std::chrono::nanoseconds rest_after(std::chrono::nanoseconds worked,
-                                                  std::uint32_t percent);
 
 }  // namespace dlog::runner

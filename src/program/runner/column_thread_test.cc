@@ -9,13 +9,6 @@
 namespace dlog::runner {
 namespace {
 
-using namespace std::chrono_literals;
-
-TEST_CASE("with a share of 5 percent, the thread rests 19 times as long as it has worked") {
-    CHECK(rest_after(10ms, 5) == 190ms);
-    CHECK(rest_after(10ms, 100) == 0ms);
-}
-
 TEST_CASE("the thread gives up a job without end when it is to stop") {
     struct Endless : contract::ColumnMaintainer {
         contract::Result<bool> keep(const Turn& turn) override {
@@ -32,7 +25,7 @@ TEST_CASE("the thread gives up a job without end when it is to stop") {
     std::string complaint;
     {
         const ColumnThread thread(
-            keeper, 5,
+            keeper, 5, process_times(),
             {.find_source = [&] { return ColumnThread::Source{.log = log}; },
              .report = [&](const contract::ColumnUsage& usage) { reported = usage; },
              .complain = [&](const contract::Error& error) { complaint = error.message; }});

@@ -138,10 +138,16 @@ void report_columns(remote::FrameStream& first_core, const contract::ColumnUsage
     (void)first_core.send({}, message);
 }
 
+/// The CPU limit for building column files.
+struct ColumnBudget {
+    std::uint32_t cpu_percent = 0;
+    runner::Throttle::ReadTimes read_times;
+};
+
 /// Starts the thread that maintains column files, if they are enabled. It sends its requests to the
 /// same core as `tables`.
 std::unique_ptr<runner::ColumnThread> keep_columns(contract::Engine& engine,
-                                                   std::uint32_t cpu_percent,
+                                                   const ColumnBudget& budget,
                                                    const runner::TableRefresher::FindLog& find_log,
                                                    const runner::TableRefresher& tables,
                                                    remote::NodePages pages,
@@ -159,7 +165,7 @@ std::unique_ptr<runner::ColumnThread> keep_columns(contract::Engine& engine,
                      error.hint.c_str());
     };
     return std::make_unique<runner::ColumnThread>(
-        *engine.column_maintainer(), cpu_percent,
+        *engine.column_maintainer(), budget.cpu_percent, budget.read_times,
         runner::ColumnThread::Callbacks{
             .find_source = find_source,
             .report = std::bind_front(report_columns, std::ref(first_core)),
@@ -168,9 +174,11 @@ std::unique_ptr<runner::ColumnThread> keep_columns(contract::Engine& engine,
 
 /// Returns an empty function unless this process is the column builder.
 runner::TableFiles::Build serve_builds(contract::Engine& engine, const ipc::StartOptions& options,
+                                       const ColumnBudget& budget,
                                        const runner::TableRefresher::FindLog& find_log) {
     if (!options.engine.is_builder) return {};
-    const auto jobs = std::make_shared<runner::BuildJobs>(engine, options.columns_cpu_percent);
+    const auto jobs =
+        std::make_shared<runner::BuildJobs>(engine, budget.cpu_percent, budget.read_times);
     return [jobs, find_log](std::string_view request, const std::atomic<bool>& is_unwanted) {
         return jobs->run(find_log(0), request, is_unwanted);
     };
@@ -220,6 +228,7 @@ int main(int count, char** arguments) {
     const ByteView memory = map_memory(memory_file, core_count * shm::kCoreBytes, PROT_READ);
     const MutableBytes notes =
         map_memory(notes_file, core_count * shm::kCoreNotesBytes, PROT_READ | PROT_WRITE);
+    const ColumnBudget budget{options->columns_cpu_percent, runner::process_times()};
     const std::unique_ptr<contract::Engine> engine = open_engine_in_sandbox(*options);
 
     std::deque<remote::FrameStream> clients;
@@ -233,10 +242,10 @@ int main(int count, char** arguments) {
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMax);
     const auto find_log = maintenance_logs(logs, remote::NodePages(memory));
-    runner::TableFiles files(*engine, serve_builds(*engine, *options, find_log));
+    runner::TableFiles files(*engine, serve_builds(*engine, *options, budget, find_log));
     const auto keeper = keep_tables(*engine, find_log, clients.front());
-    const auto columns = keep_columns(*engine, options->columns_cpu_percent, find_log, *keeper,
-                                      remote::NodePages(memory), clients.front());
+    const auto columns = keep_columns(*engine, budget, find_log, *keeper, remote::NodePages(memory),
+                                      clients.front());
     std::deque<runner::Sessions> cores;
     for (std::size_t core = 0; core < core_count; ++core) {
         const runner::SessionHome home{.core = core,

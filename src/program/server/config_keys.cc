@@ -550,7 +550,8 @@ std::vector<ConfigKey> sql_keys() {
          .default_value = "5",
          .value_name = "PERCENT",
          .documentation = "The percentage of one CPU that a SQL engine process uses to build "
-                          "column files. The default is 50 if an OTLP listener is enabled.",
+                          "column files while the node is busy. An idle node builds them at full "
+                          "speed. The default is 50 if an OTLP listener is enabled.",
          .minimum = 1,
          .maximum = 100},
         {.name = "sql.memory.bytes",

@@ -229,7 +229,7 @@ TEST_CASE("rows are copied from the client in binary, in whatever pieces") {
         return talk.say(says.bare('c'))[1];
     };
     CHECK(copied(data) == "C COPY 1");
-    CHECK(talk.state.inserted == std::vector<std::optional<std::string>>{"{x}", "{NULL}"});
+    CHECK(talk.state.inserted == std::vector<std::optional<std::string>>{"x", std::nullopt});
     CHECK(copied(data.substr(0, 25)) == "E 22P04");
     CHECK(copied(data + 'x') == "E 22P04");
     CHECK(copied("1\t2\n") == "E 22P04");
@@ -330,7 +330,7 @@ TEST_CASE("rows are copied to the client as a file") {
     CHECK(talk.query("COPY (INSERT 1) TO STDOUT (FORMAT arrow)") == Lines{"E 0A000", "Z I"});
     CHECK(talk.query("COPY t TO STDOUT (FORMAT parquet, DELIMITER ';')") ==
           Lines{"E 22023", "Z I"});
-    CHECK(talk.query("COPY t FROM STDIN (FORMAT arrow)") == Lines{"E 0A000", "Z I"});
+    CHECK(talk.query("COPY t FROM STDIN (FORMAT arrow, QUOTE 'x')") == Lines{"E 22023", "Z I"});
 }
 
 TEST_CASE("a copy to the client takes parameters") {
@@ -380,7 +380,7 @@ TEST_CASE("rows are copied from the client, all or none") {
                        .copy_data("\tx\\ty\n")
                        .bare('c')) == Lines{"G", "C COPY 2", "Z I"});
     using Values = std::vector<std::optional<std::string>>;
-    CHECK(talk.state.inserted == Values{"{1,2}", "{NULL,\"x\ty\"}"});
+    CHECK(talk.state.inserted == Values{"1", std::nullopt, "2", "x\ty"});
     CHECK(talk.state.prepared.back() == "COMMIT");
 
     CHECK(talk.say(Says()
@@ -403,7 +403,8 @@ TEST_CASE("each option of COPY has its effect, or is refused") {
                                          .bare('c'));
         if (lines.size() > 1 && lines[1].starts_with("E")) return lines[1];
         if (talk.state.inserted.size() != 2) return lines[0];
-        return *talk.state.inserted[0] + *talk.state.inserted[1];
+        return '{' + talk.state.inserted[0].value_or("NULL") + "}{" +
+               talk.state.inserted[1].value_or("NULL") + '}';
     };
     CHECK(copied("(FORMAT csv, HEADER MATCH)", "a,b\n1,2\n") == "{1}{2}");
     CHECK(copied("(FORMAT csv, HEADER MATCH)", "b,a\n1,2\n") == "E 22P04");

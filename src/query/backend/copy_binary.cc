@@ -69,13 +69,13 @@ contract::Result<std::size_t> BinaryCopyReader::take_row(std::string_view bytes,
     pgtypes::FieldReader ahead = row;
     for (std::size_t at = 0; at < count; ++at) (void)ahead.take_sized();
     if (ahead.has_failed()) return 0;
-    ++row_count_;
+    const std::size_t before = values.size();
     for (const std::int32_t oid : oids_) {
         values.emplace_back();
         const auto value = row.take_sized();
         if (!value) continue;
         auto text = text_of_binary(oid, *value, encoding_);
-        if (!text) text.error().detail = "row " + std::to_string(row_count_);
+        if (!text) values.resize(before);
         DLOG_TRY_ASSIGN(values.back(), std::move(text));
     }
     return bytes.size() - row.left();

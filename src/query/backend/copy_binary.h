@@ -41,7 +41,6 @@ class BinaryCopyReader {
     const std::vector<std::int32_t> oids_;
     const pgtypes::Encoding encoding_;
     Place place_ = Place::kHead;
-    std::size_t row_count_ = 0;
     std::string unread_;
 };
 

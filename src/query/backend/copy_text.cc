@@ -156,16 +156,14 @@ contract::Result<void> CopyReader::feed(std::string_view bytes, std::vector<Valu
     unread_.erase(0, start);
     looked_ -= start;
     if (unread_.size() <= kLineBytesMax) return {};
-    return unexpected(contract::Error{.sqlstate = sqlstate::kProgramLimitExceeded,
-                                      .message = "a row is longer than 64 MiB",
-                                      .detail = "line " + std::to_string(line_ + 1)});
+    ++line_;
+    return contract::fail(sqlstate::kProgramLimitExceeded, "a row is longer than 64 MiB");
 }
 
 contract::Result<void> CopyReader::finish(std::vector<Value>& values) {
     if (is_quoted_) {
-        return unexpected(contract::Error{.sqlstate = sqlstate::kBadCopyFileFormat,
-                                          .message = "unterminated CSV quoted field",
-                                          .detail = "line " + std::to_string(line_ + 1)});
+        ++line_;
+        return contract::fail(sqlstate::kBadCopyFileFormat, "unterminated CSV quoted field");
     }
     if (unread_.empty()) return {};
     return take_line(std::exchange(unread_, {}), values);
@@ -173,6 +171,10 @@ contract::Result<void> CopyReader::finish(std::vector<Value>& values) {
 
 contract::Result<void> CopyReader::take_line(std::string_view line, std::vector<Value>& values) {
     ++line_;
+    // As in PostgreSQL, the line breaks within quoted values count too.
+    if (format_.is_csv && line.contains('\n')) {
+        line_ += static_cast<std::size_t>(std::ranges::count(line, '\n'));
+    }
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (line == kEndMark) is_over_ = true;
     if (is_over_) return {};
@@ -180,13 +182,15 @@ contract::Result<void> CopyReader::take_line(std::string_view line, std::vector<
     const std::size_t before = values.size();
     split(line, values);
     const std::size_t count = values.size() - before;
-    if (count == columns_.size()) return {};
-    return unexpected(
-        contract::Error{.sqlstate = sqlstate::kBadCopyFileFormat,
-                        .message = "a row has " + std::to_string(count) + " values for " +
-                                   std::to_string(columns_.size()) + " columns",
-                        .detail = "line " + std::to_string(line_),
-                        .hint = "List the columns in the data: COPY topic (a, b) FROM STDIN."});
+    if (count == columns_.size()) {
+        row_lines_.push_back(line_);
+        return {};
+    }
+    return contract::fail(sqlstate::kBadCopyFileFormat,
+                          count < columns_.size()
+                              ? "missing data for column \"" + columns_[count] + '"'
+                              : "extra data after last expected column",
+                          "List the columns in the data: COPY topic (a, b) FROM STDIN.");
 }
 
 contract::Result<void> CopyReader::check_header(std::string_view line) const {
@@ -194,9 +198,7 @@ contract::Result<void> CopyReader::check_header(std::string_view line) const {
     std::vector<Value> names;
     split(line, names);
     const auto wrong = [](std::string message) {
-        return unexpected(contract::Error{.sqlstate = sqlstate::kBadCopyFileFormat,
-                                          .message = std::move(message),
-                                          .detail = "line 1"});
+        return contract::fail(sqlstate::kBadCopyFileFormat, std::move(message));
     };
     if (names.size() != columns_.size()) {
         return wrong("wrong number of fields in header line: got " + std::to_string(names.size()) +
@@ -212,10 +214,22 @@ contract::Result<void> CopyReader::check_header(std::string_view line) const {
 }
 
 void CopyReader::split(std::string_view line, std::vector<Value>& values) const {
-    if (format_.is_csv) {
+    if (!line.contains(format_.is_csv ? format_.quote : '\\')) {
+        split_plain(line, values);
+    } else if (format_.is_csv) {
         split_csv(line, values);
     } else {
         split_text(line, values);
+    }
+}
+
+void CopyReader::split_plain(std::string_view line, std::vector<Value>& values) const {
+    while (true) {
+        const std::string_view text = line.substr(0, line.find(format_.delimiter));
+        Value& value = values.emplace_back();
+        if (text != format_.null) value.emplace(text);
+        if (text.size() == line.size()) return;
+        line.remove_prefix(text.size() + 1);
     }
 }
 

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "backend/copy_command.h"
@@ -44,6 +45,10 @@ class CopyReader {
     [[nodiscard]] contract::Result<void> feed(std::string_view bytes, std::vector<Value>& values);
     /// Parses the last line, which may lack a newline.
     [[nodiscard]] contract::Result<void> finish(std::vector<Value>& values);
+    /// Returns the line on which each row since the last call ends.
+    [[nodiscard]] std::vector<std::size_t> take_lines() { return std::exchange(row_lines_, {}); }
+    /// The number of the last line that was read. After an error, it is the invalid one.
+    [[nodiscard]] std::size_t line() const { return line_; }
 
   private:
     [[nodiscard]] std::size_t find_line_end();
@@ -51,6 +56,8 @@ class CopyReader {
                                                    std::vector<Value>& values);
     [[nodiscard]] contract::Result<void> check_header(std::string_view line) const;
     void split(std::string_view line, std::vector<Value>& values) const;
+    /// For a line without quotes or escapes.
+    void split_plain(std::string_view line, std::vector<Value>& values) const;
     void split_text(std::string_view line, std::vector<Value>& values) const;
     void split_csv(std::string_view line, std::vector<Value>& values) const;
 
@@ -59,6 +66,7 @@ class CopyReader {
     bool is_at_header_;     ///< The next line is the header.
     bool is_over_ = false;  ///< after the line `\.`
     std::size_t line_ = 0;
+    std::vector<std::size_t> row_lines_;
     std::string unread_;
     /// How far the search for the next newline has advanced, and whether it is inside quotes.
     std::size_t looked_ = 0;

@@ -30,26 +30,29 @@ class CopyWriter {
     void give_up(contract::Session& session) const;
 
   private:
-    /// The approximate amount of data per INSERT.
-    static constexpr std::size_t kInsertBytes = std::size_t{4} << 20;
+    /// The approximate memory of the values of one INSERT.
+    static constexpr std::size_t kInsertBytes = std::size_t{2} << 20;
 
     CopyWriter(const CopyCommand& command, std::vector<std::string> names, bool owns_transaction);
     /// Passes the next chunk of a file to the engine. nullopt marks the end of the file.
     [[nodiscard]] contract::Result<void> pass_on(std::optional<std::string> piece);
-    void keep();
+    /// Appends the values of complete rows to `values_`. nullopt marks the end of the data.
+    [[nodiscard]] contract::Result<void> parse(std::optional<std::string_view> bytes);
     [[nodiscard]] contract::Result<void> write();
+    /// Returns the start of an error's context, as PostgreSQL words it.
+    [[nodiscard]] std::string context_at(std::size_t line) const;
 
     const bool owns_transaction_;
-    /// The bytes are a Parquet file, which the engine reads.
+    /// The bytes are files, which the engine reads.
     const bool is_file_;
     pgtypes::Encoding encoding_ = pgtypes::Encoding::kUtf8;
     CopyReader reader_;
     std::optional<BinaryCopyReader> binary_reader_;  ///< replaces `reader_` for binary COPY
-    /// The INSERT statement. Its parameters are one array per column, or one chunk of a Parquet
-    /// file.
+    const std::string table_;
+    const std::vector<std::string> columns_;
+    /// Its parameters are the values of many rows, or one chunk of a file.
     std::unique_ptr<contract::Statement> insert_;
-    /// One PostgreSQL array literal per column, still without the closing brace.
-    std::vector<std::optional<std::string>> columns_;
+    /// The size of the data from which `values_` were parsed.
     std::size_t kept_bytes_ = 0;
     std::vector<CopyReader::Value> values_;
     std::uint64_t row_count_ = 0;

@@ -147,6 +147,7 @@ std::string schema_text(const std::vector<contract::Field>& fields,
 
 WriteRecords to_message(std::span<const contract::NewRecord> records) {
     WriteRecords message;
+    message.records.reserve(records.size());
     const contract::Topic* last = nullptr;
     for (const contract::NewRecord& record : records) {
         if (record.topic.get() != last) {

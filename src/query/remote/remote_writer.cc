@@ -44,8 +44,12 @@ class RemoteWriter final : public contract::Writer {
     }
 
     contract::Result<void> add(std::vector<contract::NewRecord> records) override {
+        contract::TopicPtr checked;
         for (contract::NewRecord& record : records) {
-            DLOG_TRY(check(*record.topic));
+            if (record.topic != checked) {
+                DLOG_TRY(check(*record.topic));
+                checked = record.topic;
+            }
             // The commit keeps a record, whose timestamp is above all that the transaction read.
             if (held_bytes_ > kBatchMax) DLOG_TRY(send_held(false));
             held_bytes_ += bytes_in(record);

@@ -47,6 +47,7 @@ void write_report(Output& output, Severity severity, const Error& error,
     write_field('D', error.detail);
     write_field('H', error.hint);
     if (error.position > 0) write_field('P', std::to_string(error.position));
+    write_field('W', error.context);
     // Frameworks expect the names for a constraint violation in separate error fields.
     if (error.sqlstate.starts_with("23")) {
         std::string_view table = name_after(error.message, "relation");

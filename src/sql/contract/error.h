@@ -18,6 +18,8 @@ struct Error {
     std::string hint = {};
     /// The 1-based character position in the statement, or 0 if there is none.
     std::uint32_t position = 0;
+    /// The place in the statement's input, such as `COPY birds, line 778, column weight`.
+    std::string context = {};
 };
 
 template <class T>

@@ -122,7 +122,7 @@ class StagedLog::Commit {
             }
         }
         DLOG_TRY(check_write(*topic));
-        return staged_.writer().add(std::move(records));
+        return staged_.send(std::move(records));
     }
 
     Result<void> check_write(const Topic& topic) {

@@ -566,6 +566,16 @@ Writer& StagedLog::writer() {
     return *writer_;
 }
 
+Result<void> StagedLog::send(std::vector<NewRecord> records) {
+    for (auto run = records.begin(); run != records.end();) {
+        const auto end = std::find_if(
+            run, records.end(), [&](const NewRecord& next) { return next.topic != run->topic; });
+        sent_counts_[run->topic->id] += end - run;
+        run = end;
+    }
+    return writer().add(std::move(records));
+}
+
 Result<void> StagedLog::check_right(const TopicPtr& topic) {
     if (writable_.contains(topic->id)) return {};
     // This trial write only checks privileges and is never committed. The check is by name, so the
@@ -585,7 +595,7 @@ Result<void> StagedLog::check_write(const TopicPtr& topic) {
 
 Result<void> StagedLog::add(std::vector<NewRecord> records, bool may_be_read) {
     const std::lock_guard lock(mutex_);
-    if (!may_be_read && staged_.all().empty()) return writer().add(std::move(records));
+    if (!may_be_read && staged_.all().empty()) return send(std::move(records));
     while (!records.empty()) {
         const auto end = std::ranges::find_if(records, [&](const NewRecord& record) {
             return record.topic != records.front().topic;
@@ -648,8 +658,9 @@ Result<void> StagedLog::send_early(OwnRecords& own) {
         // savepoint could need its records again.
         steps.most = std::max(steps.most, is_void ? last_step_ : batch.step);
         if (is_void) continue;
-        for (NewRecord& record : batch.records) record.topic = target;
-        DLOG_TRY(writer().add(std::move(batch.records)));
+        if (batch.records.front().topic != target)
+            for (NewRecord& record : batch.records) record.topic = target;
+        DLOG_TRY(send(std::move(batch.records)));
     }
     sent_ = steps;
     return {};
@@ -731,6 +742,7 @@ Result<void> StagedLog::roll_back_to(Step step) {
 void StagedLog::take_back() {
     writer_.reset();
     sent_.reset();
+    sent_counts_.clear();
     for (auto& [id, own] : own_) own.has_sent = own.is_unreadable = false;
     // Errors are ignored, because the log deletes an abandoned hidden topic itself.
     for (const auto& [id, topic] : std::exchange(made_, {})) (void)log_->drop(topic);

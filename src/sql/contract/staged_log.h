@@ -175,6 +175,10 @@ class StagedLog final : public Log {
     [[nodiscard]] Result<void> commit(const CommitRequest& request);
     /// See `Writer::appended`.
     [[nodiscard]] std::span<const Appended> appended() const;
+    /// The number of records that the log has received, by the id of their topic in the log.
+    [[nodiscard]] const std::map<std::string, std::int64_t>& sent_counts() const {
+        return sent_counts_;
+    }
     /// Aborts the records that have already reached the log, and deletes the new topics.
     void roll_back();
 
@@ -244,6 +248,8 @@ class StagedLog final : public Log {
     /// Creates the topic in the log, hidden if possible, and records it in `made_` under `id`.
     [[nodiscard]] Result<TopicPtr> make(const std::string& id, NewTopic topic);
     [[nodiscard]] Writer& writer();
+    /// Passes the records to the writer.
+    [[nodiscard]] Result<void> send(std::vector<NewRecord> records);
     void take_back();
     /// The steps of `commit` that differ below the catalog's feature level (unversioned_commit.cc).
     [[nodiscard]] Result<void> check_unversioned();
@@ -267,6 +273,7 @@ class StagedLog final : public Log {
     std::map<std::string, TopicPtr> made_;
     std::unique_ptr<Writer> writer_;
     std::optional<SentSteps> sent_;
+    std::map<std::string, std::int64_t> sent_counts_;
     std::uint64_t version_ = 1;
     std::uint64_t batch_count_ = 0;
     Step last_step_ = 0;

@@ -76,13 +76,15 @@ Effects Coordinator::begin(const Now& now) {
     DLOG_ASSERT(next_expiry_ == kNever && open_.empty());
     Effects effects;
     Step step{.now = now, .effects = effects};
-    for (const auto& entry : ids_) {
+    for (auto& entry : ids_) {
         if (entry.second.state == State::kOngoing) open_.insert(entry.first);
         if (entry.second.state == State::kOngoing || entry.second.is_ending()) {
             unfinished_[entry.second.producer.id] = &entry.second;
         }
         if (entry.second.is_ending()) end(step, entry);
-        if (entry.first.starts_with(kSqlIdPrefix)) next_owner_check_ = now.instant;
+        if (!entry.first.starts_with(kSqlIdPrefix)) continue;
+        next_owner_check_ = now.instant;
+        entry.second.renewed = now.wall;
     }
     began_ = now.instant;
     next_timeout_check_ = now.instant + settings_.timeout_check_interval;
@@ -148,6 +150,8 @@ void Coordinator::handle(Step& step, const Add& add) {
     if (const ErrorCode error = check_producer(state, add.producer); error != ErrorCode::kNone) {
         return reply(error);
     }
+    // A bulk load may take any time. Kafka's clients keep the timeout that they have requested.
+    if (entry->first.starts_with(kSqlIdPrefix)) state.renewed = step.now.wall;
     if (state.state == State::kOngoing && has_all(state.partitions, add.partitions)) {
         return reply(ErrorCode::kNone);
     }

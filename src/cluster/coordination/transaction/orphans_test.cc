@@ -57,6 +57,21 @@ TEST_CASE("the transaction of a node that is down is aborted, and can no longer 
     CHECK(world.end(world.id, world.producer, true).error == ErrorCode::kNone);
 }
 
+TEST_CASE("an SQL transaction times out only after its last write, unlike a Kafka client's") {
+    Owned sql;
+    Owned kafka("orders");
+    for (Owned* const world : {&sql, &kafka}) {
+        world->advance(seconds(50));
+        REQUIRE(world->add(world->id, world->producer, {{{"orders"}, {0}}}) == ErrorCode::kNone);
+    }
+    CHECK(kafka.state_after(seconds(50)) == "PrepareAbort");
+    CHECK(sql.state_after(seconds(50)) == "Ongoing");
+    // A new coordinator does not know the time of the last write.
+    sql.restart();
+    CHECK(sql.state_after(seconds(50)) == "Ongoing");
+    CHECK(sql.state_after(seconds(30)) == "PrepareAbort");
+}
+
 TEST_CASE("Resolve aborts an open transaction, and reports a commit while its id is pinned") {
     Owned world;
     const auto resolve = [&](Producer producer) {

@@ -1,6 +1,7 @@
 /// The state of one transactional id, and its transitions.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -49,6 +50,9 @@ struct Transaction {
     std::int16_t client_version = 0;
     /// Until then, a suspicion of its owner does not abort it. It is not stored in the log.
     Instant grace_until = {};
+    /// The last sign of progress of an SQL transaction, from which its timeout counts. It is not
+    /// stored in the log.
+    Timestamp renewed = kNoTimestamp;
     /// Set in kPrepareCommit, so that a new coordinator writes the same one into the markers, and
     /// kept in kCompleteCommit for Resolve. A staged transaction has it in kOngoing.
     HybridTime commit_time = {};
@@ -61,7 +65,7 @@ struct Transaction {
         return state == State::kOngoing && commit_time > HybridTime{};
     }
     [[nodiscard]] bool is_timed_out(Timestamp now) const {
-        return state == State::kOngoing && started.ms + timeout_ms < now.ms;
+        return state == State::kOngoing && std::max(started, renewed).ms + timeout_ms < now.ms;
     }
 
     // State transitions. Each one asserts the states in which it is allowed.

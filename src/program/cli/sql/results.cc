@@ -229,7 +229,8 @@ std::string failure_text(const client::SqlFailure& failure, std::string_view tex
                  std::string(head.size() + printable(text.substr(begin, at - begin)).size(), ' ') +
                  "^\n";
     }
-    return shown + explanation("DETAIL:  ", failure.detail) + explanation("HINT:  ", failure.hint);
+    return shown + explanation("DETAIL:  ", failure.detail) + explanation("HINT:  ", failure.hint) +
+           explanation("CONTEXT:  ", failure.context);
 }
 
 }  // namespace dlog::cli

@@ -16,6 +16,7 @@
 #include "metadata/features.h"
 #include "protocol/messages/produce.h"
 #include "snapshots/cuts.h"
+#include "supervisor/commits/compression.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 
@@ -254,6 +255,7 @@ port::Task<CommitAttempt> deliver_batches(CommitContext* context, ObservedTimes*
                                           std::vector<CommitBatch*> batches,
                                           std::string transactional_id, Instant give_up) {
     DLOG_ASSERT(!transactional_id.empty() || (batches.size() == 1 && give_up == kNever));
+    co_await compress_batches(&context->core(), batches);
     for (Duration backoff;;) {
         const std::vector<CommitBatch*> next = next_batches(batches);
         if (next.empty()) co_return {};

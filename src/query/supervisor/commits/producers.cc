@@ -35,7 +35,8 @@ namespace {
 
 using CoordinatorResult = client::Result<transaction::Outcome>;
 
-/// Covers the longest COPY. The transactions of a failed node are aborted much sooner.
+/// Counts from the transaction's last write. The transactions of a failed node are aborted much
+/// sooner.
 constexpr Duration kSqlTransactionTimeout = seconds(600);
 /// A node that leads no coordinator partition looks for one this often.
 constexpr Duration kRemoteProducerAge = seconds(10);

@@ -27,6 +27,9 @@ using WireRecord = ipc::WriteRecords::NewRecordData;
 /// Keeps a batch below Kafka's default max.message.bytes.
 constexpr std::size_t kCommitBatchBytesMax = (1 << 20) - 4096;
 
+/// A batch above this size is allocated at once, because it would be copied often as it grows.
+constexpr std::size_t kReservedBatchBytesMin = 64 << 10;
+
 /// Returns an upper bound on the size of a record in a batch.
 std::size_t bytes_in_batch(const WireRecord& record) {
     constexpr std::size_t kFrameBytes = 32;
@@ -56,8 +59,9 @@ Timestamp timestamp_in(const RoutedRecords& commit, std::size_t index) {
 void append_record(record::BatchBuilder& batch, const WireRecord& record, Timestamp timestamp) {
     std::vector<record::RecordHeader> headers;
     for (const auto& [name, value] : record.headers) headers.push_back({name, value});
-    const std::string expected = std::to_string(record.expected);
+    std::string expected;
     if (record.expected != ipc::kNoExpectation) {
+        expected = std::to_string(record.expected);
         headers.push_back({as_bytes(record::kExpectHeader), as_bytes(expected)});
     }
     batch.append(timestamp, record.key, record.value, headers);
@@ -75,6 +79,9 @@ class PartitionPacker {
         span_.topic_name = share.topic_name;
         span_.is_keyed = span_.is_keyed || share.is_keyed;
         version_ = oldest_version(version_, share.version);
+        if (share.load.bytes > kReservedBatchBytesMin) {
+            builder_.reserve(std::min(share.load.bytes, kCommitBatchBytesMax));
+        }
         for (const std::size_t index : share.records) {
             const WireRecord& record = commit.message->records[index];
             const bool fits = bytes_ + bytes_in_batch(record) <= kCommitBatchBytesMax;
@@ -141,6 +148,8 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
     RoutedRecords routed{.message = &message, .now = core.ports.clock.wall_now()};
     const auto chance = static_cast<std::int32_t>(core.ports.entropy.next() >> 33U);
     std::map<TopicId, std::int32_t> counts;
+    // Consecutive records mostly have the same destination.
+    auto latest = routed.shares.end();
     for (std::size_t i = 0; i < message.records.size(); ++i) {
         const WireRecord& record = message.records[i];
         const node::TopicView& topic = *topics.at(static_cast<std::size_t>(record.topic));
@@ -154,7 +163,11 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
             return std::unexpected(engine_error(client::no_such_partition(
                 {.topic = topic.topic->name, .partition = partition}, count)));
         }
-        RoutedRecords::Share& share = routed.shares[{topic.topic->id, partition}];
+        const Destination destination{topic.topic->id, partition};
+        if (latest == routed.shares.end() || latest->first != destination) {
+            latest = routed.shares.try_emplace(destination).first;
+        }
+        RoutedRecords::Share& share = latest->second;
         if (share.records.empty()) {
             const std::size_t limit = topic.limits.batch_bytes_max;
             share.topic_name = topic.topic->name;

@@ -21,6 +21,8 @@ namespace {
 
 /// Markers that take longer are left to the readers, which wait for them anyway.
 constexpr Duration kCommitMarkersWait = seconds(1);
+/// How often a long transaction adds its partitions again, which restarts its timeout.
+constexpr Duration kTransactionRenewalInterval = seconds(5);
 
 CommitFailure lost_records(const WrittenSpan& span) {
     return {{.sqlstate = sqlstate::kSerializationFailure,
@@ -62,9 +64,10 @@ port::Task<CommitAttempt> KafkaTransaction::prepare(CommitContext* context,
                                                     Instant give_up) {
     DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
     coordination::transaction::Partitions added;
+    const bool renews = context->now() >= added_at_ + kTransactionRenewalInterval;
     for (const RoutedRecords* const commit : commits) {
         for (const auto& [destination, share] : commit->shares) {
-            if (written_.contains(destination)) continue;
+            if (written_.contains(destination) && !renews) continue;
             added[{share.topic_name, destination.topic}].insert(destination.partition);
         }
     }
@@ -75,6 +78,7 @@ port::Task<CommitAttempt> KafkaTransaction::prepare(CommitContext* context,
         }
         DLOG_CO_TRY(co_await producer_->add(context, std::move(added), is_first, give_up));
         identity_ = producer_->identity();
+        added_at_ = context->now();
     }
     prepared_ = build_batches(
         commits,

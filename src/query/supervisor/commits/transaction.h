@@ -63,6 +63,8 @@ class KafkaTransaction {
     ObservedTimes& observed_;
     ProducerPool::ProducerPtr producer_;
     coordination::Producer identity_;
+    /// The time of the last call that added partitions.
+    Instant added_at_;
     std::vector<CommitBatch> prepared_;
     WrittenSpans written_;
     std::set<Destination> unavailable_;

@@ -1,0 +1,267 @@
+#include "commands/copied_rows.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "base/sql_lexer.h"
+#include "base/sqlstate.h"
+#include "contract/copied_rows.h"
+#include "ddl/column_types.h"
+#include "duck/errors.h"
+#include "session/session.h"
+#include "session/statement.h"
+#include "tables/plan_copies.h"
+#include "translate/type_modifiers.h"
+#include "types/postgres_casts.h"
+#include "types/values.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::idx_t;
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+
+constexpr const char* kCopiedRowsFunction = "copied_rows";
+
+/// The input of the table function. It is session state while the INSERT is bound or runs.
+struct CopiedValues : duckdb::ClientContextState {
+    duckdb::vector<LogicalType> types;
+    /// Row by row.
+    std::span<const std::optional<std::string>> values;
+    /// The index of the value that could not be parsed.
+    std::optional<std::size_t> invalid;
+};
+
+class CopiedValuesScope {
+  public:
+    CopiedValuesScope(ClientContext& context, duckdb::shared_ptr<CopiedValues> copied)
+        : context_(context) {
+        context_.registered_state->Insert(kCopiedRowsFunction, std::move(copied));
+    }
+    CopiedValuesScope(const CopiedValuesScope&) = delete;
+    CopiedValuesScope& operator=(const CopiedValuesScope&) = delete;
+    ~CopiedValuesScope() { context_.registered_state->Remove(kCopiedRowsFunction); }
+
+  private:
+    ClientContext& context_;
+};
+
+struct CopiedScan : duckdb::GlobalTableFunctionState {
+    std::size_t next_value = 0;
+};
+
+CopiedValues& copied_values_of(ClientContext& context) {
+    if (auto copied = context.registered_state->Get<CopiedValues>(kCopiedRowsFunction))
+        return *copied;
+    raise(sqlstate::kUndefinedFunction,
+          std::string("function ") + kCopiedRowsFunction + "() does not exist");
+}
+
+/// Returns the type as which a column's values are parsed. The INSERT casts them if it differs.
+LogicalType copied_type(const contract::Column& column, const LogicalType& type) {
+    if (column.type == contract::Type::kJson)
+        return column.is_list || !type.IsNested() ? type : LogicalType::JSON();
+    // Only the INSERT's casts accept all forms of decimals and arrays.
+    return column.is_list || column.type == contract::Type::kNumeric ? LogicalType::VARCHAR : type;
+}
+
+/// Whether DuckDB's strict cast would accept other strings than PostgreSQL, or misread them.
+bool needs_parameter_parser(const LogicalType& type) {
+    return type.id() == LogicalTypeId::BLOB || type.IsJSONType() || type.IsNested();
+}
+
+duckdb::Value parse_copied(ClientContext& context, const std::optional<std::string>& text,
+                           const LogicalType& type) {
+    if (text && !duckdb::Value::StringIsValid(text->data(), text->size()))
+        raise(sqlstate::kCharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"",
+              "Name the data's encoding: COPY ... WITH (ENCODING 'LATIN1').");
+    if (!text || !has_postgres_input(type) || needs_parameter_parser(type))
+        return parameter_of(context, text, type);
+    // Unlike the cast of a `Value`, this one throws the error of the type's input function.
+    duckdb::Vector from{duckdb::Value(*text)};
+    duckdb::Vector to(type, 1);
+    duckdb::VectorOperations::Cast(context, from, to, 1, true);
+    return to.GetValue(0);
+}
+
+/// Parses `count` values of one column with one cast. Returns false if that is not possible. The
+/// strings of `out` may point into the values.
+bool cast_copied(ClientContext& context, const CopiedValues& copied, std::size_t first, idx_t count,
+                 duckdb::Vector& out) {
+    if (needs_parameter_parser(out.GetType())) return false;
+    duckdb::Vector texts(LogicalType::VARCHAR, count);
+    auto* const cells = duckdb::FlatVector::GetData<duckdb::string_t>(texts);
+    for (idx_t row = 0; row < count; ++row) {
+        const std::optional<std::string>& text = copied.values[first + row * copied.types.size()];
+        if (!text) {
+            duckdb::FlatVector::SetNull(texts, row, true);
+            continue;
+        }
+        if (!duckdb::Value::StringIsValid(text->data(), text->size())) return false;
+        cells[row] = {text->data(), static_cast<std::uint32_t>(text->size())};
+    }
+    duckdb::Vector cast(out.GetType(), count);
+    std::string reason;
+    try {
+        if (!duckdb::VectorOperations::TryCast(context, texts, cast, count, &reason, true))
+            return false;
+    } catch (const std::exception&) {
+        return false;  // Some casts throw nevertheless. The caller finds the value that does.
+    }
+    cast.Flatten(count);
+    if (duckdb::FlatVector::Validity(cast).CountValid(count) !=
+        duckdb::FlatVector::Validity(texts).CountValid(count))
+        return false;
+    out.Reference(cast);
+    return true;
+}
+
+void scan_copied(ClientContext& context, duckdb::TableFunctionInput& input,
+                 duckdb::DataChunk& out) {
+    CopiedValues& copied = copied_values_of(context);
+    const std::size_t width = copied.types.size();
+    std::size_t& next = input.global_state->Cast<CopiedScan>().next_value;
+    const idx_t count =
+        std::min<idx_t>((copied.values.size() - next) / width, STANDARD_VECTOR_SIZE);
+    if (count == 0) return;
+    std::vector<std::size_t> left;
+    for (std::size_t column = 0; column < width; ++column)
+        if (!cast_copied(context, copied, next + column, count, out.data[column]))
+            left.push_back(column);
+    // Row by row, so that an error names the first invalid line.
+    for (idx_t row = 0; row < count; ++row) {
+        for (const std::size_t column : left) {
+            const std::size_t at = copied.invalid.emplace(next + row * width + column);
+            out.SetValue(column, row,
+                         parse_copied(context, copied.values[at], copied.types[column]));
+        }
+    }
+    copied.invalid.reset();
+    next += count * width;
+    out.SetCardinality(count);
+}
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_copied(ClientContext& context,
+                                                     duckdb::TableFunctionBindInput& /*input*/,
+                                                     duckdb::vector<LogicalType>& types,
+                                                     duckdb::vector<std::string>& names) {
+    types = copied_values_of(context).types;
+    for (std::size_t i = 0; i < types.size(); ++i) names.push_back("c" + std::to_string(i));
+    return duckdb::make_uniq<duckdb::TableFunctionData>();
+}
+
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_copied(
+    ClientContext& /*context*/, duckdb::TableFunctionInitInput& /*input*/) {
+    return duckdb::make_uniq<CopiedScan>();
+}
+
+class CopiedRowsStatement final : public contract::Statement {
+  public:
+    /// `select` returns the target's columns. `topic` is null for a temporary table.
+    CopiedRowsStatement(DuckSession& session, const std::string& text, const DuckStatement& select,
+                        const contract::Topic* topic)
+        : session_(session), copied_(duckdb::make_shared_ptr<CopiedValues>()) {
+        for (const contract::Column& column : select.columns()) {
+            const LogicalType& type = select.column_types().at(targets_.size());
+            const contract::Field* const field = topic ? topic->find_field(column.name) : nullptr;
+            targets_.push_back({type, field ? *field : contract::Field()});
+            copied_->types.push_back(copied_type(column, type));
+        }
+        const CopiedValuesScope scope(session_.context(), copied_);
+        insert_ = DuckStatement::prepare(session_, text);
+    }
+
+    std::string_view tag() const override { return "INSERT"; }
+    std::span<const contract::Column> parameters() const override { return {}; }
+    std::span<const contract::Column> columns() const override { return {}; }
+
+    contract::Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> values) override {
+        const CopiedValuesScope scope(session_.context(), copied_);
+        copied_->values = values;
+        copied_->invalid.reset();
+        auto rows = insert_->run({});
+        if (rows) return rows;
+        const auto at = copied_->invalid ? copied_->invalid : find_cause(rows.error().sqlstate);
+        rows.error().position = at ? static_cast<std::uint32_t>(*at + 1) : 0;
+        return rows;
+    }
+
+  private:
+    struct Target {
+        LogicalType type;
+        contract::Field field;
+    };
+
+    /// Returns the first value that fails its column's cast, type modifier or NOT NULL, depending
+    /// on the error. The INSERT checks those a vector at a time, and so cannot name the row.
+    std::optional<std::size_t> find_cause(const std::string& state) const {
+        const bool is_null = state == sqlstate::kNotNullViolation;
+        if (!is_null && !state.starts_with("22")) return std::nullopt;
+        for (std::size_t at = 0; at < copied_->values.size(); ++at) {
+            const std::optional<std::string>& text = copied_->values[at];
+            const Target& target = targets_[at % targets_.size()];
+            const bool is_late = target.type != copied_->types[at % targets_.size()] ||
+                                 ddl::has_modifier(target.field.type);
+            if (is_null ? !text && (target.field.is_required || target.field.is_key)
+                        : text && is_late && !is_assignable(*text, target))
+                return at;
+        }
+        return std::nullopt;
+    }
+
+    bool is_assignable(const std::string& text, const Target& target) const {
+        try {
+            ClientContext& context = session_.context();
+            const auto value =
+                parse_copied(context, text, target.type).CastAs(context, target.type);
+            if (ddl::has_modifier(target.field.type)) (void)fit_value(value, target.field.type);
+            return true;
+        } catch (const std::exception&) {
+            return false;
+        }
+    }
+
+    DuckSession& session_;
+    const duckdb::shared_ptr<CopiedValues> copied_;
+    std::vector<Target> targets_;
+    std::unique_ptr<DuckStatement> insert_;
+};
+
+}  // namespace
+
+std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
+                                                         const std::string& text) {
+    std::string_view target = text;
+    if (!target.starts_with(contract::kCopiedRowsStart)) return nullptr;
+    target.remove_prefix(contract::kCopiedRowsStart.size());
+    if (!target.ends_with(contract::kCopiedRowsEnd)) return nullptr;
+    target.remove_suffix(contract::kCopiedRowsEnd.size());
+    SqlLexer lexer(target);
+    SqlToken name;
+    SqlToken token = lexer.next();
+    for (; token.kind != SqlToken::Kind::kEnd && !token.is_sign('('); token = lexer.next())
+        name = token;
+    std::string columns = "*";
+    if (token.is_sign('(')) {
+        const auto list = static_cast<std::size_t>(token.text.data() - target.data());
+        columns = target.substr(list + 1, target.size() - list - 2);
+        target = target.substr(0, list);
+    }
+    const auto select =
+        DuckStatement::prepare(session, "SELECT " + columns + " FROM " + std::string(target));
+    if (select->columns().empty()) return nullptr;
+    const contract::TopicPtr topic = value_or_raise(log_of(session.context()).find(name.value()));
+    return std::make_unique<CopiedRowsStatement>(session, text, *select, topic.get());
+}
+
+void add_copied_rows_function(duckdb::DatabaseInstance& database) {
+    add_table_function(database, {kCopiedRowsFunction, {}, scan_copied, bind_copied, start_copied});
+}
+
+}  // namespace dlog::duck
