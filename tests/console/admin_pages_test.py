@@ -95,7 +95,7 @@ def test_offsets_are_reset_after_a_preview_but_not_while_the_group_is_active(vis
     window = visit(shop, "topics/orders?tab=consumers", "ann")
     page, groups = window.page, window.rows("Consumer groups")
     groups.filter(has_text="billing").click()
-    window.shows("Stop the group’s 1 consumer first.")
+    window.shows("The group is active. Stop its consumers first.")
     active = Visitor(shop, "ann").ask("PATCH", "/v1/groups/billing?dry_run=true", {"to": "earliest"})
     assert active.status == 409 and "has 1 active member" in active.text
     window.review("consumers")

@@ -183,7 +183,12 @@ const Users = ({ users, show }: Pick<Access, 'users'> & { show: Show }) => (
         name: 'User',
         width: 'minmax(0, 1fr)',
         order: (user) => user.name,
-        cell: (user) => <a href={to('audit', '', { find: user.name, show: 'all' })}>{user.name}</a>,
+        cell: (user) => (
+          <>
+            <a href={to('audit', '', { find: user.name, show: 'all' })}>{user.name}</a>
+            {user.signs_in_by !== 'password' && user.name !== 'ANONYMOUS' && <span class="soft"> no password</span>}
+          </>
+        ),
       },
       {
         name: 'Roles',

@@ -31,7 +31,7 @@ export function Consumers({ name }: { name: string }) {
     );
   }
   return (
-    <div class={`split fill ${open ? 'open' : ''}`}>
+    <div class={`split fill ${open ? 'open even' : ''}`}>
       <Table
         label="Consumer groups"
         isLong

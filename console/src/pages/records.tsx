@@ -192,13 +192,13 @@ export function Records({ name, topic }: { name: string; topic?: Topic }) {
       </SearchBox>
       <div class="line">
         <StartControls partitions={partitions} />
-        {start && <Pager page={paged.page} />}
         {start && unsearched > 0 && <State is="warn">{`searching, ${rough(unsearched)} offsets left`}</State>}
         {start && !!records?.length && (
           <span class="soft small">
             {plural(records.length, 'record')}, {isReversed ? 'newest' : 'oldest'} first
           </span>
         )}
+        {start && <Pager page={paged.page} />}
         {!start && !at && (
           <button type="button" onClick={() => setPaused(!isPaused)}>
             {isPaused ? 'Resume' : 'Pause'}

@@ -40,7 +40,7 @@ export function Edit({
       tell={({ locks_out, warnings }) => (
         <div class="stack">
           {summary.map((line) => (
-            <State is="ok">{line}</State>
+            <p class="wraps">{line}</p>
           ))}
           {warnings.map((line, i) => (
             <State is={locks_out && i === 0 ? 'bad' : 'warn'}>{line}</State>

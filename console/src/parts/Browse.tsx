@@ -110,7 +110,7 @@ export function Pager({ page }: { page?: RecordPage }) {
     </button>
   );
   return (
-    <span class="line tight">
+    <span class="line tight right">
       {button('Older', page?.older_offsets ?? 0, { before: page?.older ?? '' })}
       {button('Newer', page?.newer_offsets ?? 0, { after: page?.newer ?? '' })}
     </span>

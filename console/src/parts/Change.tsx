@@ -68,6 +68,8 @@ export function Change<Checked>({
     <dialog class="change" ref={dialog} onClose={close} aria-label={title}>
       <form
         class="fields"
+        // Holding Enter must not confirm a dry run that the user has not seen.
+        onKeyDown={(event) => event.repeat && event.key === 'Enter' && event.preventDefault()}
         onSubmit={(event) => {
           event.preventDefault();
           if (!isBusy && isConfirmed) goOn();

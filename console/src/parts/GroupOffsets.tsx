@@ -131,7 +131,7 @@ function Partitions({ partitions, members }: GroupDetail) {
   const reader = (row: Row) => {
     const member = members.find(({ id }) => id === row.member);
     return member ? (
-      <span title={member.id}>{`${member.client_id} ${member.host.replace('/', '')}`}</span>
+      <span title={`${member.id} at ${member.host}`}>{`${member.client_id} ${member.host.replace('/', '')}`}</span>
     ) : (
       <State is="idle">none</State>
     );
@@ -173,9 +173,7 @@ export function GroupOffsets({ id, topic }: { id: string; topic?: string }) {
             <button type="button" aria-disabled={isActive} onClick={() => setResetting(!isActive)}>
               Reset offsets …
             </button>
-            {isActive && (
-              <span class="soft small">Stop the group’s {plural(detail.members.length, 'consumer')} first.</span>
-            )}
+            {isActive && <span class="soft small">The group is active. Stop its consumers first.</span>}
           </div>
         )
       )}
