@@ -1,10 +1,12 @@
 /// The engine's entry point: opens DuckDB with the log as its default database.
+#include <map>
 #include <mutex>
 
 #include <duckdb/main/valid_checker.hpp>
 
 #include <duckdb/main/extension_helper.hpp>
 
+#include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "columnstore/column_copies.h"
 #include "commands/copied_rows.h"
@@ -104,12 +106,11 @@ class DuckEngine : public contract::Engine {
         limit_spill_space(*database_->instance, options_.spill_dir);
         auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
                                                      std::move(log), user);
-        if (!column_maintainer_) return session;
-        session->state().columns = columns_;
+        if (column_maintainer_) session->state().columns = columns_;
         // A bulk load is a commit that fills a row group.
-        session->state().on_written = [columns = columns_, least = options_.column_group_rows](
-                                          const std::string& topic_id, std::int64_t count) {
-            if (count >= least) columns->note_load(topic_id, count);
+        session->state().on_written = [this, log = session->state().log](const std::string& id,
+                                                                         std::int64_t count) {
+            if (count >= options_.column_group_rows) note_load(*log, id, count);
         };
         return session;
     }
@@ -138,13 +139,22 @@ class DuckEngine : public contract::Engine {
     }
 
     std::vector<contract::TopicPtr> open_tables() override {
-        return current().second->open_tables();
+        std::vector<contract::TopicPtr> tables = current().second->open_tables();
+        const std::lock_guard lock(mutex_);
+        for (const auto& [id, topic] : loaded_tables_) tables.push_back(topic);
+        return tables;
     }
 
     contract::Result<bool> refresh_table(contract::Log& log, const contract::TopicPtr& topic,
                                          const std::atomic<bool>& is_unwanted) override {
         const auto [database, views] = current();
         try {
+            if (take_loaded(*topic)) {
+                // A query opens the row stores and replays the load.
+                const auto counted = connect_maintainer(log)->context().Query(
+                    "SELECT count(*) FROM " + in_quotes(topic->name, '"'), false);
+                if (counted->HasError()) counted->ThrowError();
+            }
             const duckdb::Connection connection(*database);
             return views->fold({.context = *connection.context,
                                 .log = log,
@@ -179,6 +189,25 @@ class DuckEngine : public contract::Engine {
         if (!duckdb::ValidChecker::IsInvalidated(*database_->instance)) return;
         database_ = open(options_);
         views_ = make_views();
+    }
+
+    /// Lets the background threads prepare the topic for its first query after a bulk load.
+    void note_load(contract::Log& log, const std::string& topic_id, std::int64_t count) {
+        const auto topics = log.topics().value_or(std::vector<contract::TopicPtr>());
+        const auto topic = std::ranges::find(topics, topic_id, &contract::Topic::id);
+        // Encrypted values are read only on behalf of a statement.
+        if (topic == topics.end() || !(*topic)->is_readable || !(*topic)->secrecy.empty()) return;
+        if ((*topic)->is_keyed()) {
+            const std::lock_guard lock(mutex_);
+            loaded_tables_[topic_id] = *topic;
+        } else if (column_maintainer_) {
+            columns_->note_load(topic_id, count);
+        }
+    }
+
+    bool take_loaded(const contract::Topic& topic) {
+        const std::lock_guard lock(mutex_);
+        return loaded_tables_.erase(topic.id) > 0;
     }
 
     std::unique_ptr<DuckSession> connect_maintainer(contract::Log& log) {
@@ -300,6 +329,8 @@ class DuckEngine : public contract::Engine {
     std::mutex mutex_;
     std::shared_ptr<duckdb::DuckDB> database_;
     std::shared_ptr<RowStores> views_;
+    /// By id: the keyed tables whose row stores `refresh_table` has yet to open after a bulk load.
+    std::map<std::string, contract::TopicPtr> loaded_tables_;
     std::shared_ptr<ColumnStore> columns_;
     std::unique_ptr<contract::ColumnMaintainer> column_maintainer_;
 };

@@ -37,6 +37,19 @@ bool fold_all(Engine& engine, Log& log) {
     return has_grown;
 }
 
+TEST_CASE("a bulk load into a new keyed table is replayed before its first query") {
+    const auto log = std::make_shared<TestingLog>();
+    const auto engine = *open_engine({.threads = 1, .column_group_rows = 100});
+    TestingSession sql(log, *engine);
+    for (const char* const text : {"BEGIN", "CREATE TABLE t (id BIGINT PRIMARY KEY)",
+                                   "INSERT INTO t FROM range(100)", "COMMIT"})
+        REQUIRE(sql(text) == "");
+    fold_all(*engine, *log);
+    const std::int64_t read_before = log->records_read();
+    CHECK(sql("SELECT sum(id) FROM t") == "4950\n");
+    CHECK(log->records_read() == read_before);
+}
+
 TEST_CASE("hash chains name the records of a hash, the newest first") {
     duck::HashChains chains;
     // All of these hashes map to the same slot.
