@@ -222,6 +222,23 @@ def test_a_live_view_and_a_sequence_go_on_after_each_takeover(tmp_path):
         assert sql(west, "SELECT count(DISTINCT id) FROM sales") == ["3"]
 
 
+@pytest.mark.full
+def test_a_replaced_query_and_its_errors_follow_a_failover(tmp_path):
+    def sql(site, statement: str) -> list[str]:
+        return dlog("sql", "--format", "csv", "-c", statement, "--bootstrap", site.bootstrap).stdout.split()[1:]
+
+    settings = SMALL | {"super-users": "User:ANONYMOUS"}
+    with Node(tmp_path / "east", settings) as east, Node(tmp_path / "west", settings) as west:
+        sql(east, "CREATE TABLE t (n INT); INSERT INTO t VALUES (0), (2)")
+        sql(east, "CREATE MATERIALIZED VIEW v AS SELECT sum(6 / n) AS x FROM t")
+        mirror("", east, west, "--once")
+        sql(east, "CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT sum(60 / n) AS x, count(*) AS c FROM t")
+        mirror("failover", east, west)
+        sql(west, "INSERT INTO t VALUES (0), (3)")
+        eventually(lambda: sql(west, "FROM v"), equals=["50,2"])
+        assert sql(west, 'SELECT source_offset FROM "v.errors" ORDER BY 1') == ["0", "2"]
+
+
 def test_a_forced_failover_under_load_keeps_tables_sequences_and_continuous_queries_in_step(tmp_path):
     def connect(site) -> psycopg.Connection:
         return psycopg.connect(host=site.host, port=site.postgres_port, user="ann", dbname="dlog", autocommit=True)

@@ -147,6 +147,17 @@ def test_nobody_has_a_query_run_with_the_rights_of_another(users):
         assert eve.execute("FROM eve_copy AT (TIMESTAMP => now())").fetchall() == [(0,)]
 
 
+def test_only_its_owner_replaces_a_query(users):
+    replace = "CREATE OR REPLACE MATERIALIZED VIEW eve_shared AS SELECT {} AS n"
+    with users.connect("eve") as eve, users.connect("root") as root:
+        root.execute(replace.format(1))
+        assert error_of(eve, replace.format(2)).startswith("42501")
+        root.execute("DROP MATERIALIZED VIEW eve_shared")
+        eve.execute(replace.format(3))
+        eve.execute(replace.format(4))
+        assert eve.execute("FROM eve_shared").fetchall() == [(4,)]
+
+
 def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals(users):
     with users.connect("eve") as eve, users.connect("root") as root:
         root.execute('CREATE TABLE "EVE_OUT" (n INT)')

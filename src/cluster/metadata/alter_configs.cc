@@ -231,6 +231,7 @@ class ConfigAlteration {
             if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
         }
         std::string reason = fault_of_new_settings(state_, topic.configs, *next);
+        if (reason.empty()) reason = fault_of_replaced_query(state_, author_, topic.configs, *next);
         if (reason.empty()) {
             reason =
                 fault_of_keyed_partitions(state_, topic.configs, *next, topic.partitions.size());

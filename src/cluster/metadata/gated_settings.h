@@ -7,6 +7,7 @@
 
 #include <string>
 
+#include "metadata/authors.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -16,5 +17,9 @@ namespace dlog::metadata {
 /// check.
 [[nodiscard]] std::string fault_of_new_settings(const State& state, const ConfigMap& present,
                                                 const ConfigMap& next);
+
+/// Returns an error message if `author` may not change the topic's live query to that in `next`.
+[[nodiscard]] std::string fault_of_replaced_query(const State& state, const Author& author,
+                                                  const ConfigMap& present, const ConfigMap& next);
 
 }  // namespace dlog::metadata

@@ -60,5 +60,24 @@ TEST_CASE("a schema with a MEMBER clause is rejected until the cluster is upgrad
     CHECK(cluster.set("schema", "price INT MEMBER 'cost'").code == ErrorCode::kNone);
 }
 
+TEST_CASE("only its unchanged owner or a super user replaces a live query, from level 16 on") {
+    const ConfigMap present = {{"live.query", "SELECT 1"}, {"live.owner", "User:ann group=hr"}};
+    ConfigMap next = present;
+    next["live.query"] = "OPTIONS (on_error = 'skip') SELECT 2";
+    for (const std::int16_t level : {kCatalogLevel, kLiveOptionsLevel}) {
+        TestCluster cluster;
+        cluster.add_node(1, "", level);
+        const auto accepts = [&](const Author& author) {
+            return fault_of_replaced_query(cluster.state, author, present, next).empty();
+        };
+        const bool is_supported = level == kLiveOptionsLevel;
+        CHECK(fault_of_new_settings(cluster.state, {}, next).empty() == is_supported);
+        CHECK(accepts({.user = "User:ann group=hr"}) == is_supported);
+        CHECK(accepts({.user = "User:root", .is_super = true}) == is_supported);
+        CHECK_FALSE(accepts({.user = "User:ann"}));
+        CHECK_FALSE(accepts({.user = "User:eve"}));
+    }
+}
+
 }  // namespace
 }  // namespace dlog::metadata

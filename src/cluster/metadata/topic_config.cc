@@ -301,14 +301,15 @@ std::expected<void, std::string> check_immutable(const ConfigMap& present, const
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
     if (is_verified(present) != is_verified(next)) changed = "verification";
     if (encrypts_values(present) != encrypts_values(next)) changed = "encryption";
-    for (const std::string_view name : {schema::kLiveQuerySetting, schema::kLiveInputsSetting,
-                                        schema::kLiveOwnerSetting, kMirrorOriginSetting}) {
+    for (const std::string_view name : {schema::kLiveOwnerSetting, kMirrorOriginSetting}) {
         const auto before = present.find(name);
         const auto after = next.find(name);
         const bool stays = before == present.end() ? after == next.end()
                                                    : after != next.end() && *before == *after;
         if (!stays) changed = name;
     }
+    if (present.contains(schema::kLiveQuerySetting) != next.contains(schema::kLiveQuerySetting))
+        changed = schema::kLiveQuerySetting;
     if (changed.empty()) return {};
     return std::unexpected("Configuration " + std::string(changed) +
                            " can only be set at topic creation.");

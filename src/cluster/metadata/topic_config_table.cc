@@ -136,7 +136,7 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
           "The error that stopped this live view from updating. Set and cleared by the node."},
      .synonyms = {}},
     {.definition = {"live.inputs", kString, "",
-                    "The topics that live.query reads. Fixed at topic creation."},
+                    "The topics that live.query reads. Set together with it."},
      .synonyms = {}},
     {.definition = {"live.owner", kString, "",
                     "The user whose privileges live.query runs with: the creator of the topic."},

@@ -135,7 +135,12 @@ class CopyMaker {
         if (is_encrypted(present) != wanted_.is_encrypted()) other = "encryption";
         if (is_verified(present) != wanted_.is_verified()) other = "verification";
         const std::string_view query = schema::kLiveQuerySetting;
-        if (value_in(present, query) != value_in(wanted_.settings, query)) other = query;
+        // A replaced query is copied too, unless it would run with another user's privileges.
+        const std::string_view owner = schema::kLiveOwnerSetting;
+        if (value_in(present, query) != value_in(wanted_.settings, query) &&
+            (!wanted_.is_live() || value_in(present, query).empty() ||
+             value_in(present, owner) != value_in(wanted_.settings, owner)))
+            other = query;
         if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +

@@ -119,7 +119,7 @@ TEST_CASE("a table needs its sequences and the tables that it refers to") {
                      {"constraints", "orders_who_fkey FOREIGN KEY (who) REFERENCES users (id)"}}};
     CHECK(needed_topics(table) == std::vector<std::string>{"Ids", "orders__constraints", "users"});
     CHECK(needed_topics(view_of("q", "a,b:12", "INTO \"out\" SELECT 1")) ==
-          std::vector<std::string>{"a", "b", "out", "q.late"});
+          std::vector<std::string>{"a", "b", "out", "q.errors", "q.late"});
 }
 
 TEST_CASE("a stored view needs the tables that it reads") {

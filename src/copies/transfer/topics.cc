@@ -182,6 +182,7 @@ std::vector<std::string> needed_topics(const TopicDefinition& definition) {
         const std::string target = target_of(definition);
         if (!target.empty()) topics.push_back(target);
         topics.push_back(schema::late_topic_of(definition.name));
+        topics.push_back(schema::errors_topic_of(definition.name));
     }
     sort_unique(topics);
     std::erase(topics, definition.name);

@@ -32,6 +32,7 @@
 #include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
+#include "metadata/gated_settings.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/topic_access.h"
@@ -525,6 +526,13 @@ port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
     const bool is_check = wanted.is_check;
     auto topic = new_topic_in<client::NewTopic>(std::move(wanted));
     const std::string name = topic.name;
+    for (const auto& [setting, value] : topic.configs) {
+        // An older controller would store the options of a live query, since it does not parse it.
+        if (setting != schema::kLiveQuerySetting) continue;
+        const std::string fault =
+            metadata::fault_of_new_settings(core_.view->state(), {}, {{setting, value}});
+        if (!fault.empty()) co_return contract::fail(sqlstate::kInvalidParameterValue, fault);
+    }
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     if (is_check) {
