@@ -205,7 +205,8 @@ def test_of_1000_streams_one_user_gets_100_and_all_get_200(node):
 
 def test_a_live_view_shows_its_lag_and_that_it_has_stopped(visit, node):
     dlog(node, "sql", "-c", "CREATE TABLE parts (n INT)")
-    dlog(node, "sql", "-c", "CREATE MATERIALIZED VIEW shares AS SELECT 6 / n AS share FROM parts")
+    view = "CREATE MATERIALIZED VIEW shares WITH (on_error = 'stop') AS SELECT 6 / n AS share FROM parts"
+    dlog(node, "sql", "-c", view)
     window = visit(node, "topics")
     lag = window.rows("Topics").filter(has_text="live view").get_by_role("gridcell").last
     expect(lag).to_have_text("0")

@@ -65,7 +65,12 @@ bool ViewDescription::is_live() const {
 }
 
 std::string ViewDescription::query() const {
-    return setting(is_live() ? schema::kLiveQuerySetting : "view");
+    if (!is_live()) return setting("view");
+    return std::string(schema::split_live_query(setting(schema::kLiveQuerySetting)).query);
+}
+
+std::string ViewDescription::options() const {
+    return std::string(schema::split_live_query(setting(schema::kLiveQuerySetting)).options);
 }
 
 std::string ViewDescription::error() const {
@@ -129,6 +134,8 @@ std::string view_json(const ViewDescription& view) {
                         {"lag", number(view.lag())},
                         {"inputs", json_array(inputs, input_json)},
                         {"closed_ms", number(view.number("closed_ms"))},
+                        {"errors", number(view.number("errors"))},
+                        {"options", text(view.options())},
                         {"late", number(view.number("late"))},
                         {"missed", number(view.number("missed"))},
                         {"query", json_string(view.query())}});

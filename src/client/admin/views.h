@@ -34,6 +34,7 @@ struct ViewDescription {
     [[nodiscard]] bool is_live() const;
     /// Empty if the topic is not a view.
     [[nodiscard]] std::string query() const;
+    [[nodiscard]] std::string options() const;
     [[nodiscard]] std::string error() const;
     [[nodiscard]] std::string kind() const;
     [[nodiscard]] std::string state() const;

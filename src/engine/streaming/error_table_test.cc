@@ -84,7 +84,7 @@ TEST_CASE_FIXTURE(FailingView, "a failed record is counted once, and changes no 
     CHECK(after("INSERT INTO t VALUES (1, 1, 1, 'progress')") == "progress|1\n");
     CHECK(after("INSERT INTO t VALUES (2, 1, 0, 'a')") == "progress|1\n");
     CHECK(after("ALTER TABLE t ADD COLUMN recomputes INT") == "progress|1\n");
-    CHECK(after("INSERT INTO t VALUES (3, 1, 1, 'progress')") == "progress|2\n");
+    CHECK(after("INSERT INTO t VALUES (3, 1, 1, 'progress', 0)") == "progress|2\n");
     CHECK(counted() == 1);
     CHECK(log->records("v.errors").size() == 1);
     ok("DROP MATERIALIZED VIEW v");

@@ -45,6 +45,8 @@ constexpr const char* kStateName = "dlog_record_guards";
 constexpr const char* kMarker = "dlog source record";
 /// The failed records of a refresh are held in memory.
 constexpr std::size_t kFailedMax = 1'000'000;
+/// A failed chunk is evaluated in slices of this size, and a failed slice row by row.
+constexpr idx_t kSliceRows = 32;
 
 /// The columns that identify a row's record in one scan.
 struct Origin {
@@ -146,7 +148,7 @@ std::optional<Origin> parse_marker(Expression& condition) {
 
 // ---- Step 3: the guard function
 
-enum class Kind : std::uint8_t {
+enum class GuardKind : std::uint8_t {
     kCondition,  ///< passes the rows for which its one expression is true
     kValues,     ///< passes the rows for which its expressions can be evaluated
     kResult,     ///< passes the rows that the `ResultCheck` accepts
@@ -156,7 +158,7 @@ enum class Kind : std::uint8_t {
 /// offset for each of `topics`.
 struct Guard {
     RecordGuards& owner;
-    Kind kind;
+    GuardKind kind;
     BoundArguments expressions;
     duckdb::vector<LogicalType> column_types = {};
     std::vector<std::string> topics = {};
@@ -182,7 +184,7 @@ class Evaluation {
         for (const BoundPtr& expression : guard.expressions) executor_.AddExpression(*expression);
     }
 
-    void bisect(idx_t first, idx_t count) {
+    void search(idx_t first, idx_t count) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
         std::fill_n(passes_ + first, count, false);
         try {
@@ -193,8 +195,10 @@ class Evaluation {
             if (count == 1 && !blame(first, std::move(state))) throw;
         }
         if (count == 1) return;
-        bisect(first, count / 2);
-        bisect(first + count / 2, count - count / 2);
+        // An exception costs as much as dozens of rows, so halving the range would be slower.
+        const idx_t step = count > kSliceRows ? kSliceRows : 1;
+        for (idx_t done = 0; done < count; done += step)
+            search(first + done, std::min(step, count - done));
     }
 
   private:
@@ -206,15 +210,15 @@ class Evaluation {
             part.data[i].Slice(rows_.data[i], range, count);
         part.SetCardinality(count);
         part.Flatten();
-        if (guard_.kind == Kind::kCondition) {
+        if (guard_.kind == GuardKind::kCondition) {
             duckdb::SelectionVector chosen(count);
             const idx_t chosen_count = executor_.SelectExpression(part, chosen);
             for (idx_t i = 0; i < chosen_count; ++i) passes_[first + chosen.get_index(i)] = true;
             return;
         }
-        if (guard_.kind == Kind::kResult) guard_.owner.check().run(part);
+        if (guard_.kind == GuardKind::kResult) guard_.owner.check().run(part);
         executor_.SetChunk(part);
-        for (idx_t i = 0; guard_.kind == Kind::kValues && i < guard_.expressions.size(); ++i) {
+        for (idx_t i = 0; guard_.kind == GuardKind::kValues && i < guard_.expressions.size(); ++i) {
             duckdb::Vector values(guard_.expressions[i]->return_type);
             executor_.ExecuteExpression(i, values);
         }
@@ -249,7 +253,7 @@ void run_guard(DataChunk& rows, duckdb::ExpressionState& state, duckdb::Vector& 
     result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
     Evaluation(state.GetContext(), *call.bind_info->Cast<GuardData>().guard, rows,
                duckdb::FlatVector::GetData<bool>(result))
-        .bisect(0, rows.size());
+        .search(0, rows.size());
 }
 
 /// Moves the expression's columns to `columns`, and refers to them by position.
@@ -278,7 +282,7 @@ class Placement {
             for (idx_t i = 0; i < columns.size(); ++i)
                 row.push_back(duckdb::make_uniq<BoundColumnRefExpression>(types[i], columns[i]));
             add_filter_above(plan).expressions.push_back(
-                make_guard(Kind::kResult, std::move(row), origins));
+                make_guard(GuardKind::kResult, std::move(row), origins));
         }
         restore_columns(plan, columns);
     }
@@ -412,17 +416,17 @@ class Placement {
         if (origins.empty() || !can_fail(*condition)) return;
         BoundArguments one;
         one.push_back(std::move(condition));
-        condition = make_guard(Kind::kCondition, std::move(one), origins);
+        condition = make_guard(GuardKind::kCondition, std::move(one), origins);
     }
 
     void guard_values(Plan& input, BoundArguments values, const Origins& origins) {
         std::erase_if(values, [](const BoundPtr& value) { return !can_fail(*value); });
         if (origins.empty() || values.empty()) return;
         add_filter_above(input).expressions.push_back(
-            make_guard(Kind::kValues, std::move(values), origins));
+            make_guard(GuardKind::kValues, std::move(values), origins));
     }
 
-    BoundPtr make_guard(Kind kind, BoundArguments expressions, Origins origins) {
+    BoundPtr make_guard(GuardKind kind, BoundArguments expressions, Origins origins) {
         BoundArguments arguments;
         for (BoundPtr& expression : expressions) extract_columns(expression, arguments);
         Guard guard{.owner = owner_, .kind = kind, .expressions = std::move(expressions)};

@@ -8,7 +8,7 @@
 /// 2. After optimization, the markers are removed, and the two columns are passed upwards through
 ///    all operators whose rows still belong to records. Aggregates and set operations end that.
 /// 3. Below each such operator that evaluates expressions, a guard evaluates them first. If a chunk
-///    of rows fails, the guard bisects it, drops the rows that fail alone, and notes their records.
+///    of rows fails, the guard divides it, drops the rows that fail alone, and notes their records.
 ///
 /// The guards follow the optimized plan, so they evaluate nothing that the query would not. Whether
 /// a row is dropped depends only on that row. Nothing is remembered, and yet a recomputation drops

@@ -332,7 +332,7 @@ void read_live_query(RelationSource& source) {
                              contract::Topic{.name = "", .view = definition.query})};
     read_query(plain);
     definition.query = plain.qualified_view;
-    source.qualified_view = live::definition_text(definition);
+    source.qualified_view = live::query_text(definition);
     for (const schema::LiveInput& input : schema::parse_inputs(source.topic->live.inputs))
         source.reads.push_back(input.topic);
 }

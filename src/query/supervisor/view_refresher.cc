@@ -33,6 +33,7 @@ constexpr std::size_t kReasonBytesMax = 500;
 /// `dlog view` reads this marker from the group's offset metadata until the next commit replaces
 /// it.
 constexpr std::string_view kWaitingNote = ";waiting=engine";
+constexpr std::string_view kErrorsField = "errors=";
 
 bool is_live(const node::TopicView* topic) {
     return topic != nullptr && !topic->is_hidden() &&
@@ -51,7 +52,7 @@ bool may_pass(const wire::Error& error) {
 std::string reason_for_readers(const wire::Error& error) {
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     const bool names_no_value = group == "42" || group == "53" || group == "54" || group == "55" ||
-                                group == "57" || group == "08" || group == "0A";
+                                group == "57" || group == "08" || group == "0A" || group == "23";
     const std::string text = names_no_value ? printable(error.message.substr(0, kReasonBytesMax))
                                             : "its query fails; REFRESH shows its owner the error";
     // An error propagated from an input view already includes its SQLSTATE.
@@ -232,6 +233,10 @@ void ViewRefresher::note_progress(const KeptPtr& kept, std::string_view lines) {
         const auto offset = metadata::parse_integer(cells[2]);
         if (!partition || !offset) continue;
         kept->has_refreshed = true;
+        for (const std::string_view field : split_at(cells[3], ';'))
+            if (field.starts_with(kErrorsField))
+                kept->errors = std::max<std::int64_t>(
+                    metadata::parse_integer(field.substr(kErrorsField.size())).value_or(0), 0);
         // These offsets are committed as the node's owner, so ignore topics that are not inputs.
         if (std::ranges::count(inputs, cells[0], &schema::LiveInput::topic) == 0) continue;
         offsets.push_back({.topic = std::string(cells[0]),
@@ -282,6 +287,11 @@ void ViewRefresher::measure(node::MetricSums& sums) const {
     sums.gauge("dlog_live_views", "Live views that this node keeps up to date.", kept_.size());
     sums.gauge("dlog_live_views_broken", "Live views on this node that have stopped with an error.",
                static_cast<std::uint64_t>(std::ranges::count_if(kept_, is_broken)));
+    std::uint64_t errors = 0;
+    for (const auto& [id, kept] : kept_) errors += static_cast<std::uint64_t>(kept->errors);
+    sums.gauge("dlog_live_view_errors",
+               "Records that have failed the queries of this node's live views, and were skipped.",
+               errors);
 }
 
 }  // namespace dlog::supervisor

@@ -57,6 +57,8 @@ class ViewRefresher {
         /// view's lag. They wait here while another commit is in flight.
         std::vector<client::CommittedOffset> untold = {};
         bool is_telling = false;
+        /// The number of records that have failed the query, as of the last report.
+        std::int64_t errors = 0;
         /// The topic setting that holds the view's last error is being removed.
         bool is_clearing = false;
     };

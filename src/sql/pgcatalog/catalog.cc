@@ -13,6 +13,7 @@
 #include "schema/comments.h"
 #include "schema/foreign_sql.h"
 #include "schema/indexes.h"
+#include "schema/live.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
@@ -134,6 +135,11 @@ class CatalogMaker {
   private:
     static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
+        // A restored dump of a view's error table would keep the view from being created.
+        const std::string_view view = name.substr(0, name.rfind('.'));
+        if (name == schema::errors_topic_of(view) && names.contains(view) &&
+            topic.find_field("source_offset") != nullptr)
+            return true;
         // A continuous query's topic holds only its progress.
         return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
                (name.ends_with(schema::kConflictTableEnding) &&

@@ -47,6 +47,11 @@ std::string view_text(const client::ViewDescription& view) {
         rows.push_back(
             {"late", std::to_string(*late) + ", listed in " + schema::late_topic_of(view.name)});
     }
+    if (const auto errors = view.number("errors"); errors > 0) {
+        rows.push_back({"errors", std::to_string(*errors) + ", listed in " +
+                                      schema::errors_topic_of(view.name)});
+    }
+    if (!view.options().empty()) rows.push_back({"options", view.options()});
     if (const auto missed = view.number("missed"); missed > 0) {
         rows.push_back(
             {"missed", std::to_string(*missed) + " offsets were deleted before they were read"});
@@ -62,7 +67,8 @@ port::Task<int> list_views(Session& session, bool is_json) {
     auto topics = co_await session.cluster.all_topics(session.deadline());
     if (!topics) co_return tell(topics.error());
     std::ranges::sort(*topics, {}, [](const client::TopicInfoPtr& topic) { return topic->name; });
-    std::vector<std::vector<std::string>> rows = {{"name", "kind", "state", "refresh", "lag"}};
+    std::vector<std::vector<std::string>> rows = {
+        {"name", "kind", "state", "refresh", "lag", "errors"}};
     std::vector<std::string> values;
     for (const client::TopicInfoPtr& topic : *topics) {
         if (topic->is_internal) continue;
@@ -74,7 +80,8 @@ port::Task<int> list_views(Session& session, bool is_json) {
         if (view->query().empty()) continue;
         const std::string way = view->field("refresh");
         rows.push_back({view->name, view->kind(), view->state(), way.empty() ? "-" : way,
-                        view->lag() ? std::to_string(*view->lag()) : "-"});
+                        view->lag() ? std::to_string(*view->lag()) : "-",
+                        view->number("errors") ? view->field("errors") : "-"});
         values.push_back(client::view_json(*view));
     }
     static_cast<void>(write_out(is_json ? json_array(values) + '\n' : table_text(std::move(rows))));
