@@ -44,6 +44,7 @@ nav:
           - observe.md
       - Query with SQL:
           - sql.md
+          - import.md
           - postgres.md
           - transactions.md
           - live.md
@@ -151,4 +152,6 @@ nav:
           - decisions/0043-column-ids.md
           - decisions/0044-versioned-catalog.md
           - decisions/0045-tensors.md
+          - decisions/0046-import.md
+          - decisions/0047-views-that-last.md
   - FAQ: faq.md

@@ -16,7 +16,7 @@ function(dlog_engine_library)
     list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 
     dlog_unite(engine sources ${dir}/g ${dir}/s ${dir}/t)
-    add_library(dlog_engine STATIC ${sources})
+    add_library(dlog_engine STATIC ${sources} $<TARGET_OBJECTS:dlog_nanoarrow>)
     file(GLOB own_modules RELATIVE ${dir} ${dir}/*/README.md)
     list(TRANSFORM own_modules REPLACE "/.*" "")
     foreach(module IN LISTS own_modules)
@@ -30,9 +30,10 @@ function(dlog_engine_library)
     target_compile_features(dlog_engine PRIVATE cxx_std_23)
     # With libstdc++ 12, DuckDB's headers compile as C++23 only if its unique_ptr is not constexpr.
     target_compile_definitions(dlog_engine PRIVATE _GLIBCXX23_CONSTEXPR=)
-    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
+    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson
+        ${DLOG_NANOARROW_INCLUDES})
     dlog_precompile(dlog_engine DUCKDB ${dir}/duck/duckdb.h)
-    target_link_libraries(dlog_engine PRIVATE ${dependencies} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a)
+    target_link_libraries(dlog_engine PRIVATE ${dependencies} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a lz4 zstd)
     if(DLOG_SANITIZE)
         # DuckDB hides the types that the "vptr" sanitizer needs.
         target_compile_options(dlog_engine PRIVATE -fno-sanitize=vptr)

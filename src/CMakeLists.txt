@@ -116,6 +116,7 @@ dlog_module(logql)
 
 # engine
 include(${CMAKE_SOURCE_DIR}/cmake/duckdb.cmake)
+include(${CMAKE_SOURCE_DIR}/cmake/nanoarrow.cmake)
 dlog_engine_library()
 
 # query

@@ -40,6 +40,15 @@ def of_duckdb() -> dict[str, str]:
     return {f"DuckDB, {file.relative_to(folder)}": file.read_text(errors="replace") for file in files}
 
 
+def of_nanoarrow() -> dict[str, str]:
+    """nanoarrow's source package has no licence file of its own. Both libraries are under the Apache License 2.0."""
+    flatcc = ROOT / ".cache/nanoarrow/flatcc"
+    return {
+        "Apache Arrow nanoarrow": f"Copyright The Apache Software Foundation\nLicense: {COMMON}/Apache-2.0\n",
+        "flatcc, in nanoarrow": (flatcc / "NOTICE").read_text() + (flatcc / "LICENSE").read_text(),
+    }
+
+
 def of_console() -> dict[str, str]:
     found = {}
     for path, package in json.loads((ROOT / "console/package-lock.json").read_text())["packages"].items():
@@ -55,7 +64,7 @@ def of_console() -> dict[str, str]:
 def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> str:
     """`bundled` are Debian packages with files in this one. If there are any, the common licences are included."""
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
-    sections |= of_duckdb() | of_console() | of_debian([*compiled_in(release), *bundled])
+    sections |= of_duckdb() | of_nanoarrow() | of_console() | of_debian([*compiled_in(release), *bundled])
     if bundled:
         named = re.findall(rf"{COMMON}/([\w.-]*\w)", HEAD + "".join(sections.values()))
         files = [COMMON / name for name in sorted(set(named))]

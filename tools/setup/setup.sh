@@ -2,6 +2,7 @@
 # setup.sh build|package|test|sanitize|full|bench|ml: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
+# nanoarrow.sh (into .cache/nanoarrow),
 # *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
 # unpacked.txt (packages that are not installed, into .cache/unpacked). The console lists its own, in
 # console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of those lists and of the
@@ -152,6 +153,7 @@ full) install_apt build package test sanitize full ;;
 *) die "unknown level '$level'" ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
+step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
 if [[ $level =~ package|full ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
@@ -171,7 +173,7 @@ full | bench)
 esac
 [ "$level" != full ] || install_jars unpack keycloak
 [ "$level" != full ] || install_jars copy spark sql-frameworks
-[ "$level" != full ] || install_npm
+[[ ! $level =~ full|bench ]] || install_npm
 [ "$level" != bench ] || install_jars copy models
 if [ "$level" = ml ]; then
     step "installing the wheels of ml-requirements.txt" install_frameworks ||

@@ -4,7 +4,6 @@
 #include <functional>
 #include <map>
 
-#include "contract/parquet_import.h"
 #include "contract/topic_name.h"
 #include "instance/testing_session.h"
 
@@ -70,8 +69,8 @@ TEST_CASE("a name without quotes never means the topic with capitals if both exi
           "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE", "FROM v",
           "FROM query_table(Twin)"})
         CHECK_MESSAGE(sql(statement).starts_with("42P09"), statement);
-    CHECK_FALSE(sql.session().prepare(parquet_import_text("Twin", "")).has_value());
-    CHECK(sql.session().prepare(parquet_import_text("twin", "")).has_value());
+    CHECK_FALSE(sql.session().prepare("COPY Twin FROM STDIN (FORMAT parquet)").has_value());
+    CHECK(sql.session().prepare("COPY twin FROM STDIN (FORMAT parquet)").has_value());
     CHECK(sql("INSERT INTO \"Twin\" VALUES (1, 1)") == "");
     CHECK(sql("INSERT INTO twin VALUES (1, 2)") == "");
     CHECK(sql("SELECT a.n, b.n, c.n FROM \"Twin\" a, twin b, TWIN c") == "1|2|2\n");

@@ -36,17 +36,18 @@ std::string size_text(std::uint64_t bytes) {
     return text;
 }
 
+std::string progress_bar(std::uint64_t done, std::uint64_t total) {
+    constexpr std::uint64_t kWidth = 24;
+    if (total == 0) return {};
+    const auto share = static_cast<double>(std::min(done, total)) / static_cast<double>(total);
+    const auto filled = static_cast<std::size_t>(share * kWidth);
+    char percent[16];
+    std::snprintf(percent, sizeof(percent), "] %3.0f%%  ", share * 100);
+    return "[" + std::string(filled, '#') + std::string(kWidth - filled, ' ') + percent;
+}
+
 std::string progress_text(const ProgressNumbers& numbers) {
-    std::string line;
-    if (numbers.total_bytes > 0) {
-        constexpr std::uint64_t kWidth = 24;
-        const std::uint64_t done = std::min(numbers.bytes, numbers.total_bytes);
-        const auto share = static_cast<double>(done) / static_cast<double>(numbers.total_bytes);
-        const auto filled = static_cast<std::size_t>(share * kWidth);
-        char percent[16];
-        std::snprintf(percent, sizeof(percent), "] %3.0f%%  ", share * 100);
-        line = "[" + std::string(filled, '#') + std::string(kWidth - filled, ' ') + percent;
-    }
+    std::string line = progress_bar(numbers.bytes, numbers.total_bytes);
     line += count_text(static_cast<double>(numbers.records)) + " records  " +
             size_text(numbers.bytes) + "  " + count_text(numbers.records_per_second) + "/s";
     return line.substr(0, 78);

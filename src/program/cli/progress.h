@@ -19,6 +19,8 @@ struct ProgressNumbers {
 
 /// "12.3 MB"
 [[nodiscard]] std::string size_text(std::uint64_t bytes);
+/// Returns a bar and a percentage, or an empty string if `total` is 0.
+[[nodiscard]] std::string progress_bar(std::uint64_t done, std::uint64_t total);
 /// Formats a line of at most 78 columns, without a newline: a bar if the total is known, the counts
 /// and the rate.
 [[nodiscard]] std::string progress_text(const ProgressNumbers& numbers);

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "contract/import_command.h"
 
 namespace dlog::backend {
 
@@ -158,7 +159,9 @@ class OptionReader {
                                          : std::nullopt;
         if (name == "csv" || name == "text" || format_.is_binary || format_.file) return {};
         return unexpected(refused("unknown COPY format \"" + name + "\"",
-                                  "Use text, csv, binary, parquet or arrow."));
+                                  command_.is_from_client
+                                      ? "Use text, csv, binary, json, parquet, arrow or auto."
+                                      : "Use text, csv, binary, parquet or arrow."));
     }
 
     contract::Result<void> finish() {
@@ -227,6 +230,13 @@ contract::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {
     Tokens tokens(text);
     CopyCommand command;
     if (!tokens.take("copy")) return std::nullopt;
+    DLOG_TRY_ASSIGN(const auto import, contract::parse_import(text));
+    if (import) {
+        command.is_from_client = true;
+        command.format.is_binary = true;
+        command.import = text;
+        return command;
+    }
     const std::string_view query = tokens.take_parentheses();
     if (!query.empty()) {
         command.query = query.substr(1, query.size() - 2);
@@ -247,10 +257,6 @@ contract::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {
     if (!tokens.take("stdin") && !tokens.take("stdout")) return std::nullopt;
     if (command.is_from_client && !command.query.empty()) return std::nullopt;
     DLOG_TRY(OptionReader(tokens, command).read());
-    if (command.is_from_client && command.format.file == contract::FileFormat::kArrow) {
-        return unexpected(refused("COPY FROM STDIN cannot read the format \"arrow\"",
-                                  "Use text, csv, binary or parquet."));
-    }
     return command;
 }
 

@@ -35,6 +35,8 @@ struct CopyCommand {
     std::string_view columns;
     std::string_view query;
     CopyFormat format;
+    /// The whole statement if it is a `contract::ImportCommand`, which the engine parses.
+    std::string_view import = {};
 
     /// Returns the query that produces the rows for COPY TO STDOUT.
     [[nodiscard]] std::string select() const;

@@ -64,11 +64,12 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
       hold_(lane_->enter()),
       number_(number),
       is_postgres_(client != nullptr),
+      has_cancel_key_(is_postgres_ && client->cancel_key.process != 0),
       log_(lane_->core(), lane_->access(), std::move(privileges),
            lane_->services().committer(lane_->core().id()), lane_->questions(), lane_->records(),
            number),
-      info_{.process =
-                is_postgres_ ? client->cancel_key.process : lane_->services().take_process_number(),
+      info_{.process = has_cancel_key_ ? client->cancel_key.process
+                                       : lane_->services().take_process_number(),
             .user = caller().principal.name,
             .user_oid = contract::role_oid(caller().principal.name),
             .addresses = {.client_host = caller().host},
@@ -333,7 +334,7 @@ port::Task<void> EngineSession::close() {
     lane_->forget(number_);
     (void)lane_->link().send({.session = number_}, ipc::CloseSession());
     co_await release(self);
-    if (!is_postgres_) lane_->services().give_back(info_.process);
+    if (!has_cancel_key_) lane_->services().give_back(info_.process);
 }
 
 std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,

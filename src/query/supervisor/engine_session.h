@@ -93,6 +93,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     const port::Gate::Hold hold_;
     const std::int64_t number_;
     const bool is_postgres_;
+    /// Otherwise the session takes a process number of its own.
+    const bool has_cancel_key_;
     LogCalls log_;
     contract::SessionInfo info_;
     NodeCalls node_;

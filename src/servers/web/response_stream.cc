@@ -37,13 +37,13 @@ std::string error_json(const wire::Error& error) {
     return text + "}\n";
 }
 
+}  // namespace
+
 http::Response sql_error_response(const wire::Error& error) {
     return {.status = sql_error_status(error),
             .content_type = "application/json",
             .body = error_json(error)};
 }
-
-}  // namespace
 
 ResponseStream::ResponseStream(port::Spawn& home, std::unique_ptr<supervisor::Session> session,
                                std::shared_ptr<port::StopSignal> gone,

@@ -55,6 +55,9 @@ class ResponseStream final : public http::BodySource, private port::Notifier::Li
     wire::Response answer_;  ///< the latest response, minus the bytes already sent
 };
 
+/// Returns the error as JSON, with the HTTP status of its SQLSTATE.
+[[nodiscard]] http::Response sql_error_response(const wire::Error& error);
+
 /// Parses the parameter `record_time`, which may be null.
 [[nodiscard]] std::expected<bool, http::Response> parse_record_time(const std::string* parameter);
 

@@ -7,6 +7,7 @@
 #include "web/api_route.h"
 #include "web/authentication.h"
 #include "web/iceberg_route.h"
+#include "web/import_route.h"
 #include "web/proof_route.h"
 #include "web/sparql_route.h"
 #include "web/sql_route.h"
@@ -70,6 +71,7 @@ std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
             sign_in_route(home.part<guard::CoreGuard>()),
             sign_out_route(home.part<guard::CoreGuard>()),
             sql_route(sql, home.ports),
+            import_route(sql, home.ports),
             subscribe_route(sql, home.ports),
             sparql_route(sql, home, "GET"),
             sparql_route(sql, home, "POST"),

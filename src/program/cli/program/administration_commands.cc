@@ -76,6 +76,77 @@ Option internal_option() {
             .documentation = "Allow this on internal topics, such as __consumer_offsets."};
 }
 
+std::vector<Option> topic_import_options() {
+    return {
+        {.name = "key",
+         .value_name = "COLUMNS",
+         .documentation = "The primary key of a new table, as in id or region,id.",
+         .is_repeated = true},
+        {.name = "dry-run",
+         .documentation = "Print the columns and check the rows, but write nothing."},
+        {.name = "rejects",
+         .value_name = "FILE",
+         .documentation = "Write bad rows to this CSV file, and import the others."},
+        {.name = "type",
+         .value_name = "COLUMN=TYPE",
+         .documentation = "Cast a column to this type, which may round. Repeatable.",
+         .is_repeated = true},
+        {.name = "sample",
+         .value_name = "ROWS",
+         .documentation = "Infer types from this many rows of each file, or from all.",
+         .default_value = "50000"},
+        {.name = "format",
+         .value_name = "FORMAT",
+         .documentation = "The format of the files.",
+         .default_value = "auto",
+         .choices = "auto|csv|json|parquet|arrow"},
+        {.name = "path",
+         .value_name = "PATH",
+         .documentation = "JSON: the members that lead to the array of rows, as in data.items."},
+        {.name = "delimiter",
+         .value_name = "CHARACTER",
+         .documentation = "CSV: the field delimiter. By default, it is detected."},
+        {.name = "header",
+         .value_name = "BOOLEAN",
+         .documentation =
+             "CSV: whether the first row names the columns. By default, it is detected.",
+         .choices = "true|false"},
+        {.name = "null",
+         .value_name = "TEXT",
+         .documentation = "CSV: read this text as NULL, like an empty field."},
+        {.name = "date-order",
+         .value_name = "ORDER",
+         .documentation = "How to read a date such as 01/02/2026. With iso, it is text.",
+         .default_value = "auto",
+         .choices = "auto|dmy|mdy|iso"},
+        bootstrap_option(),
+        statement_timeout_option()};
+}
+
+Command topic_import_command() {
+    return {
+        .name = "topic import",
+        .summary = "Import CSV, JSON, Parquet or Arrow files into a table",
+        .description =
+            "Creates the table with the types that the files have, or appends to it. The files may "
+            "be compressed\nwith gzip or zstd. Either all rows are imported or none. See "
+            "docs/import.md.",
+        .arguments = {{.name = "TOPIC", .documentation = "the table to create or append to"},
+                      {.name = "FILE",
+                       .documentation =
+                           "a file, a glob pattern, a directory of Parquet files, or - "
+                           "for standard input",
+                       .is_repeated = true}},
+        .options = topic_import_options(),
+        .examples = {{"dlog topic import flights flights.csv", "Create a table from a file"},
+                     {"dlog topic import users users.json --key id", "Give it a primary key"},
+                     {"dlog topic import quakes quakes.geojson --path features --dry-run",
+                      "Show the columns of an array inside a document"},
+                     {"dlog topic import logs '2026-*.jsonl.gz' --rejects bad.csv",
+                      "Import many files, and set bad rows aside"}},
+    };
+}
+
 Command topic_export_command() {
     return {
         .name = "topic export",
@@ -84,8 +155,8 @@ Command topic_export_command() {
             "The files are a consistent snapshot. They contain the topic's columns (or _value, if "
             "it declares\nnone), plus _partition, _offset, _timestamp, _key and _headers. Keys and "
             "values are strings; invalid\nUTF-8 is escaped, as in \\xFF. Tables with a PRIMARY KEY "
-            "and views export their rows.\nTo import the files, run dlog sql -c \"COPY orders FROM "
-            "'orders/'\".\nAn export is not a backup: it omits undeclared fields, and values that "
+            "and views export their rows.\nTo import the files, run dlog topic import orders "
+            "orders/.\nAn export is not a backup: it omits undeclared fields, and values that "
             "do not fit their column.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
         .options = {{.name = "to",
@@ -112,9 +183,10 @@ Command topic_infer_command() {
         .summary = "Infer SQL columns from a topic's records",
         .description =
             "Samples the newest 10,000 JSON object records, and prints a column and type for each "
-            "field.",
+            "field,\nas `dlog topic import` infers them. Columns that are declared already stay as "
+            "they are.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic to sample"}},
-        .options = {{.name = "apply", .documentation = "Set the columns as the topic's schema."},
+        .options = {{.name = "apply", .documentation = "Add the new columns to the topic."},
                     bootstrap_option(),
                     timeout_option()},
         .examples = {{"dlog topic infer orders", "Print the inferred columns"},
@@ -500,13 +572,13 @@ Command quota_delete_command() {
 }  // namespace
 
 std::vector<Command> administration_commands() {
-    return {topic_create_command(),      topic_list_command(),     topic_describe_command(),
-            topic_alter_command(),       topic_infer_command(),    topic_export_command(),
-            topic_delete_command(),      topic_erase_command(),    topic_rewind_command(),
-            topic_repartition_command(), config_get_command(),     config_set_command(),
-            group_list_command(),        group_describe_command(), group_reset_command(),
-            group_delete_command(),      quota_list_command(),     quota_set_command(),
-            quota_delete_command()};
+    return {topic_create_command(), topic_list_command(),        topic_describe_command(),
+            topic_alter_command(),  topic_infer_command(),       topic_import_command(),
+            topic_export_command(), topic_delete_command(),      topic_erase_command(),
+            topic_rewind_command(), topic_repartition_command(), config_get_command(),
+            config_set_command(),   group_list_command(),        group_describe_command(),
+            group_reset_command(),  group_delete_command(),      quota_list_command(),
+            quota_set_command(),    quota_delete_command()};
 }
 
 }  // namespace dlog::cli

@@ -26,6 +26,7 @@
 #include "cli/backup/backup.h"
 #include "cli/bench/bench.h"
 #include "cli/command.h"
+#include "cli/demo/demo.h"
 #include "cli/exit_code.h"
 #include "cli/files/log_check.h"
 #include "cli/files/log_dump.h"
@@ -51,6 +52,7 @@
 #include "cli/sql/schema_file.h"
 #include "cli/sql/sql.h"
 #include "cli/sql/topic_export.h"
+#include "cli/sql/topic_import.h"
 #include "cli/sql/topic_infer.h"
 #include "cli/tables/commands.h"
 #include "cli/top/top.h"
@@ -148,11 +150,13 @@ struct CommandHandler {
 
 constexpr CommandHandler kHandlers[] = {
     {"serve", serve},
+    {"demo", demo},
     {"topic create", topic_create},
     {"topic list", topic_list},
     {"topic describe", topic_describe},
     {"topic alter", topic_alter},
     {"topic infer", topic_infer},
+    {"topic import", topic_import},
     {"topic export", topic_export},
     {"topic delete", topic_delete},
     {"topic erase", topic_erase},

@@ -1,7 +1,5 @@
 #include "cli/sql/file_copy.h"
 
-#include <glob.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -27,34 +25,10 @@ Transfer failed_transfer(std::string message, std::string hint = {}) {
 }
 
 Transfer unknown_format(const std::string& path) {
-    return failed_transfer("cannot infer the format of " + path + " from its extension",
-                           "Add (FORMAT parquet), (FORMAT csv, HEADER) or (FORMAT text).");
-}
-
-/// Skips hidden files, as the glob `*.parquet` does.
-std::vector<std::string> parquet_files_in(const fs::path& dir) {
-    std::vector<std::string> paths;
-    std::error_code ignored;
-    for (const fs::directory_entry& entry : fs::directory_iterator(dir, ignored)) {
-        const fs::path& path = entry.path();
-        if (path.extension() == ".parquet" && !path.filename().string().starts_with('.'))
-            paths.push_back(path);
-    }
-    std::ranges::sort(paths);
-    return paths;
-}
-
-/// Expands a file path, directory or glob pattern to a sorted list of files.
-std::vector<std::string> files_named(const std::string& path) {
-    std::error_code ignored;
-    if (fs::is_directory(path, ignored)) return parquet_files_in(path);
-    if (fs::exists(path, ignored)) return {path};
-    glob_t found{};
-    std::vector<std::string> paths;
-    if (::glob(path.c_str(), GLOB_ERR, nullptr, &found) == 0)
-        paths.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
-    ::globfree(&found);
-    return paths;
+    return failed_transfer(
+        "cannot infer the format of " + path + " from its extension",
+        "Add (FORMAT parquet), (FORMAT csv, HEADER) or (FORMAT text). COPY FROM also takes "
+        "(FORMAT auto).");
 }
 
 port::Task<client::Result<std::optional<client::SqlFailure>>> run_quietly(client::SqlSession* sql,
@@ -82,7 +56,8 @@ port::Task<client::Result<Transfer>> import_files(client::SqlSession* sql, FileS
         DLOG_CO_TRY_ASSIGN(all.failure, co_await run_quietly(sql, "BEGIN"));
     }
     for (std::size_t i = 0; i < paths.size() && !all.failure; ++i) {
-        DLOG_CO_TRY_ASSIGN(Transfer one, co_await upload(sql, statements[i], paths[i]));
+        DLOG_CO_TRY_ASSIGN(Transfer one,
+                           co_await upload(sql, statements[i], std::vector(1, paths[i])));
         if (one.failure && paths.size() > 1) one.failure->message.insert(0, paths[i] + ": ");
         all = {.rows = all.rows + one.rows, .failure = std::move(one.failure)};
     }

@@ -8,9 +8,12 @@ namespace dlog::cli {
 namespace {
 
 /// Empty if the extension is unknown.
-std::string format_of(std::string_view extension) {
+std::string format_of(std::string_view extension, bool is_import) {
     const std::string lower = lower_ascii(extension);
     if (lower == ".parquet" || lower == ".csv" || lower == ".arrow") return lower.substr(1);
+    for (const char* const detected :
+         {".json", ".jsonl", ".ndjson", ".tsv", ".feather", ".arrows", ".ipc", ".gz", ".zst"})
+        if (is_import && lower == detected) return "auto";
     return {};
 }
 
@@ -25,7 +28,7 @@ bool names_format(SqlReader options) {
 
 std::optional<std::string> FileStatement::for_node(std::string_view extension) const {
     const std::string start = std::string(head) + (is_import ? " STDIN " : " STDOUT ");
-    const std::string format = format_of(extension);
+    const std::string format = format_of(extension, is_import);
     SqlReader reader(options);
     reader.take({"with"});
     if (reader.is_at_end()) {

@@ -1,6 +1,10 @@
 #include "cli/sql/transfer.h"
 
+#include <glob.h>
+
+#include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <string_view>
 #include <utility>
 
@@ -11,7 +15,22 @@ namespace dlog::cli {
 
 namespace {
 
+namespace fs = std::filesystem;
+
 constexpr std::size_t kUploadChunkBytes = 256 << 10;
+
+/// Skips hidden files, as the glob `*.parquet` does.
+std::vector<std::string> parquet_files_in(const fs::path& dir) {
+    std::vector<std::string> paths;
+    std::error_code ignored;
+    for (const fs::directory_entry& entry : fs::directory_iterator(dir, ignored)) {
+        const fs::path& path = entry.path();
+        if (path.extension() == ".parquet" && !path.filename().string().starts_with('.'))
+            paths.push_back(path);
+    }
+    std::ranges::sort(paths);
+    return paths;
+}
 
 void fail(Transfer& transfer, std::string message) {
     transfer.failure.emplace().message = std::move(message);
@@ -27,27 +46,45 @@ void note(Transfer& transfer, const client::SqlMessage& message) {
     if (failure != nullptr && !transfer.failure) transfer.failure = *failure;
 }
 
-port::Task<client::Result<void>> send_file(client::SqlSession* sql, std::string path,
-                                           Transfer* transfer) {
-    auto file = open_file(path);
+port::Task<client::Result<void>> send_files(client::SqlSession* sql, std::vector<std::string> paths,
+                                            TransferWatcher watcher, Transfer* transfer) {
     std::string piece(kUploadChunkBytes, '\0');
-    while (file && file->good()) {
-        file->read(piece.data(), static_cast<std::streamsize>(piece.size()));
-        const auto count = static_cast<std::size_t>(file->gcount());
-        if (file->bad()) file = cannot_read(path);
-        if (!file || count == 0) break;
-        DLOG_CO_TRY(co_await sql->copy_data(std::string_view(piece).substr(0, count)));
+    for (const std::string& path : paths) {
+        if (&path != &paths.front()) DLOG_CO_TRY(co_await sql->copy_data({}));
+        auto file = open_file(path);
+        while (file && file->good()) {
+            file->read(piece.data(), static_cast<std::streamsize>(piece.size()));
+            const auto count = static_cast<std::size_t>(file->gcount());
+            if (file->bad()) file = cannot_read(path);
+            if (!file || count == 0) break;
+            DLOG_CO_TRY(co_await sql->copy_data(std::string_view(piece).substr(0, count)));
+            if (watcher) watcher(count);
+        }
+        if (file) continue;
+        fail(*transfer, file.error());
+        co_return co_await sql->copy_fail("the client cannot read its file");
     }
-    if (file) co_return co_await sql->copy_done();
-    fail(*transfer, file.error());
-    co_return co_await sql->copy_fail("the client cannot read its file");
+    if (watcher) watcher(0);
+    co_return co_await sql->copy_done();
 }
 
 }  // namespace
 
+std::vector<std::string> files_named(const std::string& path) {
+    std::error_code ignored;
+    if (fs::is_directory(path, ignored)) return parquet_files_in(path);
+    if (fs::exists(path, ignored)) return {path};
+    glob_t found{};
+    std::vector<std::string> paths;
+    if (::glob(path.c_str(), GLOB_ERR, nullptr, &found) == 0)
+        paths.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+    ::globfree(&found);
+    return paths;
+}
+
 port::Task<client::Result<Transfer>> download(Session* session, client::SqlSession* sql,
                                               std::string statement, files::NewFile* file,
-                                              std::function<void(std::size_t)> watcher) {
+                                              TransferWatcher watcher) {
     DLOG_CO_TRY(co_await sql->ask(std::move(statement)));
     Transfer transfer;
     for (;;) {
@@ -68,7 +105,8 @@ port::Task<client::Result<Transfer>> download(Session* session, client::SqlSessi
 }
 
 port::Task<client::Result<Transfer>> upload(client::SqlSession* sql, std::string statement,
-                                            std::string path) {
+                                            std::vector<std::string> paths,
+                                            TransferWatcher watcher) {
     DLOG_CO_TRY(co_await sql->ask(std::move(statement)));
     Transfer transfer;
     for (;;) {
@@ -76,7 +114,7 @@ port::Task<client::Result<Transfer>> upload(client::SqlSession* sql, std::string
         if (std::holds_alternative<client::SqlReady>(message)) co_return transfer;
         note(transfer, message);
         if (std::holds_alternative<client::SqlCopyWanted>(message))
-            DLOG_CO_TRY(co_await send_file(sql, path, &transfer));
+            DLOG_CO_TRY(co_await send_files(sql, paths, watcher, &transfer));
     }
 }
 

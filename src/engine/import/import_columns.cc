@@ -1,8 +1,9 @@
-#include "commands/import_columns.h"
+#include "import/import_columns.h"
 
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <string_view>
 
 #include "base/ascii.h"
@@ -29,18 +30,10 @@ std::optional<std::size_t> position_of_name(const Range& names, std::string_view
     return static_cast<std::size_t>(found - names.begin());
 }
 
-std::string format_names(ColumnNames names) {
-    constexpr std::size_t kNamesShown = 50;
-    std::string text;
-    for (const std::string& name : names.first(std::min(names.size(), kNamesShown)))
-        text += (text.empty() ? "" : ", ") + printable(name);
-    return names.size() > kNamesShown ? text + ", ..." : text;
-}
-
 [[noreturn]] void raise_mismatch(std::string message, ColumnNames in_file, std::string hint) {
     raise({.sqlstate = sqlstate::kUndefinedColumn,
            .message = std::move(message),
-           .detail = "The file has the columns " + format_names(in_file) + ".",
+           .detail = "The file has the columns " + format_column_names(in_file) + ".",
            .hint = std::move(hint)});
 }
 
@@ -50,7 +43,8 @@ std::vector<ImportedColumn> by_position(ColumnNames in_table) {
     return columns;
 }
 
-std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file) {
+std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file,
+                                         bool allows_positions) {
     std::vector<ImportedColumn> columns;
     for (const std::string& name : listed) {
         if (position_of_name(listed, name) != columns.size())
@@ -60,7 +54,7 @@ std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file
             columns.push_back({*at, name});
             continue;
         }
-        if (listed.size() == in_file.size()) return by_position(listed);
+        if (allows_positions && listed.size() == in_file.size()) return by_position(listed);
         raise_mismatch("the file has no column " + in_quotes(name, '"'), in_file,
                        "List columns that the file has, or exactly as many columns as it has.");
     }
@@ -75,10 +69,12 @@ std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file
         in_file,
         target.kind == ImportTarget::Kind::kTopicOfRawValues
             ? "The topic declares no columns. Add them with ALTER TABLE ... ADD COLUMN."
-            : "Add it with ALTER TABLE, or list the columns to take: COPY t (a, b) FROM ...");
+            : "Add it with ALTER TABLE, or list the columns to take: COPY t (a, b) FROM ... "
+              "If a CSV file has no header, use --header false.");
 }
 
-std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in_file) {
+std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in_file,
+                                      bool allows_positions) {
     std::vector<ImportedColumn> columns;
     std::vector<std::string> unknown;
     for (std::size_t at = 0; at < in_file.size(); ++at) {
@@ -97,7 +93,8 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
         else if (!is_part && !position_of_name(kPlaces, name))
             unknown.push_back(in_file[at]);
     }
-    if (unknown.size() == in_file.size() && in_file.size() == target.declared.size())
+    if (allows_positions && unknown.size() == in_file.size() &&
+        in_file.size() == target.declared.size())
         return by_position(target.declared);
     if (!unknown.empty()) raise_unknown(target, unknown.front(), in_file);
     if (columns.empty()) raise_unknown(target, in_file.front(), in_file);
@@ -106,10 +103,48 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
 
 }  // namespace
 
-std::vector<ImportedColumn> match_columns(const ImportTarget& target, ColumnNames in_file) {
+std::string format_column_names(ColumnNames names) {
+    constexpr std::size_t kNamesShown = 50;
+    std::string text;
+    for (const std::string& name : names.first(std::min(names.size(), kNamesShown)))
+        text += (text.empty() ? "" : ", ") + printable(name);
+    return names.size() > kNamesShown ? text + ", ..." : text;
+}
+
+std::vector<std::string> table_column_names(ColumnNames in_file, ColumnNames known) {
+    std::vector<std::string> names(in_file.size());
+    std::set<std::string> used;
+    const auto take = [&](std::size_t at, const std::string& name) {
+        if (names[at].empty() && used.insert(lower_ascii(name)).second) names[at] = name;
+    };
+    const auto take_known = [&](std::size_t at, const std::string& name) {
+        if (std::ranges::find(known, name) != known.end()) take(at, name);
+    };
+    for (std::size_t at = 0; at < in_file.size(); ++at) take_known(at, in_file[at]);
+    for (std::size_t at = 0; at < in_file.size(); ++at) {
+        const std::string base = in_file[at].empty() ? "column" + std::to_string(at) : in_file[at];
+        if (position_of_name(known, base)) take_known(at, base + "_1");
+        for (int suffix = 0; names[at].empty(); ++suffix) {
+            const std::string name = suffix == 0 ? base : base + "_" + std::to_string(suffix);
+            const auto position = position_of_name(known, name);
+            if (suffix == 0 || !position_of_name(in_file, name))
+                take(at, position ? known[*position] : name);
+        }
+    }
+    return names;
+}
+
+bool becomes_column(const ImportTarget& target, const std::string& name) {
+    if (!target.listed.empty() && !position_of_name(target.listed, name)) return false;
+    return !position_of_name(kPlaces, name) && !position_of_name(kRecordParts, name) &&
+           !equal_ignoring_case(name, "_value");
+}
+
+std::vector<ImportedColumn> match_columns(const ImportTarget& target, ColumnNames in_file,
+                                          bool allows_positions) {
     if (in_file.empty()) raise(sqlstate::kUndefinedColumn, "the file has no columns");
-    return target.listed.empty() ? match_all(target, in_file)
-                                 : match_listed(target.listed, in_file);
+    return target.listed.empty() ? match_all(target, in_file, allows_positions)
+                                 : match_listed(target.listed, in_file, allows_positions);
 }
 
 }  // namespace dlog::duck

@@ -1,0 +1,235 @@
+/// Reads the files that declare their types: Parquet with DuckDB's reader, and Arrow IPC with
+/// nanoarrow, which validates each record batch before DuckDB converts it.
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+
+#include <duckdb/common/type_visitor.hpp>
+#include <duckdb/function/table/arrow.hpp>
+
+// DuckDB's headers declare Arrow's C interface too, so they come first.
+#include <nanoarrow/nanoarrow_ipc.h>
+
+#include "base/quotes.h"
+#include "base/text.h"
+#include "duck/errors.h"
+#include "duck/parquet_file.h"
+#include "import/file_reader.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::LogicalType;
+
+constexpr std::size_t kArrowBatchBytesMax = std::size_t{256} << 20;
+/// The bytes that nanoarrow may still allocate in the current call.
+thread_local std::size_t arrow_allowance = 0;
+
+class ColumnarReader : public FileReader {
+  public:
+    FileColumns describe(TypeInference& inference) override {
+        if (names_.size() > TypeInference::kColumnsMax)
+            file_.fail("the file has more than 1600 columns");
+        const auto names = distinct_column_names({names_.begin(), names_.end()});
+        for (std::size_t i = 0; i < names.size(); ++i) {
+            if (!is_utf8(names[i]) || !is_utf8(types_[i].ToString()))
+                file_.fail("the file is corrupt: a column name is not in UTF-8");
+            auto& declared = inference.column(names[i]).declared;
+            if (std::ranges::count(declared, types_[i]) == 0) declared.push_back(types_[i]);
+        }
+        return {.names = names, .allows_positions = true};
+    }
+
+    duckdb::vector<LogicalType> start(const std::vector<ColumnPlan>& columns) override {
+        duckdb::vector<LogicalType> types;
+        for (const ColumnPlan& column : columns) {
+            selected_.push_back(column.position);
+            types.push_back(types_[column.position]);
+            // Sessions do not support the type (see `define_types`).
+            if (duckdb::TypeVisitor::Contains(types.back(), duckdb::LogicalTypeId::VARIANT))
+                reject("the file's column for " + in_quotes(column.name, '"') +
+                           " has the type VARIANT",
+                       "Write the column as JSON or as text.");
+        }
+        return types;
+    }
+
+    void read(FileBatch& batch) override {
+        guarded([&] { scan(batch.values); });
+        for (std::size_t i = 0; i < batch.values.size(); ++i) batch.lines.push_back(++row_count_);
+        batch.faults.resize(batch.values.size());
+    }
+
+    bool has_lines() const override { return false; }
+
+  protected:
+    ColumnarReader(const UploadedFile& file, const char* format)
+        : file_(file), connection_(file), format_(format) {}
+
+    /// Leaves `to` empty at the end of the file.
+    virtual void scan(duckdb::DataChunk& to) = 0;
+
+    /// Converts a library's exceptions to one error. Some corruption raises an internal error,
+    /// after which DuckDB would invalidate the database for all sessions.
+    void guarded(const std::function<void()>& use_library) const {
+        try {
+            use_library();
+        } catch (const std::exception& thrown) {
+            const duckdb::ErrorData cause(thrown);
+            if (cause.Type() == duckdb::ExceptionType::OUT_OF_MEMORY ||
+                cause.ExtraInfo().contains("sqlstate"))
+                throw;
+            file_.fail(std::string("the file is corrupt or is not ") + format_ + " file",
+                       "Check that the file is complete, and that its format is the one named.",
+                       printable(error_from(cause, {}).message));
+        }
+    }
+
+    const UploadedFile& file_;
+    const FileConnection connection_;
+    duckdb::vector<std::string> names_;
+    duckdb::vector<LogicalType> types_;
+    duckdb::vector<duckdb::column_t> selected_;
+
+  private:
+    const char* const format_;
+    std::uint64_t row_count_ = 0;
+};
+
+class ParquetFileReader final : public ColumnarReader {
+  public:
+    explicit ParquetFileReader(const UploadedFile& file) : ColumnarReader(file, "a Parquet") {
+        guarded([&] { parquet_.emplace(connection_.context(), connection_.path()); });
+        names_ = parquet_->names();
+        types_ = parquet_->types();
+    }
+
+  private:
+    void scan(duckdb::DataChunk& to) override {
+        if (!reader_) {
+            for (const duckdb::column_t column : selected_) parquet_->select(column);
+            parquet_->start(connection_.context());
+            reader_.emplace(connection_.context(), *parquet_);
+        }
+        while (to.size() == 0 && !reader_->has_ended()) to.Reference(reader_->read());
+    }
+
+    std::optional<ParquetFile> parquet_;
+    std::optional<ParquetFile::Reader> reader_;
+};
+
+/// An Arrow file is a stream between a magic number and a footer, so both are read sequentially.
+class ArrowFileReader final : public ColumnarReader {
+  public:
+    explicit ArrowFileReader(const UploadedFile& file) : ColumnarReader(file, "an Arrow") {
+        constexpr std::string_view kMagic = "ARROW1";
+        const bool has_footer = file.bytes_at(0, kMagic.size()) == kMagic;
+        position_ = has_footer ? 8 : 0;
+        // Without its end marker, a stream that was cut between two batches would look complete.
+        const std::string_view end =
+            has_footer ? kMagic : std::string_view("\xFF\xFF\xFF\xFF\0\0\0\0", 8);
+        if (file.size < 16 || file.bytes_at(file.size - end.size(), end.size()) != end)
+            file.fail("the file is truncated or is not an Arrow file",
+                      "Check that the file is complete, and that its writer was closed.");
+        ArrowIpcInputStream input{
+            .read = read_input,
+            .release = [](ArrowIpcInputStream* self) { self->release = nullptr; },
+            .private_data = this};
+        guarded([&] {
+            call([&] { return ArrowIpcArrayStreamReaderInit(&stream(), &input, nullptr); });
+            call([&] { return stream().get_schema(&stream(), &schema_.arrow_schema); });
+            duckdb::ArrowTableFunction::PopulateArrowTableSchema(connection_.context(), table_,
+                                                                 schema_.arrow_schema);
+        });
+        names_ = table_.GetNames();
+        types_ = table_.GetTypes();
+    }
+
+  private:
+    ArrowArrayStream& stream() { return stream_.arrow_array_stream; }
+
+    /// No exception may pass through C code.
+    static int read_input(ArrowIpcInputStream* input, std::uint8_t* to, std::int64_t count,
+                          std::int64_t* done, ArrowError* /*error*/) {
+        auto& self = *static_cast<ArrowFileReader*>(input->private_data);
+        if (count < 0) return EINVAL;
+        const std::size_t part =
+            std::min(static_cast<std::size_t>(count), self.file_.size - self.position_);
+        try {
+            self.file_.read(std::exchange(self.position_, self.position_ + part), part, to);
+        } catch (const std::exception&) {
+            self.input_error_ = std::current_exception();
+            return EIO;
+        }
+        *done = static_cast<std::int64_t>(part);
+        return NANOARROW_OK;
+    }
+
+    void call(const std::function<int()>& use_nanoarrow) {
+        file_.upload->check_cancel();
+        arrow_allowance = kArrowBatchBytesMax;
+        const int status = use_nanoarrow();
+        if (input_error_) std::rethrow_exception(input_error_);
+        if (status == NANOARROW_OK) return;
+        if (status == ENOMEM || stream().release == nullptr)
+            file_.fail("the file is corrupt, or has a record batch of more than 256 MiB",
+                       "Write smaller batches, as with max_chunksize=65536 in pyarrow.");
+        const std::string message = printable(stream().get_last_error(&stream()));
+        if (status == ENOTSUP)
+            file_.fail("the file uses an unsupported Arrow feature: " + message,
+                       "Write it as Parquet, or in Polars with compat_level=CompatLevel.oldest().");
+        throw duckdb::IOException(message);
+    }
+
+    void scan(duckdb::DataChunk& to) override {
+        const auto rows_left = [&] {
+            if (!batch_) return duckdb::idx_t{0};
+            return static_cast<duckdb::idx_t>(batch_->chunk->arrow_array.length) -
+                   batch_->chunk_offset;
+        };
+        while (rows_left() == 0) {
+            batch_.reset();
+            auto next = duckdb::make_uniq<duckdb::ArrowArrayWrapper>();
+            call([&] { return stream().get_next(&stream(), &next->arrow_array); });
+            if (next->arrow_array.release == nullptr) return;
+            batch_.emplace(std::move(next), connection_.context());
+            batch_->column_ids = selected_;
+        }
+        to.SetCardinality(std::min<duckdb::idx_t>(rows_left(), STANDARD_VECTOR_SIZE));
+        duckdb::ArrowTableFunction::ArrowToDuckDB(*batch_, table_.GetColumns(), to, false);
+        batch_->chunk_offset += to.size();
+    }
+
+    std::size_t position_ = 0;
+    std::exception_ptr input_error_;
+    duckdb::ArrowArrayStreamWrapper stream_;
+    duckdb::ArrowSchemaWrapper schema_;
+    duckdb::ArrowTableSchema table_;
+    std::optional<duckdb::ArrowScanLocalState> batch_;
+};
+
+}  // namespace
+
+// nanoarrow calls these instead of realloc and malloc (cmake/nanoarrow.cmake), because a file's
+// headers decide how much it allocates. Small allocations always succeed, since not all are
+// checked.
+extern "C" void* dlog_arrow_realloc(void* block, std::size_t size) {
+    constexpr std::size_t kSmallBytes = 4096;
+    if (size > std::max(arrow_allowance, kSmallBytes)) return nullptr;
+    arrow_allowance -= std::min(size, arrow_allowance);
+    return std::realloc(block, size);
+}
+
+extern "C" void* dlog_arrow_malloc(std::size_t size) {
+    return dlog_arrow_realloc(nullptr, size);
+}
+
+std::unique_ptr<FileReader> open_parquet(const UploadedFile& file) {
+    return std::make_unique<ParquetFileReader>(file);
+}
+
+std::unique_ptr<FileReader> open_arrow(const UploadedFile& file) {
+    return std::make_unique<ArrowFileReader>(file);
+}
+
+}  // namespace dlog::duck

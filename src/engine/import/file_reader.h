@@ -1,0 +1,126 @@
+/// The interface of the readers of the file formats.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/sqlstate.h"
+#include "contract/import_command.h"
+#include "duck/duckdb.h"
+#include "import/inference.h"
+#include "import/upload.h"
+
+namespace dlog::duck {
+
+/// The reason why a row cannot be imported.
+struct RowFault {
+    /// A column, or a nested value such as `items[].price`. Empty if the whole row is malformed.
+    std::string column;
+    std::string reason;
+    std::string hint = {};
+    const char* sqlstate = sqlstate::kBadCopyFileFormat;
+};
+
+/// A column of a file, and the column of the table that receives it.
+struct ColumnPlan {
+    std::size_t position = 0;
+    std::string name_in_file;
+    std::string name;
+    duckdb::LogicalType type;
+    /// The user gave the type, so values are converted as by CAST, which may round.
+    bool is_cast = false;
+    bool is_required = false;
+    /// The table's SQL for the type, which may have a length or a precision that `type` lacks.
+    std::string declared = {};
+};
+
+/// At most one vector's worth of rows, before their conversion.
+struct FileBatch {
+    /// One vector for each `ColumnPlan`. CSV and JSON values are still text.
+    duckdb::DataChunk values;
+    /// The line on which each row begins. Binary files number their rows instead.
+    std::vector<std::uint64_t> lines;
+    /// The first fault of each row.
+    std::vector<std::optional<RowFault>> faults;
+    /// The text of each row. Only text files fill it, and only if the import keeps rejects.
+    std::vector<std::string> records;
+};
+
+struct FileColumns {
+    /// Distinct. Empty for an empty file.
+    std::vector<std::string> names;
+    /// The columns may be matched by position if their names differ from the table's. That would
+    /// lose the first row of a CSV file if it was mistaken for a header.
+    bool allows_positions = false;
+    /// The first row of a CSV file, if it was detected to be data and not a header.
+    std::vector<std::string> first_row = {};
+};
+
+/// Reads a file once: call either `describe`, or `start` and then `read`. Throws 22P04 if the file
+/// as a whole cannot be read. The file and the command must outlive the reader.
+class FileReader {
+  public:
+    virtual ~FileReader() = default;
+
+    /// Adds the sample to `inference`.
+    virtual FileColumns describe(TypeInference& inference) = 0;
+    /// Selects the columns, which must outlive the reader, and returns the types of their vectors.
+    virtual duckdb::vector<duckdb::LogicalType> start(const std::vector<ColumnPlan>& columns) = 0;
+    /// Fills an empty batch, which stays empty at the end of the file.
+    virtual void read(FileBatch& batch) = 0;
+    [[nodiscard]] virtual bool has_lines() const { return true; }
+};
+
+/// Detects the format, unless the command names it.
+[[nodiscard]] std::unique_ptr<FileReader> open_file_reader(const UploadedFile& file,
+                                                           const contract::ImportCommand& command);
+
+[[nodiscard]] std::unique_ptr<FileReader> open_csv(const UploadedFile& file,
+                                                   const contract::ImportCommand& command);
+[[nodiscard]] std::unique_ptr<FileReader> open_json(const UploadedFile& file,
+                                                    const contract::ImportCommand& command);
+[[nodiscard]] std::unique_ptr<FileReader> open_parquet(const UploadedFile& file);
+[[nodiscard]] std::unique_ptr<FileReader> open_arrow(const UploadedFile& file);
+
+/// Names the unnamed columns, and appends _1, _2 and so on to repeated names, as DuckDB does.
+[[nodiscard]] std::vector<std::string> distinct_column_names(std::vector<std::string> names);
+
+/// A sliding window over a text file, which counts lines and omits a byte order mark.
+class TextWindow {
+  public:
+    static constexpr std::size_t kRecordBytesMax = std::size_t{16} << 20;
+    /// A batch ends once its rows have this size.
+    static constexpr std::size_t kBatchBytes = std::size_t{4} << 20;
+
+    explicit TextWindow(const UploadedFile& file);
+
+    /// The unconsumed bytes, valid until `extend`.
+    [[nodiscard]] std::string_view rest() const { return std::string_view(bytes_).substr(at_); }
+    /// The line on which `rest` begins.
+    [[nodiscard]] std::uint64_t line() const { return line_; }
+    [[nodiscard]] bool has_whole_rest() const { return read_bytes_ == file_.size; }
+    /// Returns the next bytes, and moves past them.
+    std::string_view consume(std::size_t count);
+    /// Appends to `rest`. Returns false at the end of the file. Throws with `hint` if `rest`
+    /// exceeds the size of a record.
+    bool extend(const char* hint);
+    /// Throws for an error on the current line.
+    [[noreturn]] void fail(const std::string& message, std::string hint = {}) const;
+
+  private:
+    const UploadedFile& file_;
+    std::string bytes_;
+    std::size_t at_ = 0;
+    std::size_t read_bytes_ = 0;
+    std::uint64_t line_ = 1;
+    char line_end_ = '\n';
+};
+
+/// Returns nothing if `text` is UTF-8.
+[[nodiscard]] std::optional<RowFault> encoding_fault(std::string_view text);
+
+}  // namespace dlog::duck

@@ -1,0 +1,410 @@
+#include "import/import_statement.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <duckdb/parser/statement/copy_statement.hpp>
+
+#include "base/ascii.h"
+#include "base/joined.h"
+#include "base/quotes.h"
+#include "base/sqlstate.h"
+#include "base/text.h"
+#include "contract/import_command.h"
+#include "duck/errors.h"
+#include "import/converted_rows.h"
+#include "import/import_columns.h"
+#include "session/postgres_names.h"
+#include "session/session.h"
+#include "session/statement.h"
+
+namespace dlog::duck {
+namespace {
+
+using contract::ImportCommand;
+using duckdb::LogicalType;
+
+std::string imported_name_text(const std::string& name) {
+    return in_quotes(name, '"');
+}
+
+std::string import_table_text(const duckdb::CopyInfo& copy) {
+    std::string text;
+    for (const std::string& part : {copy.catalog, copy.schema, copy.table})
+        if (!part.empty()) text += (text.empty() ? "" : ".") + imported_name_text(part);
+    return text;
+}
+
+/// Steps 2 to 5 of one import.
+class ImportRun {
+  public:
+    /// Looks up the table.
+    ImportRun(DuckSession& session, ImportCommand command, const duckdb::CopyInfo& copy)
+        : session_(session),
+          command_(std::move(command)),
+          table_(import_table_text(copy)),
+          target_{.table = copy.table, .declared = {}, .listed = copy.select_list},
+          rejects_(*session.context().db, ImportReport::Kind::kRejects) {
+        using Create = ImportCommand::Create;
+        const auto topic = command_.create == Create::kAlways
+                               ? nullptr
+                               : value_or_raise(log_of(session.context()).find(copy.table));
+        is_new_ = !topic && command_.create != Create::kNever;
+        if (is_new_ ? command_.key.empty() : topic && !topic->is_keyed())
+            target_.kind = topic && topic->fields.empty() ? ImportTarget::Kind::kTopicOfRawValues
+                                                          : ImportTarget::Kind::kTopic;
+        if (is_new_) return;
+        const auto all = DuckStatement::prepare(session, "SELECT * FROM " + table_);
+        if (target_.kind != ImportTarget::Kind::kTopicOfRawValues)
+            for (std::size_t i = 0; i < all->columns().size(); ++i)
+                add_column(all->columns()[i].name).type = all->column_types()[i];
+        if (topic) read_fields(topic->fields);
+    }
+
+    /// Returns the number of rows.
+    std::uint64_t run(const Upload& upload) {
+        std::vector<FileColumns> described;
+        for (const UploadedFile& file : upload.files())
+            described.push_back(open_file_reader(file, command_)->describe(inference_));
+        command_.date_order = inference_.date_order(command_.date_order);
+        if (is_new_) infer_columns(upload, described);
+        apply_options();
+        if (is_new_ && !command_.is_dry_run) create_table();
+        std::uint64_t rows = 0;
+        for (std::size_t i = 0; i < described.size(); ++i) {
+            upload.check_cancel();
+            const UploadedFile& file = upload.files()[i];
+            rows += described[i].names.empty() ? skip(file) : load(plan(file, described[i]));
+        }
+        publish();
+        return rows;
+    }
+
+  private:
+    struct TableColumn {
+        std::string name;
+        LogicalType type = {};
+        std::string type_text = {};
+        bool is_cast = false;
+        bool is_required = false;
+        duckdb::Value example = duckdb::Value();
+    };
+
+    TableColumn& add_column(const std::string& name) {
+        target_.declared.push_back(name);
+        return columns_.emplace_back(TableColumn{.name = name});
+    }
+
+    TableColumn* find_column(std::string_view name) {
+        const auto found = std::ranges::find_if(columns_, [&](const TableColumn& each) {
+            return equal_ignoring_case(each.name, name);
+        });
+        return found == columns_.end() ? nullptr : &*found;
+    }
+
+    TableColumn& option_column(const std::string& name) {
+        if (TableColumn* const column = find_column(name)) return *column;
+        raise({.sqlstate = sqlstate::kUndefinedColumn,
+               .message = "there is no column " + imported_name_text(printable(name)),
+               .detail = "The columns are " + format_column_names(target_.declared) + "."});
+    }
+
+    void read_fields(const std::vector<contract::Field>& fields) {
+        std::vector<std::string> key;
+        for (const contract::Field& field : fields) {
+            if (field.is_key) key.push_back(field.name);
+            if (TableColumn* const column = find_column(field.name)) {
+                column->type_text = field.type;
+                column->is_required = field.is_key || field.is_required;
+            }
+        }
+        if (command_.key.empty() ||
+            std::ranges::is_permutation(key, command_.key, equal_ignoring_case))
+            return;
+        raise(sqlstate::kInvalidParameterValue,
+              "table " + table_ + " exists, and has " +
+                  (key.empty() ? "no primary key" : "the primary key (" + joined(key) + ")"),
+              "To append to it, leave out the key.");
+    }
+
+    void infer_columns(const Upload& upload, const std::vector<FileColumns>& described) {
+        std::map<std::string, std::vector<std::string>> names_in_files;
+        for (const FileColumns& file : described) {
+            const auto names = table_column_names(file.names, target_.declared);
+            for (std::size_t i = 0; i < names.size(); ++i) {
+                if (!becomes_column(target_, names[i])) continue;
+                if (find_column(names[i]) == nullptr) add_column(names[i]);
+                auto& known = names_in_files[names[i]];
+                if (std::ranges::count(known, file.names[i]) == 0) known.push_back(file.names[i]);
+            }
+        }
+        if (columns_.empty()) {
+            std::ignore = skip(upload.files()[0]);
+            upload.files()[0].fail("found no columns to create the table with");
+        }
+        for (TableColumn& column : columns_)
+            column.type_text = column_type_text(inference_.type_of(
+                session_.context(), names_in_files[column.name], command_.date_order));
+    }
+
+    /// Applies KEY and TYPES, and resolves the types that are only text so far.
+    void apply_options() {
+        for (const std::string& name : command_.key) option_column(name).is_required = true;
+        for (std::size_t i = 0; i < command_.types.size(); i += 2) {
+            TableColumn& column = option_column(command_.types[i]);
+            column.type_text = command_.types[i + 1];
+            column.is_cast = true;
+        }
+        for (TableColumn& column : columns_) {
+            if (column.type_text.empty()) column.type_text = column_type_text(column.type);
+            if (is_new_ || column.is_cast) column.type = resolve_type(column.type_text);
+        }
+    }
+
+    LogicalType resolve_type(const std::string& text) {
+        auto [entry, is_new] = resolved_types_.try_emplace(text);
+        if (is_new)
+            entry->second = DuckStatement::prepare(session_, "SELECT CAST(NULL AS " + text + ")")
+                                ->column_types()
+                                .at(0);
+        return entry->second;
+    }
+
+    void create_table() {
+        std::string elements = joined(columns_, ", ", [](const TableColumn& column) {
+            return imported_name_text(column.name) + " " + column.type_text;
+        });
+        const auto key_text = [&](const std::string& name) {
+            return imported_name_text(option_column(name).name);
+        };
+        if (!command_.key.empty())
+            elements += ", PRIMARY KEY (" + joined(command_.key, ", ", key_text) + ")";
+        execute("CREATE TABLE " + table_ + " (" + elements + ")");
+    }
+
+    FilePlan plan(const UploadedFile& file, const FileColumns& described) {
+        // A header such as country,2025,2026 looks like data.
+        if (!described.first_row.empty() &&
+            std::ranges::all_of(described.first_row,
+                                [&](const auto& text) { return find_column(text); }))
+            file.fail("the first row may be a header or data",
+                      "Use --header true or --header false.");
+        FilePlan plan{.file = &file, .columns = {}};
+        const auto names = table_column_names(described.names, target_.declared);
+        for (const ImportedColumn& match : naming_file(file, [&] {
+                 return match_columns(target_, names, described.allows_positions && !is_new_);
+             })) {
+            ColumnPlan& column = plan.columns.emplace_back();
+            column.position = match.in_file;
+            column.name_in_file = described.names[match.in_file];
+            column.name = match.in_table;
+            if (const TableColumn* const declared = find_column(match.in_table)) {
+                column.type = declared->type;
+                column.is_cast = declared->is_cast;
+                column.is_required = declared->is_required;
+                column.declared = declared->type_text;
+                continue;
+            }
+            // INSERT casts the parts of a record, such as `_timestamp`. Keys and values stay text.
+            column.type =
+                inference_.type_of(session_.context(), {column.name_in_file}, command_.date_order);
+            if (column.type.IsNumeric() || column.type.id() == duckdb::LogicalTypeId::SQLNULL ||
+                ((column.name == "_key" || column.name == "_value") &&
+                 column.type != LogicalType::BLOB))
+                column.type = LogicalType::VARCHAR;
+        }
+        return plan;
+    }
+
+    /// Handles a file without columns. It is empty, or all its rows are malformed or empty objects.
+    std::uint64_t skip(const UploadedFile& file) {
+        if (file.size == 0) return 0;
+        const FilePlan plan{
+            .file = &file,
+            .columns = {{.name_in_file = {}, .name = {}, .type = LogicalType::VARCHAR}}};
+        if (!open_file_reader(file, command_)->has_lines() || read_all(plan) > 0)
+            file.fail("the file has no columns");
+        return 0;
+    }
+
+    std::uint64_t load(const FilePlan& plan) {
+        if (command_.is_dry_run) return read_all(plan);
+        std::shared_ptr<ConvertedRows> rows;
+        const ImportedRows source(session_.context(), plan.types(), [&]() -> ImportedRows::Read {
+            rows = std::make_shared<ConvertedRows>(session_.context(), command_, plan,
+                                                   rejects_.size_bytes());
+            // DuckDB may keep the scan's state after the statement, and so after the upload.
+            return [weak = std::weak_ptr(rows)](duckdb::DataChunk& out) { weak.lock()->read(out); };
+        });
+        const std::string names = joined(plan.columns, ", ", [](const ColumnPlan& column) {
+            return imported_name_text(column.name);
+        });
+        const std::uint64_t count = naming_file(*plan.file, [&] {
+            return execute("INSERT INTO " + table_ + " (" + names +
+                           ") OVERRIDING SYSTEM VALUE FROM " + ImportedRows::kFunction + "()");
+        });
+        if (rows) keep_outcome(plan, *rows);
+        return count;
+    }
+
+    std::uint64_t read_all(const FilePlan& plan) {
+        ConvertedRows rows(session_.context(), command_, plan, rejects_.size_bytes());
+        duckdb::DataChunk chunk;
+        chunk.Initialize(session_.context(), plan.types());
+        std::uint64_t count = 0;
+        do {
+            chunk.Reset();
+            rows.read(chunk);
+            count += chunk.size();
+        } while (chunk.size() > 0);
+        keep_outcome(plan, rows);
+        return count;
+    }
+
+    void keep_outcome(const FilePlan& plan, ConvertedRows& rows) {
+        rejects_.add(rows.rejects());
+        for (std::size_t i = 0; i < plan.columns.size(); ++i)
+            if (auto* const column = find_column(plan.columns[i].name);
+                column != nullptr && column->example.IsNull())
+                column->example = rows.examples()[i];
+    }
+
+    void publish() {
+        ImportReport report(*session_.context().db, ImportReport::Kind::kColumns);
+        for (const TableColumn& column : columns_)
+            report.add(
+                {column.name, column.type_text, column.example, duckdb::Value::BOOLEAN(is_new_)});
+        report.publish(session_.context());
+        rejects_.publish(session_.context());
+    }
+
+    std::uint64_t execute(const std::string& text) {
+        const auto statement = value_or_raise(session_.prepare(text));
+        return value_or_raise(statement->run({}))->affected();
+    }
+
+    /// Adds the file's name to an error that lacks it, such as a constraint violation.
+    template <class Step>
+    static std::invoke_result_t<Step> naming_file(const UploadedFile& file, const Step& step) {
+        try {
+            return step();
+        } catch (const std::exception& thrown) {
+            contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+            const std::string prefix = printable(file.name) + ": ";
+            if (!file.name.empty() && !error.message.starts_with(prefix))
+                error.message.insert(0, prefix);
+            raise(error);
+        }
+    }
+
+    DuckSession& session_;
+    ImportCommand command_;
+    const std::string table_;
+    ImportTarget target_;
+    bool is_new_ = false;
+    std::vector<TableColumn> columns_;
+    std::map<std::string, LogicalType> resolved_types_;
+    TypeInference inference_;
+    ImportReport rejects_;
+};
+
+/// Step 1. It runs once.
+class ImportStatement final : public contract::Statement {
+  public:
+    ImportStatement(DuckSession& session, const ImportCommand& command,
+                    const duckdb::CopyInfo& copy)
+        : session_(session),
+          command_(command),
+          copy_(copy.Copy()),
+          names_(command.names),
+          interrupt_count_(session.interrupt_count()) {
+        // Report a missing table before the client sends any data. It may still change meanwhile.
+        std::ignore = ImportRun(session, command, copy);
+        if (names_.empty()) names_.emplace_back();
+        upload_.emplace(*session.context().db, [this] {
+            if (session_.interrupt_count() != interrupt_count_)
+                raise(sqlstate::kQueryCanceled, "canceling statement due to user request");
+        });
+        upload_->begin_file(names_[0]);
+    }
+
+    std::string_view tag() const override { return "COPY"; }
+    std::span<const contract::Column> parameters() const override { return kParameters; }
+    std::span<const contract::Column> columns() const override { return {}; }
+
+    contract::Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> values) override {
+        try {
+            if (values.size() != kParameters.size() || !upload_ ||
+                session_.transaction() == contract::TransactionState::kNone)
+                reject("COPY FROM STDIN requires the PostgreSQL protocol",
+                       "Use dlog topic import, psql or a PostgreSQL driver.");
+            return std::make_unique<NoRows>(values[0] ? receive(*values[0]) : finish());
+        } catch (const std::exception& thrown) {
+            upload_.reset();
+            session_.note_failure();
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+
+  private:
+    static inline const std::array kParameters = {
+        contract::Column{.name = "", .type = contract::Type::kBytes}};
+
+    std::uint64_t receive(std::string_view bytes) {
+        if (!bytes.empty() || names_.size() == 1) {
+            upload_->append(bytes);
+            return 0;
+        }
+        expect_files(upload_->files().size() < names_.size());
+        upload_->end_file();
+        upload_->begin_file(names_[upload_->files().size()]);
+        return 0;
+    }
+
+    std::uint64_t finish() {
+        expect_files(upload_->files().size() == names_.size());
+        upload_->end_file();
+        const std::uint64_t rows = ImportRun(session_, command_, *copy_).run(*upload_);
+        upload_.reset();
+        return rows;
+    }
+
+    static void expect_files(bool is_as_named) {
+        if (is_as_named) return;
+        raise(sqlstate::kBadCopyFileFormat, "the number of files differs from NAMES",
+              "Send one empty CopyData message between two files.");
+    }
+
+    DuckSession& session_;
+    const ImportCommand command_;
+    const duckdb::unique_ptr<duckdb::CopyInfo> copy_;
+    std::vector<std::string> names_;
+    const std::uint64_t interrupt_count_;
+    std::optional<Upload> upload_;
+};
+
+}  // namespace
+
+std::unique_ptr<contract::Statement> prepare_import(DuckSession& session, const std::string& text) {
+    const auto command = value_or_raise(contract::parse_import(text));
+    if (!command) return nullptr;
+    // DuckDB parses the names. It does not run the statement.
+    const std::string head = "COPY " + command->table + " " + command->columns + " FROM STDIN";
+    duckdb::Parser parser(session.context().GetParserOptions());
+    parser.ParseQuery(head);
+    if (parser.statements.size() != 1 ||
+        parser.statements[0]->type != duckdb::StatementType::COPY_STATEMENT)
+        raise(sqlstate::kSyntaxError, "syntax error in COPY");
+    session.expect_no_failure();
+    if (!command->is_dry_run) session.expect_writable("COPY FROM");
+    check_table_case(session.context(), *parser.statements[0], head);
+    return std::make_unique<ImportStatement>(
+        session, *command, *parser.statements[0]->Cast<duckdb::CopyStatement>().info);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,13 @@
+/// `POST /v1/import` imports the file in the request body (docs/import.md).
+#pragma once
+
+#include "port/ports.h"
+#include "supervisor/service.h"
+#include "web/route.h"
+
+namespace dlog::web {
+
+/// `service` and `home` must outlive the route.
+[[nodiscard]] Route import_route(supervisor::Service& service, const port::Ports& home);
+
+}  // namespace dlog::web
