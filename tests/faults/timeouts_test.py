@@ -40,6 +40,7 @@ config get --topic lost
 config set --topic lost retention.ms=1000
 consume lost
 cypher -g social -c 'MATCH (n) RETURN n'
+demo
 facts import kb facts.ttl
 forget lost --key ann
 graph import social --nodes nodes.csv

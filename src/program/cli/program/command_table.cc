@@ -44,6 +44,28 @@ Command serve_command() {
     };
 }
 
+Command demo_command() {
+    return {
+        .name = "demo",
+        .summary = "Fill a running node with a generated shop, and keep it moving",
+        .description =
+            "Creates tables, materialized views, graphs and consumer groups whose names start with "
+            "demo, and\nwrites a few orders per second until Ctrl-C. It also writes traces, logs "
+            "and metrics, unless the\nnode has real ones. It never changes other topics. A second "
+            "run continues the same shop.",
+        .options = {{.name = "seconds",
+                     .value_name = "N",
+                     .documentation = "Stop after this long.",
+                     .default_value = "86400"},
+                    {.name = "remove", .documentation = "Remove all that the demo has created."},
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog demo", "Run the shop, and watch it in the web console"},
+                     {"dlog demo --seconds 0", "Write the last hour, and exit"},
+                     {"dlog demo --remove", "Remove the shop"}},
+    };
+}
+
 Command log_dump_command() {
     return {
         .name = "log dump",
@@ -288,7 +310,7 @@ Command completion_command() {
 
 const std::vector<Command>& commands() {
     static const std::vector<Command> table = [] {
-        std::vector<Command> all = {serve_command()};
+        std::vector<Command> all = {serve_command(), demo_command()};
         const std::vector<Command> nodes = {
             cluster_status_command(),  cluster_add_command(),        cluster_drain_command(),
             cluster_resume_command(),  cluster_remove_command(),     cluster_upgrade_command(),

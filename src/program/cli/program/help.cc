@@ -18,7 +18,7 @@ constexpr std::size_t kLineWidth = 100;
 
 /// The top-level commands, grouped by subject.
 constexpr std::pair<const char*, const char*> kSubjects[] = {
-    {"Nodes and clusters", "serve, cluster, config, log"},
+    {"Nodes and clusters", "serve, demo, cluster, config, log"},
     {"Topics and records", "topic, produce, consume, group, txn"},
     {"SQL", "sql, view, schema"},
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
