@@ -44,54 +44,73 @@ class CypherReader {
     std::size_t next_ = 0;
 };
 
-/// Reads `[name] [IF NOT EXISTS] FOR (n:Label) ON (n.a, n.b)`.
-bool read_node_index(CypherReader& reader, IndexCommand& command) {
-    schema::Index& index = command.index;
-    index.kind = schema::kPropertyIndex;
-    const auto take_until_node = [&] {
+/// Reads `[name] [IF NOT EXISTS]`, and the FOR or ON after it.
+bool read_index_name(CypherReader& reader, IndexCommand& command) {
+    const auto take_until_target = [&] {
         command.is_optional |= reader.take({"if", "not", "exists"});
-        return reader.take({"for", "("});
+        return reader.take({"for"}) || reader.take({"on"});
     };
-    if (!take_until_node()) {
-        index.name = reader.take_name();
-        if (!take_until_node()) return false;
-    }
-    const std::string node = reader.take_name();
-    if (node.empty() || !reader.take({":"})) return false;
-    index.label = reader.take_name();
-    if (index.label.empty() || !reader.take({")", "on", "("})) return false;
+    if (take_until_target()) return true;
+    command.index.name = reader.take_name();
+    return take_until_target();
+}
+
+/// Reads `n.a, n.b`, or `a, b` if `node` is empty.
+bool read_properties_of(const std::string& node, CypherReader& reader, IndexCommand& command) {
     do {
-        const std::string variable = reader.take_name();
-        if (variable.empty() || !reader.take({"."})) return false;
+        const std::string variable = node.empty() ? "" : reader.take_name();
+        if (!node.empty() && (variable.empty() || !reader.take({"."}))) return false;
         if (variable != node)
             command.rejection = {.sqlstate = sqlstate::kSyntaxError,
                                  .message = "variable `" + variable +
                                             "` is not defined: FOR names the node `" + node + '`'};
-        if (index.columns.emplace_back(schema::IndexColumn{reader.take_name()}).name.empty())
-            return false;
+        const std::string name = reader.take_name();
+        if (name.empty()) return false;
+        command.index.columns.push_back({name});
     } while (reader.take({","}));
-    return reader.take({")"});
+    return true;
+}
+
+/// Reads `(n:Label) ON (n.a)` for an index, and `(n:Label) REQUIRE n.a IS UNIQUE` for a constraint.
+/// Scripts for Neo4j 3 have `:Label(a)` and ASSERT instead.
+bool read_index_target(CypherReader& reader, IndexCommand& command) {
+    const bool has_node = reader.take({"("});
+    const std::string node = has_node ? reader.take_name() : "";
+    if ((has_node && node.empty()) || !reader.take({":"})) return false;
+    command.index.kind = schema::kPropertyIndex;
+    command.index.label = reader.take_name();
+    if (command.index.label.empty() || (has_node && !reader.take({")"}))) return false;
+    if (!command.is_constraint) {
+        return (!has_node || reader.take({"on"})) && reader.take({"("}) &&
+               read_properties_of(node, reader, command) && reader.take({")"});
+    }
+    if (!has_node || !(reader.take({"require"}) || reader.take({"assert"}))) return false;
+    const bool has_brackets = reader.take({"("});
+    return read_properties_of(node, reader, command) && (!has_brackets || reader.take({")"})) &&
+           (reader.take({"is", "unique"}) || reader.take({"is", "node", "unique"}));
 }
 
 }  // namespace
 
 std::optional<IndexCommand> read_cypher_index_command(std::string graph, std::string_view text) {
     // Fast path: avoids tokenizing most queries a second time.
-    if (!lower_ascii(text).contains("index")) return std::nullopt;
+    const std::string lower = lower_ascii(text);
+    if (!lower.contains("index") && !lower.contains("constraint")) return std::nullopt;
     auto tokens = cypher::read_tokens(text);
     if (!tokens) return std::nullopt;
     CypherReader reader(*std::move(tokens));
-    IndexCommand command{.table = std::move(graph)};
-    if (reader.take({"drop", "index"})) {
-        command.is_drop = true;
+    IndexCommand command{.is_drop = reader.take({"drop"}), .table = std::move(graph)};
+    if (!command.is_drop && !reader.take({"create"})) return std::nullopt;
+    command.is_constraint = reader.take({"constraint"});
+    // RANGE is Neo4j's name for the default index type.
+    if (!command.is_constraint && !reader.take({"index"}) && !reader.take({"range", "index"}))
+        return std::nullopt;
+    if (command.is_drop) {
         command.index.name = reader.take_name();
         if (command.index.name.empty()) return std::nullopt;
         command.is_optional = reader.take({"if", "exists"});
-    } else {
-        // RANGE is Neo4j's name for the default index type.
-        const bool is_create =
-            reader.take({"create", "index"}) || reader.take({"create", "range", "index"});
-        if (!is_create || !read_node_index(reader, command)) return std::nullopt;
+    } else if (!read_index_name(reader, command) || !read_index_target(reader, command)) {
+        return std::nullopt;
     }
     return reader.take_end() ? std::optional(std::move(command)) : std::nullopt;
 }

@@ -1,4 +1,4 @@
-/// CREATE INDEX and DROP INDEX in Neo4j's syntax.
+/// The CREATE and DROP of indexes and uniqueness constraints, in Neo4j's syntax.
 #pragma once
 
 #include <optional>
@@ -12,6 +12,8 @@ namespace dlog::duck {
 
 struct IndexCommand {
     bool is_drop = false;
+    /// True for CONSTRAINT. `index` then has the label and properties that must be unique.
+    bool is_constraint = false;
     /// True if the command has IF NOT EXISTS or IF EXISTS.
     bool is_optional = false;
     std::string table = {};  ///< the graph
@@ -20,7 +22,7 @@ struct IndexCommand {
     std::optional<contract::Error> rejection = {};
 };
 
-/// Returns nullopt for any other query, and for Neo4j index syntax that is not supported.
+/// Returns nullopt for any other query, and for Neo4j syntax that is not supported.
 [[nodiscard]] std::optional<IndexCommand> read_cypher_index_command(std::string graph,
                                                                     std::string_view text);
 

@@ -12,6 +12,7 @@
 #include "columnstore/column_layout.h"
 #include "commands/ddl_statement.h"
 #include "commands/index_command.h"
+#include "ddl/constraints.h"
 #include "ddl/indexes.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -60,7 +61,64 @@ void read_properties(DuckSession& session, const IndexCommand& command) {
     }
 }
 
+/// A uniqueness constraint is a partial unique index. As JSONB, 1 and 1.0 are the same value.
+schema::Constraint unique_properties(const schema::Index& index) {
+    schema::Constraint unique{
+        .name = index.name,
+        .kind = schema::ConstraintKind::kIndex,
+        .condition = "list_contains(labels, " + in_quotes(index.label, '\'') + ')',
+        .is_unique = true,
+        .method = std::string(schema::kBtreeIndex)};
+    for (const schema::IndexColumn& property : index.columns) {
+        unique.keys.push_back("((props -> " + in_quotes(property.name, '\'') + ")::jsonb)");
+        unique.columns.emplace_back();
+    }
+    return unique;
+}
+
+ddl::Done run_constraint_command(ddl::Database& database, const IndexCommand& command) {
+    DLOG_TRY_ASSIGN(ddl::Table graph, ddl::load_table(database, command.table));
+    if (graph.topic->model != "graph")
+        return ddl::fail(sqlstate::kWrongObjectType,
+                         ddl::quoted(graph.name) + " is not a graph created by CREATE GRAPH");
+    schema::Constraint unique = unique_properties(command.index);
+    const auto twin = std::ranges::find_if(graph.constraints, [&](const schema::Constraint& other) {
+        return other.is_unique &&
+               (equal_ignoring_case(other.name, unique.name) ||
+                (other.keys == unique.keys && other.condition == unique.condition));
+    });
+    const bool exists = twin != graph.constraints.end();
+    if (command.is_optional && exists != command.is_drop) return {};
+    if (command.is_drop) {
+        if (!exists)
+            return ddl::fail(sqlstate::kUndefinedObject,
+                             "constraint " + ddl::quoted(unique.name) + " does not exist");
+        DLOG_TRY(ddl::drop_constraint(database, graph, unique.name, false));
+        return ddl::save_table(database, graph);
+    }
+    if (exists)
+        return ddl::fail(sqlstate::kDuplicateObject,
+                         "constraint " + ddl::quoted(twin->name) + " already exists",
+                         "Add IF NOT EXISTS, or drop that constraint first.");
+    if (unique.keys.size() > schema::kIndexColumnsMax)
+        return ddl::fail(sqlstate::kTooManyColumns, "a constraint can have at most " +
+                                                        std::to_string(schema::kIndexColumnsMax) +
+                                                        " properties");
+    if (unique.name.empty()) {
+        std::vector<std::string> parts{command.index.label};
+        for (const schema::IndexColumn& column : command.index.columns)
+            parts.push_back(column.name);
+        DLOG_TRY_ASSIGN(const auto taken, ddl::relation_names(database));
+        unique.name = ddl::choose_name(graph.name, parts, "key", [&](const std::string& name) {
+            return taken.contains(lower_ascii(name));
+        });
+    }
+    DLOG_TRY(ddl::add_constraint(database, graph, std::move(unique)));
+    return ddl::save_table(database, graph);
+}
+
 ddl::Done run_command(ddl::Database& database, const IndexCommand& command) {
+    if (command.is_constraint) return run_constraint_command(database, command);
     DLOG_TRY_ASSIGN(ddl::Table graph, ddl::load_table(database, command.table));
     const schema::Index& index = command.index;
     const auto is_named = [&](const schema::Index& other) {

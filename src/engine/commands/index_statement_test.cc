@@ -150,6 +150,35 @@ TEST_CASE("an index definition quotes keywords") {
               .starts_with(R"(CREATE INDEX "group" ON public."user" USING btree ("order"))"));
 }
 
+TEST_CASE("Cypher's writes satisfy the constraints of a graph") {
+    Shop shop;
+    REQUIRE(shop.sql("CREATE GRAPH g") == "");
+    const auto cypher = [&](const std::string& query) {
+        return shop.sql("CALL cypher('g', '" + query + "')");
+    };
+    const std::string unique = "CREATE CONSTRAINT IF NOT EXISTS FOR (u:U) REQUIRE (u.n) IS UNIQUE";
+    REQUIRE(cypher("CREATE (:U {n: 1}), (:U {n: 1, twin: true}), (:U), (:U), (:V {n: 1})") == "");
+    CHECK(cypher(unique).starts_with("23505"));
+    CHECK(cypher("MATCH (u {twin: true}) SET u.n = 2") == "");
+    CHECK(cypher(unique) == "");
+    CHECK(cypher(unique) == "");
+    CHECK(cypher("CREATE CONSTRAINT ON (u:U) ASSERT u.n IS UNIQUE").starts_with("42710"));
+    CHECK(cypher("CREATE INDEX ON :U(n)") == "");
+    for (const char* const duplicate :
+         {"CREATE (:U {n: 1.0})", "CREATE (:U {n: 3}), (:U {n: 3})", "MATCH (v:V) SET v:U",
+          "MATCH (u:U {n: 2}) SET u.n = 1", "MERGE (:U {n: 1, other: 1})"}) {
+        CAPTURE(duplicate);
+        CHECK(cypher(duplicate).starts_with("23505"));
+    }
+    CHECK(cypher("MATCH (u:U) SET u.n = 3 - u.n") == "");
+    CHECK(cypher("MATCH (u:U {n: 1}) DELETE u CREATE (:U {n: 1}), (:U {n: \"1\"})") == "");
+    CHECK(cypher("DROP CONSTRAINT g_U_n_key") == "");
+    CHECK(cypher("DROP CONSTRAINT g_U_n_key").starts_with("42704"));
+    CHECK(cypher("CREATE (:U {n: 1})") == "");
+    REQUIRE(shop.sql("ALTER TABLE g ADD CHECK (type <> 'HATES')") == "");
+    CHECK(cypher("CREATE ()-[:HATES]->()").starts_with("23514"));
+}
+
 TEST_CASE("Cypher makes and drops an index of a property") {
     Shop shop;
     REQUIRE(shop.sql("CREATE GRAPH g") == "");

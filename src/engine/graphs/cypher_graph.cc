@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <numeric>
 #include <unordered_map>
 #include <utility>
 
@@ -14,6 +15,8 @@
 #include "cypher/translator/translator.h"
 #include "cypher/translator/translator_state.h"
 #include "duck/errors.h"
+#include "operators/row_collector.h"
+#include "tables/keyed_rows.h"
 #include "tables/row_records.h"
 #include "tables/transaction.h"
 
@@ -68,6 +71,53 @@ cypher::Result<void> check_loading(const duckdb::ClientContext& context,
     return graph.check_size();
 }
 
+duckdb::TableCatalogEntry& graph_entry(duckdb::ClientContext& context, const std::string& name) {
+    return duckdb::Catalog::GetEntry<duckdb::TableCatalogEntry>(
+        context, duckdb::DatabaseManager::GetDefaultDatabase(context), DEFAULT_SCHEMA, name);
+}
+
+/// Queues the deleted, the updated or the inserted elements for the constraint checks.
+void collect_elements(duckdb::ClientContext& context, KeyedTable& table,
+                      const std::vector<RowChange>& changes, bool has_before, bool has_after) {
+    RowCollector collector(context, table);
+    std::vector<std::optional<std::string>> keys;
+    KeyedRows rows(context, table);
+    duckdb::vector<duckdb::column_t> columns(table.GetTypes().size());
+    std::iota(columns.begin(), columns.end(), 0);
+    const auto flush = [&] {
+        if (keys.empty()) return;
+        if (has_before) collector.add_before(keys);
+        duckdb::DataChunk after;
+        after.InitializeEmpty(table.GetTypes());
+        after.ReferenceColumns(rows.chunk(), columns);
+        if (has_after) collector.add_after(after);
+        keys.clear();
+        rows.clear();
+    };
+    for (const RowChange& change : changes) {
+        if ((change.expected != contract::kNoRecord) != has_before ||
+            change.value.has_value() != has_after)
+            continue;
+        keys.emplace_back(change.key);
+        if (has_after) rows.add({.key = change.key, .value = *change.value});
+        if (keys.size() == STANDARD_VECTOR_SIZE) flush();
+    }
+    flush();
+    collector.finish();
+}
+
+/// Adds the changes to the transaction, and queues them for the checks of the graph's constraints.
+void change_elements(duckdb::ClientContext& context, const contract::TopicPtr& topic,
+                     std::vector<RowChange> changes) {
+    if (constraints_of(context, *topic)) {
+        auto& table = graph_entry(context, topic->name).Cast<KeyedTable>();
+        collect_elements(context, table, changes, true, false);
+        collect_elements(context, table, changes, true, true);
+        collect_elements(context, table, changes, false, true);
+    }
+    log_transaction(context).change_rows(topic, std::move(changes));
+}
+
 }  // namespace
 
 StoredGraph::StoredGraph(duckdb::ClientContext& context, const std::string& name)
@@ -116,9 +166,7 @@ GraphElements* StoredGraph::elements() {
     if (elements_) return elements_->get();
     context_.RunFunctionInTransaction(
         [&] {
-            auto& table = duckdb::Catalog::GetEntry<duckdb::TableCatalogEntry>(
-                context_, duckdb::DatabaseManager::GetDefaultDatabase(context_), DEFAULT_SCHEMA,
-                graph_.topic->name);
+            auto& table = graph_entry(context_, graph_.topic->name);
             elements_ =
                 is_keyed(table) ? GraphElements::open(context_, table.Cast<KeyedTable>()) : nullptr;
         },
@@ -322,7 +370,7 @@ bool StoredGraph::write(std::vector<cypher::ElementChange> changes,
     }
     if (!is_free) return false;
     context_.RunFunctionInTransaction(
-        [&] { log_transaction(context_).change_rows(graph_.topic, std::move(all)); }, false);
+        [&] { change_elements(context_, graph_.topic, std::move(all)); }, false);
     return true;
 }
 

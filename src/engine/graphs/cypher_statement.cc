@@ -17,6 +17,7 @@
 #include "graphs/cypher_functions.h"
 #include "graphs/cypher_graph.h"
 #include "session/conflict_retries.h"
+#include "session/constraint_checks.h"
 #include "session/session.h"
 #include "session/statement.h"
 #include "types/values.h"
@@ -213,8 +214,11 @@ contract::Result<std::unique_ptr<contract::Rows>> CypherStatement::run(
         session_.context().ClearInterrupt();
         const cypher::Map parameters = read_parameters(values);
         std::optional<cypher::Table> table;
-        const auto in_transaction = is_writing_ ? run_in_transaction : read_in_transaction;
-        in_transaction(session_, [&] { table = run_once(parameters); });
+        const auto once = [&] { table = run_once(parameters); };
+        if (is_writing_)
+            run_in_transaction(session_, [&] { write_rows_checked(session_, once); });
+        else
+            read_in_transaction(session_, once);
         if (table)
             return std::make_unique<TableRows>(session_.context(), *std::move(table), column_types_,
                                                changed_count_);

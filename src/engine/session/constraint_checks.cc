@@ -513,6 +513,18 @@ std::string written_table_name(const duckdb::SQLStatement& statement) {
     }
 }
 
+/// Checks `rows`, and then all other rows in the session's queue.
+void check_written_rows(DuckSession& session, std::optional<WrittenRows> rows,
+                        bool has_conflict_clause) {
+    Checker checker(session, has_conflict_clause);
+    for (; rows; rows = take_written(session.context())) {
+        // Stale rows must restart the statement before they can violate a constraint.
+        session.state().locks.acquire(LogTransaction::of(session.context()));
+        checker.look_at(*rows);
+    }
+    checker.verify_all();
+}
+
 }  // namespace
 
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
@@ -537,17 +549,19 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     run_in_block(session, StatementKind::kQuery, [&] {
         const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
         write();
-        Checker checker(session, conflict_clause_of(context, statement).action !=
-                                     duckdb::OnConflictAction::THROW);
         auto rows = take_written(context);
         if (rows) check_identities(statement, text, *rows);
-        for (; rows; rows = take_written(context)) {
-            // Stale rows must restart the statement before they can violate a constraint.
-            session.state().locks.acquire(LogTransaction::of(context));
-            checker.look_at(*rows);
-        }
-        checker.verify_all();
+        check_written_rows(
+            session, std::move(rows),
+            conflict_clause_of(context, statement).action != duckdb::OnConflictAction::THROW);
     });
+}
+
+void write_rows_checked(DuckSession& session, const std::function<void()>& write) {
+    ClientContext& context = session.context();
+    const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
+    write();
+    check_written_rows(session, take_written(context), false);
 }
 
 void defer_constraints(DuckSession& session, const std::vector<std::string>& names,

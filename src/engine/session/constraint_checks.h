@@ -18,6 +18,10 @@ class DuckSession;
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
                    const std::string& text, const std::function<void()>& write);
 
+/// Like `write_checked`, for a write that is not an SQL statement. It must pass its rows to a
+/// `RowCollector`. Call it within a statement of the session's transaction.
+void write_rows_checked(DuckSession& session, const std::function<void()>& write);
+
 /// SET CONSTRAINTS. An empty `names` means ALL. Throws if a check that is no longer deferred fails.
 void defer_constraints(DuckSession& session, const std::vector<std::string>& names,
                        bool is_deferred);

@@ -398,10 +398,9 @@ TEST_CASE("what Neo4j has beside openCypher is refused with its place and with a
     };
     CHECK(refuses("CREATE INDEX names IF NOT EXISTS FOR (u:User) ON (u.name)", 0, "by itself"));
     CHECK(refuses("SHOW INDEXES", 0, "FROM pg_indexes"));
-    CHECK(refuses("CREATE INDEX ON :User(name)", 0, "Neo4j 3"));
     CHECK(refuses("CREATE INDEX FOR ()-[r:KNOWS]-() ON (r.since)", 0, "remove this"));
     CHECK(refuses("CREATE TEXT INDEX FOR (u:User) ON (u.name)", 0, "remove this"));
-    CHECK(refuses("CREATE CONSTRAINT FOR (u:User) REQUIRE u.id IS UNIQUE", 0, "MERGE"));
+    CHECK(refuses("CREATE CONSTRAINT FOR (u:User) REQUIRE u.id IS NOT NULL", 0, "only uniqueness"));
     CHECK(refuses("LOAD CSV FROM 'a.csv' AS row RETURN row", 0, "graph import"));
     CHECK(refuses("MATCH (n) CALL db.labels() YIELD label RETURN label", 10, "labels(n)"));
     CHECK(refuses("CALL apoc.help('a')", 0, "apoc.help()"));

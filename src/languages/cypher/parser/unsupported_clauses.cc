@@ -32,14 +32,13 @@ constexpr std::string_view kIndexes =
     "write CREATE INDEX name FOR (n:Label) ON (n.property) or DROP INDEX name as a query by "
     "itself; in SQL it needs CALL, not SELECT";
 constexpr std::string_view kShownIndexes = "list indexes in SQL: SELECT * FROM pg_indexes";
-constexpr std::string_view kOldIndexes =
-    "ON :Label(property) is Neo4j 3 syntax; write CREATE INDEX name FOR (n:Label) ON (n.property), "
-    "and DROP INDEX name";
 constexpr std::string_view kOtherIndexes =
     "only RANGE indexes on node properties are supported; queries run without other indexes, so "
     "remove this statement";
 constexpr std::string_view kConstraints =
-    "constraints are not supported; MERGE creates a node only once, even when run concurrently";
+    "only uniqueness constraints on nodes are supported: write CREATE CONSTRAINT FOR (n:Label) "
+    "REQUIRE n.property IS UNIQUE or DROP CONSTRAINT name as a query by itself, and list them in "
+    "SQL with SELECT * FROM pg_indexes";
 constexpr std::string_view kDatabases =
     "graphs are tables; in SQL, use CREATE GRAPH to create one and SHOW TABLES to list them";
 /// Keywords that follow CREATE, DROP and SHOW in Neo4j.
@@ -72,7 +71,6 @@ Result<void> Parser::reject_unsupported() const {
     // `ahead` is the lookahead distance of the keyword INDEX or INDEXES.
     const auto index_advice = [&](std::size_t ahead) {
         if (at_keyword("SHOW")) return kShownIndexes;
-        if (at_keyword("ON", ahead + 1) && sees(":", ahead + 2)) return kOldIndexes;
         if (ahead > 1 && !at_keyword("RANGE", 1) && !at_keyword("BTREE", 1)) return kOtherIndexes;
         while (sees_name(ahead)) ++ahead;
         const bool is_of_relationships = sees("(", ahead) && sees(")", ahead + 1);
