@@ -55,6 +55,39 @@ def test_files_are_imported_and_the_same_files_again_change_nothing(node, tmp_pa
         ]
 
 
+def test_a_script_is_all_or_nothing_and_other_formats_are_named(node, tmp_path):
+    script, drawing = tmp_path / "films.cypher", tmp_path / "films.xml"
+    script.write_text("CREATE CONSTRAINT IF NOT EXISTS FOR (f:Film) REQUIRE f.title IS UNIQUE;\n"
+                      "CREATE (:Person);\n\nCREATE (:Film {title: 'It\\'s; over'});")
+    assert dlog(node, "graph", "import", "films", script) == "ran 3 statements in films\n"
+
+    def error_of(*words):
+        ran = run(*map(str, words), "--bootstrap", node.bootstrap)
+        assert ran.returncode == 1
+        return ran.stderr
+
+    assert "line 4: duplicate key" in error_of("graph", "import", "films", script)
+    assert dlog(node, "cypher", "-g", "films", "-c", "MATCH (n) RETURN count(n) AS n", "--format", "csv") == "n\n2\n"
+    (tmp_path / "more.csv").write_text("~id,~label,title\n1,Film,It's; over\n")
+    assert "cannot check the constraint" in error_of("graph", "import", "films", tmp_path / "more.csv")
+    drawing.write_text("<?xml version='1.0'?><graphml/>")
+    assert "is GraphML" in error_of("graph", "import", "films", drawing)
+    assert "is GraphML" in error_of("facts", "import", "kb", drawing)
+
+
+def test_a_constraint_holds_among_concurrent_writers(node):
+    dlog(node, "sql", "-c", "CREATE GRAPH tags")
+    dlog(node, "cypher", "-g", "tags", "-c", "CREATE CONSTRAINT FOR (t:Tag) REQUIRE t.name IS UNIQUE")
+
+    def write(query):
+        return run("cypher", "-g", "tags", "-c", query, "--bootstrap", node.bootstrap).returncode
+
+    with ThreadPoolExecutor(4) as writers:
+        assert sorted(writers.map(write, ["CREATE (:Tag {name: 'a'})"] * 4)) == [0, 1, 1, 1]
+        assert list(writers.map(write, ["MERGE (:Tag {name: 'b'})"] * 4)) == [0] * 4
+    assert dlog(node, "cypher", "-g", "tags", "-c", "MATCH (n) RETURN count(n) AS n", "--format", "csv") == "n\n2\n"
+
+
 def test_relationships_without_their_nodes_are_told_of(node, tmp_path):
     nodes, edges = tmp_path / "nodes.csv", tmp_path / "edges.csv"
     nodes.write_text("id,label\nsun,Star\n")

@@ -1,5 +1,7 @@
 #include "cli/graphs/csv.h"
 
+#include <algorithm>
+
 namespace dlog::cli {
 
 bool CsvReader::take(std::string_view line) {
@@ -22,6 +24,10 @@ bool CsvReader::take(std::string_view line) {
             }
         } else if (c == ',') {
             values_.emplace_back();
+        } else if (c == ' ' && ignores_spaces_) {
+            const std::size_t end = std::min(line.find_first_not_of(' ', i), line.size());
+            if (!value.empty() && end < line.size() && line[end] != ',') value.append(end - i, ' ');
+            i = end - 1;
         } else if (c == '"' && value.empty()) {
             is_quoted_ = true;
         } else {

@@ -16,9 +16,13 @@ class CsvReader {
     /// Whether the current row is incomplete because a quoted value is still open.
     [[nodiscard]] bool is_open() const { return is_quoted_; }
 
+    /// Ignores spaces around values from now on, as Gremlin's format does.
+    void ignore_spaces() { ignores_spaces_ = true; }
+
   private:
     std::vector<std::string> values_;
     bool is_quoted_ = false;
+    bool ignores_spaces_ = false;
 };
 
 }  // namespace dlog::cli

@@ -33,7 +33,36 @@ bool is_number(std::string_view text) {
     return number && cypher::text_of(*number) == text;
 }
 
+/// Splits the elements of a list at semicolons. `\;` is a semicolon within an element.
+std::vector<std::string> list_elements(std::string_view text) {
+    std::vector<std::string> elements(1);
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        if (text[i] == ';')
+            elements.emplace_back();
+        else
+            elements.back() += text[text.substr(i).starts_with("\\;") ? ++i : i];
+    }
+    return elements;
+}
+
+bool has_column(const std::vector<std::string>& names,
+                std::initializer_list<std::string_view> wanted) {
+    return std::ranges::any_of(names, [&](const std::string& name) {
+        return std::ranges::count(wanted, lower_ascii(name)) > 0;
+    });
+}
+
 }  // namespace
+
+bool is_gremlin_header(std::string_view line) {
+    return line.contains("~id") || line.contains("~from");
+}
+
+bool has_edge_columns(const std::vector<std::string>& names) {
+    if (has_column(names, {"~id", "~from"})) return has_column(names, {"~from"});
+    return has_column(names, {"from", "source", ":start_id"}) &&
+           has_column(names, {"to", "target", ":end_id"});
+}
 
 std::int64_t node_id(std::string_view name) {
     return static_cast<std::int64_t>(hash_of(name) & Ids::kMask);
@@ -42,6 +71,8 @@ std::int64_t node_id(std::string_view name) {
 /// Finds the first column with one of these names, and removes it from the properties.
 std::size_t ElementColumns::take(std::initializer_list<std::string_view> names) {
     for (std::size_t i = 0; i < names_.size(); ++i) {
+        // In Gremlin's format, columns such as `type` and `label` are properties.
+        if (names_[i].starts_with('~') != is_gremlin_) continue;
         if (std::ranges::find(names, lower_ascii(names_[i])) == names.end()) continue;
         std::erase_if(properties_, [&](const Property& property) { return property.column == i; });
         return i;
@@ -51,6 +82,7 @@ std::size_t ElementColumns::take(std::initializer_list<std::string_view> names) 
 
 void ElementColumns::read(const std::vector<std::string>& names) {
     names_ = names;
+    is_gremlin_ = has_column(names, {"~id", "~from"});
     for (std::size_t i = 0; i < names.size(); ++i) {
         const std::size_t colon = names[i].rfind(':');
         const std::string type =
@@ -61,9 +93,11 @@ void ElementColumns::read(const std::vector<std::string>& names) {
     }
 }
 
-const std::array<ElementColumns::NamedType, 12> ElementColumns::kTypes = {{
+const std::array<ElementColumns::NamedType, 14> ElementColumns::kTypes = {{
     {"string", Type::kText},
     {"char", Type::kText},
+    {"date", Type::kText},
+    {"datetime", Type::kText},
     {"int", Type::kInteger},
     {"integer", Type::kInteger},
     {"long", Type::kInteger},
@@ -78,7 +112,14 @@ const std::array<ElementColumns::NamedType, 12> ElementColumns::kTypes = {{
 
 std::expected<void, std::string> ElementColumns::read_types() {
     for (Property& property : properties_) {
-        const auto* const known = std::ranges::find(kTypes, property.type_name, &NamedType::name);
+        std::string_view name = property.type_name;
+        property.is_list = name.ends_with("[]");
+        if (property.is_list) name.remove_suffix(2);
+        // Gremlin's cardinality says how repeated ids are merged, and those are rejected.
+        for (const std::string_view cardinality : {"(single)", "(set)"})
+            if (name.ends_with(cardinality)) name.remove_suffix(cardinality.size());
+        if (name.empty() && is_gremlin_) name = "string";
+        const auto* const known = std::ranges::find(kTypes, name, &NamedType::name);
         if (known == kTypes.end()) {
             return unexpected("column " + names_[property.column] + ": unknown type " +
                               property.type_name +
@@ -129,8 +170,8 @@ std::expected<ElementColumns, std::string> ElementColumns::of_nodes(
     ElementColumns columns;
     columns.read(names);
     columns.otherwise_ = std::move(otherwise);
-    columns.id_ = columns.take({"id", ":id", "id:id"});
-    columns.kind_ = columns.take({"label", "labels", ":label"});
+    columns.id_ = columns.take({"id", ":id", "id:id", "~id"});
+    columns.kind_ = columns.take({"label", "labels", ":label", "~label"});
     if (columns.id_ == kNone) return unexpected<std::string>("no column is named id");
     DLOG_TRY(columns.expect_distinct());
     DLOG_TRY(columns.read_types());
@@ -142,9 +183,10 @@ std::expected<ElementColumns, std::string> ElementColumns::of_edges(
     ElementColumns columns;
     columns.read(names);
     columns.otherwise_ = std::move(otherwise);
-    columns.from_ = columns.take({"from", "source", ":start_id"});
-    columns.to_ = columns.take({"to", "target", ":end_id"});
-    columns.kind_ = columns.take({"type", ":type"});
+    columns.id_ = columns.take({"~id"});
+    columns.from_ = columns.take({"from", "source", ":start_id", "~from"});
+    columns.to_ = columns.take({"to", "target", ":end_id", "~to"});
+    columns.kind_ = columns.take({"type", ":type", "~label"});
     if (columns.from_ == kNone || columns.to_ == kNone)
         return unexpected<std::string>("the columns from and to are required");
     if (columns.kind_ == kNone && columns.otherwise_.empty())
@@ -160,10 +202,15 @@ std::expected<std::string, std::string> ElementColumns::properties(
     for (const Property& property : properties_) {
         const std::string& value = values[property.column];
         if (value.empty()) continue;
-        const auto json = json_of(value, property.type);
-        if (!json) return unexpected(value + " is not a valid " + property.type_name);
+        std::vector<std::string> parts =
+            property.is_list ? list_elements(value) : std::vector{value};
+        for (std::string& part : parts) {
+            auto json = json_of(part, property.type);
+            if (!json) return unexpected(value + " is not a valid " + property.type_name);
+            part = *std::move(json);
+        }
         if (text.size() > 1) text += ',';
-        text += property.prefix + *json;
+        text += property.prefix + (property.is_list ? json_array(parts) : parts[0]);
     }
     return text + '}';
 }
@@ -176,9 +223,10 @@ std::expected<ElementRecord, std::string> ElementColumns::node(
     if (values[id_].empty()) return unexpected<std::string>("the row has no id");
     const std::string labels = kind_ == kNone || values[kind_].empty() ? otherwise_ : values[kind_];
     std::string text = "{\"labels\":[";
-    // Multiple labels are separated by semicolons or colons.
+    // Multiple labels are separated by semicolons, and outside Gremlin's format also by colons.
+    const char* const separators = is_gremlin_ ? ";" : ";:";
     for (std::size_t at = 0; at < labels.size();) {
-        const std::size_t end = std::min(labels.find_first_of(";:", at), labels.size());
+        const std::size_t end = std::min(labels.find_first_of(separators, at), labels.size());
         if (end > at)
             text += (text.back() == '[' ? "" : ",") + json_string(labels.substr(at, end - at));
         at = end + 1;
@@ -201,9 +249,14 @@ std::expected<ElementRecord, std::string> ElementColumns::edge(
     const std::string ends = "\"from\":" + std::to_string(from) + ",\"to\":" + std::to_string(to);
     const std::uint64_t hash = hash_of(type + ends);
     DLOG_TRY_ASSIGN(const std::string members, properties(values));
-    const std::uint32_t number = parallel[hash]++;
-    const std::uint64_t id =
-        number == 0 ? hash : hash_of(type + ends + '#' + std::to_string(number));
+    std::uint64_t id = hash;
+    if (id_ != kNone && !values[id_].empty()) {
+        // A node may have the same name as a relationship.
+        id = hash_of("~id:" + values[id_]);
+        if (parallel[id]++ > 0) return unexpected("the ~id " + values[id_] + " is repeated");
+    } else if (const std::uint32_t number = parallel[hash]++; number > 0) {
+        id = hash_of(type + ends + '#' + std::to_string(number));
+    }
     return ElementRecord{
         .id = static_cast<std::int64_t>(id & Ids::kMask),
         .from = from,

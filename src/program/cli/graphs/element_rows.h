@@ -24,7 +24,7 @@ struct ElementRecord {
 
 /// The columns of a CSV file, from its header row. A name may have a type suffix, as in "age:int".
 /// Without one, a value becomes a number or boolean only if it round-trips exactly: "1.10" and
-/// "007" stay strings.
+/// "007" stay strings. In Gremlin's format, which has `~id` or `~from`, it is always a string.
 class ElementColumns {
   public:
     /// `otherwise` is the default label or type. Fails if a column is missing or duplicated.
@@ -32,6 +32,8 @@ class ElementColumns {
         const std::vector<std::string>& names, std::string otherwise);
     static std::expected<ElementColumns, std::string> of_edges(
         const std::vector<std::string>& names, std::string otherwise);
+
+    [[nodiscard]] bool is_gremlin() const { return is_gremlin_; }
 
     /// Converts a row, or returns why it is invalid. `parallel` counts relationships of the same
     /// type between the same nodes, so that each gets a distinct id.
@@ -48,12 +50,13 @@ class ElementColumns {
         std::string prefix;  ///< `"age":`
         std::string type_name;
         Type type = Type::kGuessed;
+        bool is_list = false;  ///< The type ends with `[]`, and semicolons separate the elements.
     };
     struct NamedType {
         std::string_view name;
         Type type;
     };
-    static const std::array<NamedType, 12> kTypes;
+    static const std::array<NamedType, 14> kTypes;
     static constexpr std::size_t kNone = static_cast<std::size_t>(-1);
 
     void read(const std::vector<std::string>& names);
@@ -73,7 +76,13 @@ class ElementColumns {
     std::size_t from_ = kNone;
     std::size_t to_ = kNone;
     std::string otherwise_;
+    bool is_gremlin_ = false;
 };
+
+/// Whether the header row of a CSV file is in Gremlin's format.
+[[nodiscard]] bool is_gremlin_header(std::string_view line);
+/// Whether the columns are those of relationships.
+[[nodiscard]] bool has_edge_columns(const std::vector<std::string>& names);
 
 /// Derives a node's id from its name in the CSV files.
 [[nodiscard]] std::int64_t node_id(std::string_view name);

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/graphs/csv.h"
+
 namespace dlog::cli {
 namespace {
 
@@ -45,7 +47,25 @@ TEST_CASE("a text becomes a number only if nothing of it is lost") {
     CHECK(value_of("v:int", "9223372036854775808") == "9223372036854775808 is not a valid int");
     CHECK(value_of("v:boolean", "TRUE") == "true");
     CHECK(value_of("v:boolean", "yes") == "yes is not a valid boolean");
-    CHECK(value_of("v:date", "2024-01-05").starts_with("column v:date: unknown type date"));
+    CHECK(value_of("v:point", "1").starts_with("column v:point: unknown type point"));
+}
+
+TEST_CASE("Gremlin's CSV has its own columns, strings by default, and lists") {
+    CsvReader reader;
+    reader.ignore_spaces();
+    REQUIRE(reader.take(R"(v1, a;b:c , " x ", 7 7, 1;2, a\;b;c, 7, 2024-01-05)"));
+    CHECK(node_of({"~id", "~label", "label", "id", "n:Int[]", "s:String(set)[]", "m:Long(single)",
+                   "d:Date"},
+                  reader.values()) ==
+          R"({"labels":["a","b:c"],"props":{"label":" x ","id":"7 7","n":[1,2],"s":["a;b","c"],)"
+          R"("m":7,"d":"2024-01-05"}})");
+    const auto edges = ElementColumns::of_edges({"~id", "~from", "~to", "~label", "type"}, "");
+    std::unordered_map<std::uint64_t, std::uint32_t> seen;
+    const auto edge = edges->edge({"1", "1", "2", "route", "4"}, seen);
+    CHECK(edge->id != node_id("1"));
+    CHECK(edge->value.starts_with(R"({"type":"route")"));
+    CHECK(edge->value.ends_with(R"("props":{"type":"4"}})"));
+    CHECK(edges->edge({"1", "2", "1", "route", ""}, seen).error() == "the ~id 1 is repeated");
 }
 
 TEST_CASE("a node has an id, and each property once") {

@@ -15,10 +15,13 @@
 #include "base/text.h"
 #include "cli/deliveries.h"
 #include "cli/exit_code.h"
+#include "cli/first_value.h"
+#include "cli/graph_formats.h"
 #include "cli/graphs/csv.h"
 #include "cli/graphs/element_rows.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
+#include "cli/read_text.h"
 #include "cli/records/line_source.h"
 #include "cli/session.h"
 #include "cli/sql/results.h"
@@ -26,6 +29,7 @@
 #include "client/key_reader.h"
 #include "client/producer/producer.h"
 #include "client/sql_session.h"
+#include "cypher/parser/statements.h"
 #include "port/clock.h"
 
 namespace dlog::cli {
@@ -39,6 +43,8 @@ struct GraphImportPlan {
     std::string graph;
     std::vector<std::string> nodes;
     std::vector<std::string> edges;
+    /// The name and the text of each Cypher script.
+    std::vector<std::pair<std::string, std::string>> scripts = {};
     std::string label;
     std::string type;
     bool shows_progress = false;
@@ -64,6 +70,17 @@ port::Task<client::Result<void>> send_elements(Import* import, ElementRecord ele
     const std::string key = std::to_string(element.id);
     co_return co_await import->producer.send(
         {.topic = import->plan.graph, .key = as_bytes(key), .value = as_bytes(element.value)});
+}
+
+std::expected<void, std::string> note_node(Import& import, const ElementRecord& node,
+                                           bool is_gremlin) {
+    const auto [known, is_new] = import.checks.emplace(node.id, node.check);
+    if (known->second != node.check)
+        return unexpected("the id has a hash collision with an earlier id: change it");
+    // Neptune merges such rows, whereas the later record would replace the earlier one.
+    if (!is_new && is_gremlin)
+        return unexpected("the ~id is repeated: put all properties of a node in one row");
+    return {};
 }
 
 /// Reads one input file and produces a record for each row. Returns the exit code.
@@ -93,6 +110,7 @@ port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
             if (line_number == 1 && line->starts_with(kByteOrderMark)) {
                 line->remove_prefix(kByteOrderMark.size());
             }
+            if (!columns && is_gremlin_header(*line)) row.ignore_spaces();
             if ((line->empty() && !row.is_open()) || !row.take(*line)) continue;
             if (!columns) {
                 auto found = has_nodes ? ElementColumns::of_nodes(row.values(), import->plan.label)
@@ -104,9 +122,10 @@ port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
             auto element = has_nodes ? columns->node(row.values())
                                      : columns->edge(row.values(), import->parallel);
             if (!element) co_return wrong(element.error());
-            if (has_nodes &&
-                import->checks.emplace(element->id, element->check).first->second != element->check)
-                co_return wrong("the id has a hash collision with an earlier id: change it");
+            if (has_nodes) {
+                const auto noted = note_node(*import, *element, columns->is_gremlin());
+                if (!noted) co_return wrong(noted.error());
+            }
             for (const std::int64_t end : {element->from, element->to}) {
                 if (!has_nodes && !import->checks.contains(end))
                     import->missing.try_emplace(end, file, line_number);
@@ -179,18 +198,52 @@ port::Task<client::Result<void>> warn_missing(Import* import) {
     co_return {};
 }
 
-port::Task<int> run_graph_import(Session& session, GraphImportPlan plan) {
-    {
-        // Run a trivial query to fail early if the graph does not exist.
-        const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
-                                                           session.statement_timeout);
-        if (!sql) co_return tell(sql.error());
-        const auto known = co_await run_sql(
-            sql->get(), "CALL cypher(" + in_quotes(plan.graph, '\'') + ", 'RETURN 1')",
-            {.is_quiet = true});
-        if (!known) co_return tell(known.error());
-        if (!*known) co_return kFailed;
+/// Runs all scripts in one transaction.
+port::Task<int> run_scripts(client::SqlSession* sql, const GraphImportPlan* plan) {
+    const auto begun = co_await first_value(
+        sql, "BEGIN; CREATE GRAPH IF NOT EXISTS " + in_quotes(plan->graph, '"'));
+    if (!begun) co_return tell(begun.error());
+    std::size_t count = 0;
+    for (const auto& [name, script] : plan->scripts) {
+        std::size_t at = 0;
+        for (const std::string& query : cypher::split_statements(script)) {
+            at = script.find(query, at);
+            const std::string_view before(script.data(), script.find_first_not_of(" \t\r\n", at));
+            at += query.size();
+            const auto ran =
+                co_await first_value(sql, "CALL cypher(" + in_quotes(plan->graph, '\'') + ", " +
+                                              in_quotes(query, '\'') + ')');
+            ++count;
+            if (ran) continue;
+            const std::string line = std::to_string(std::ranges::count(before, '\n') + 1);
+            co_return tell(name + ", query at line " + line, ran.error());
+        }
     }
+    const auto committed = co_await first_value(sql, "COMMIT");
+    if (!committed) co_return tell(committed.error());
+    co_return write_out("ran " + plural(count, "statement") + " in " + plan->graph + "\n")
+        ? kOk
+        : kFailed;
+}
+
+/// Creates the graph if it is missing, and checks that records may be written to it.
+port::Task<client::Result<void>> prepare_graph(client::SqlSession* sql, std::string graph) {
+    DLOG_CO_TRY(co_await first_value(sql, "CREATE GRAPH IF NOT EXISTS " + in_quotes(graph, '"')));
+    DLOG_CO_TRY(
+        co_await first_value(sql, "CALL cypher(" + in_quotes(graph, '\'') + ", 'RETURN 1')"));
+    DLOG_CO_TRY_ASSIGN(
+        const auto constraint,
+        co_await first_value(
+            sql, "SELECT indexname FROM pg_indexes WHERE tablename = " + in_quotes(graph, '\'') +
+                     " AND indexdef LIKE 'CREATE UNIQUE %props%'"));
+    if (!constraint) co_return {};
+    co_return unexpected(
+        client::Error{.kind = client::ErrorKind::kRefused,
+                      .detail = "a CSV import cannot check the constraint " + *constraint +
+                                ": use DROP CONSTRAINT, and create it again after the import"});
+}
+
+port::Task<int> import_csv_files(Session& session, GraphImportPlan plan) {
     Deliveries deliveries;
     client::Producer producer(session.cluster,
                               {.delivery_timeout = session.timeout, .may_create_topics = false},
@@ -210,6 +263,41 @@ port::Task<int> run_graph_import(Session& session, GraphImportPlan plan) {
         : kFailed;
 }
 
+port::Task<int> run_graph_import(Session& session, GraphImportPlan plan) {
+    const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
+                                                       session.statement_timeout);
+    if (!sql) co_return tell(sql.error());
+    if (!plan.nodes.empty() || !plan.edges.empty()) {
+        const auto prepared = co_await prepare_graph(sql->get(), plan.graph);
+        if (!prepared) co_return tell(prepared.error());
+        const int code = co_await import_csv_files(session, plan);
+        if (code != kOk) co_return code;
+    }
+    if (plan.scripts.empty()) co_return kOk;
+    co_return co_await run_scripts(sql->get(), &plan);
+}
+
+/// Adds a file to the scripts, the nodes or the relationships, according to its content.
+std::expected<void, std::string> add_graph_file(GraphImportPlan& plan, const std::string& name) {
+    const std::string head = head_of_file(name);
+    if (is_cypher_script(name, head)) {
+        DLOG_TRY_ASSIGN(std::string script, read_text(name));
+        if (script.starts_with(kByteOrderMark)) script.erase(0, kByteOrderMark.size());
+        if (!is_utf8(script)) return unexpected(name + ": " + std::string(kInvalidUtf8));
+        plan.scripts.emplace_back(name, std::move(script));
+        return {};
+    }
+    if (head.empty()) {
+        DLOG_TRY(open_file(name));
+        return unexpected(name + " is empty or not a regular file: use --nodes or --edges");
+    }
+    CsvReader header;
+    header.ignore_spaces();
+    static_cast<void>(header.take(std::string_view(head).substr(0, head.find('\n'))));
+    (has_edge_columns(header.values()) ? plan.edges : plan.nodes).push_back(name);
+    return {};
+}
+
 }  // namespace
 
 int graph_import(const Invocation& invocation) {
@@ -219,8 +307,20 @@ int graph_import(const Invocation& invocation) {
                          .label = invocation.option("label"),
                          .type = invocation.option("type"),
                          .shows_progress = ::isatty(STDERR_FILENO) != 0};
-    if (plan.nodes.empty() && plan.edges.empty()) {
-        return tell(kUsage, "--nodes or --edges is required");
+    const std::vector<std::string> files(invocation.arguments.begin() + 1,
+                                         invocation.arguments.end());
+    if (files.empty() && plan.nodes.empty() && plan.edges.empty()) {
+        return tell(kUsage, "FILE, --nodes or --edges is required");
+    }
+    for (const auto& names : {files, plan.nodes, plan.edges}) {
+        for (const std::string& name : names) {
+            const auto error = find_format_error(GraphImporter::kGraph, name, head_of_file(name));
+            if (error) return tell(kFailed, *error);
+        }
+    }
+    for (const std::string& name : files) {
+        if (const auto added = add_graph_file(plan, name); !added)
+            return tell(kFailed, added.error());
     }
     return run_session(
         invocation, [&](Session& session) { return run_graph_import(session, std::move(plan)); });

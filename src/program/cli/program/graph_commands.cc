@@ -46,12 +46,18 @@ std::vector<Command> graph_commands() {
                        "--format dot | dot -Tsvg > social.svg",
                        "Render the result as SVG"}}},
         {.name = "graph import",
-         .summary = "Import CSV files into a graph",
-         .description = "The first row names the columns. Node files have id and optionally "
-                        "labels. Relationship files have\ntype, and from and to, which are node "
-                        "ids. All other columns are properties. Importing the same\nfiles again "
-                        "overwrites the same elements.",
-         .arguments = {{.name = "GRAPH", .documentation = "a graph created with CREATE GRAPH"}},
+         .summary = "Import CSV files or Cypher scripts into a graph",
+         .description =
+             "The first row of a CSV file names the columns. Node files have id and optionally "
+             "labels.\nRelationship files have type, and from and to, which are node ids. All "
+             "other columns are properties.\nGremlin's ~id, ~label, ~from and ~to work too. "
+             "Importing the same CSV files again overwrites the\nsame elements. Cypher scripts "
+             "run afterwards, in one transaction.",
+         .arguments = {{.name = "GRAPH", .documentation = "the graph; created if it is missing"},
+                       {.name = "FILE",
+                        .documentation = "nodes, relationships or a Cypher script",
+                        .is_required = false,
+                        .is_repeated = true}},
          .options = {{.name = "nodes",
                       .value_name = "FILE",
                       .documentation = "A file of nodes. Repeatable.",
@@ -69,7 +75,8 @@ std::vector<Command> graph_commands() {
                      bootstrap_option(),
                      timeout_option()},
          .examples = {{"dlog graph import social --nodes users.csv --edges follows.csv",
-                       "Import nodes and relationships"}}},
+                       "Import nodes and relationships"},
+                      {"dlog graph import movies movies.cypher", "Run a script for Neo4j"}}},
     };
 }
 

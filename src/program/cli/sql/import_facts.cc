@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "cli/deliveries.h"
 #include "cli/exit_code.h"
+#include "cli/graph_formats.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
@@ -198,6 +199,10 @@ port::Task<int> run_fact_import(Session& session, FactImportPlan plan) {
 int facts_import(const Invocation& invocation) {
     FactImportPlan plan{.table = invocation.arguments.front(),
                         .files = {invocation.arguments.begin() + 1, invocation.arguments.end()}};
+    for (const std::string& name : plan.files) {
+        const auto error = find_format_error(GraphImporter::kFacts, name, head_of_file(name));
+        if (error) return tell(kFailed, *error);
+    }
     if (invocation.is_given("graph")) {
         const std::string graph = invocation.option("graph");
         if (!sparql::is_iri_text(graph))
