@@ -108,7 +108,8 @@ void correct_time_operators(ClientContext& context) {
     replace("normalized_interval", {interval},
             [](DataChunk& input, ExpressionState&, Vector& result) {
                 duckdb::UnaryExecutor::Execute<duckdb::interval_t, duckdb::interval_t>(
-                    input.data[0], result, input.size(), normalized);
+                    input.data[0], result, input.size(),
+                    [](duckdb::interval_t each) { return normalized(each); });
             });
     require_finite<duckdb::date_t>(
         exact_overload(context, "-", {LogicalType::DATE, LogicalType::DATE}));

@@ -1,0 +1,16 @@
+/// Rejects the comparisons of JSON values for which DuckDB returns wrong results. PostgreSQL has no
+/// such operators either.
+#pragma once
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// Rejects comparisons of JSON or JSONB with an exact number. DuckDB would round the JSON value to
+/// the number's type, so that `4.4 > 4` is false.
+void add_json_number_check(duckdb::ClientContext& context);
+
+/// Rejects `<`, BETWEEN, min(), max() and the like for JSON, which DuckDB would compare as text.
+void check_json_order(duckdb::LogicalOperator& plan);
+
+}  // namespace dlog::duck
