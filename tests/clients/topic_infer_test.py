@@ -1,8 +1,11 @@
-"""`dlog topic infer` on tables that SQL has defined."""
+"""`dlog topic infer`, and schemas that are declared over existing records."""
+
+import subprocess
 
 import pytest
 from dlog_command import dlog
-from node import Node
+from node import BINARY, Node
+from waiting import PATIENCE_S
 
 
 @pytest.fixture(scope="module")
@@ -11,12 +14,32 @@ def node():
         yield running
 
 
-def test_inference_does_not_undo_a_rename(node):
-    dlog(node, "sql", "-c", "CREATE TABLE sales (cost INT); INSERT INTO sales VALUES (3)")
-    assert dlog(node, "topic", "infer", "sales", "--apply") == "cost BIGINT\n"
-    dlog(node, "sql", "-c", "ALTER TABLE sales RENAME cost TO price")
-    assert "would undo the renames" in dlog(node, "topic", "infer", "sales", "--apply", code=1)
-    assert dlog(node, "sql", "-c", "SELECT * FROM sales", "--format", "csv").split() == ["price", "3"]
+def rows(node, query: str) -> list[str]:
+    return dlog(node, "sql", "--format", "csv", "-c", query).splitlines()
+
+
+def test_inference_keeps_declared_renamed_and_dropped_columns(node):
+    dlog(node, "sql", "-c", "CREATE TABLE sales (cost DECIMAL(9,2), old INT)")
+    dlog(node, "sql", "-c", "ALTER TABLE sales RENAME cost TO price; ALTER TABLE sales DROP old")
+    dlog(node, "produce", "sales", text='{"cost":3,"old":1,"price":"high","Note":1,"note":2}\n')
+    dlog(node, "topic", "infer", "sales", "--apply")
+    assert rows(node, "SELECT * FROM sales") == ["price,price_1,Note", "3.00,high,1"]
+
+
+def test_inference_finds_nested_numbers_and_times_and_warns_of_other_records(node):
+    values = ['{"at":"2026-03-01T10:00:00Z","r":{"level":4.4}}', '{"r":{"level":10},"day":"01/02/2026"}', "[1],"]
+    dlog(node, "produce", "gauges", text="\n".join(values))
+    command = [BINARY, "topic", "infer", "gauges", "--apply", "-b", node.bootstrap]
+    ran = subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S)
+    assert "not a JSON object in 1 of 3" in ran.stderr and "_error" not in ran.stderr
+    query = 'SELECT count(*) FILTER (r.level > 4), max(r.level)::INT, max(hour("at")), max(day) FROM gauges'
+    assert rows(node, query)[1] == "2,10,10,01/02/2026"
+
+
+def test_a_primary_key_is_not_declared_over_the_json_keys_of_kafka_connect(node):
+    dlog(node, "topic", "create", "people", "--config", "cleanup.policy=compact")
+    dlog(node, "produce", "people", "--key-separator", "|", text='{"id":1}|{"id":1}\n')
+    assert "ExtractField" in dlog(node, "topic", "alter", "people", "--config", "schema=id INT PRIMARY KEY", code=1)
 
 
 def test_inference_rejects_a_table_with_a_primary_key(node):

@@ -7,14 +7,18 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
+#include "base/json.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "base/sqlstate.h"
+#include "base/text.h"
 #include "cli/exit_code.h"
+#include "cli/first_value.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/sql/results.h"
 #include "client/admin/admin.h"
+#include "client/key_reader.h"
 #include "client/sql_session.h"
 #include "schema/columns.h"
 
@@ -22,109 +26,178 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr std::string_view kSampleSize = "10000";
+constexpr std::size_t kSampleBytesMax = 32 << 20;
+constexpr std::size_t kSampleChunkBytes = 256 << 10;
 
-/// Builds a query that lists each JSON field of the newest records, with a type that fits all its
-/// values. Nested fields stay JSON. Numbers get the first type that preserves all their digits.
-std::string question(std::string_view topic) {
-    return "WITH documents AS (SELECT TRY_CAST(_value AS JSONB) AS document FROM (SELECT _value "
-           "FROM " +
-           in_quotes(topic, '"') + " ORDER BY _timestamp DESC LIMIT " + std::string(kSampleSize) +
-           R"sql()),
-        members AS (
-            SELECT jsonb_each(document) AS m FROM documents
-            WHERE jsonb_typeof(document) = 'object'),
-        typed AS (
-            SELECT m.key AS name, nullif(jsonb_typeof(m.value), 'null') AS kind,
-                CASE WHEN kind = 'number' THEN m.value::TEXT END AS digits
-            FROM members),
-        summaries AS (
-            SELECT name, min(kind) AS kind, min(kind) <> max(kind) AS is_mixed,
-                max(length(ltrim(split_part(digits, '.', 1), '-'))) AS whole,
-                max(length(split_part(digits, '.', 2))) AS decimals,
-                count(TRY_CAST(digits AS BIGINT)) = count(digits) AS fits_bigint,
-                count_if(to_jsonb(TRY_CAST(digits AS DOUBLE)) = digits::JSONB) = count(digits)
-                    AS fits_double
-            FROM typed GROUP BY name)
-        SELECT name, CASE
-            WHEN is_mixed OR kind IN ('array', 'object') THEN 'JSON'
-            WHEN kind IS NULL OR kind = 'string' THEN 'VARCHAR'
-            WHEN kind = 'boolean' THEN 'BOOLEAN'
-            WHEN decimals = 0 AND fits_bigint THEN 'BIGINT'
-            WHEN decimals = 0 AND whole <= 38 THEN 'HUGEINT'
-            WHEN fits_double THEN 'DOUBLE'
-            WHEN whole + decimals <= 38
-                THEN 'DECIMAL(38,' || greatest(decimals, least(18, 38 - whole)) || ')'
-            ELSE 'JSON' END
-        FROM summaries ORDER BY name)sql";
-}
-
-struct Found {
-    std::vector<schema::Column> columns;
-    bool has_failed = false;
+/// The newest values of a topic.
+struct ValueSample {
+    std::string lines;  ///< the JSON objects, one per line, oldest first
+    std::size_t object_count = 0;
+    std::size_t other_count = 0;
 };
 
-port::Task<client::Result<Found>> find_columns(client::SqlSession* sql, std::string topic) {
-    const std::string text = question(topic);
-    DLOG_CO_TRY(co_await sql->ask(text));
-    Found found;
-    for (;;) {
-        DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await sql->next());
-        if (std::holds_alternative<client::SqlReady>(message)) co_return found;
-        if (const auto* const failure = std::get_if<client::SqlFailure>(&message)) {
-            // The query's only column, `_value`, is absent from such a table.
-            if (failure->sqlstate == sqlstate::kUndefinedColumn) {
-                static_cast<void>(tell(kFailed, topic +
-                                                    " has a primary key, so its columns cannot "
-                                                    "be inferred: use ALTER TABLE ... ADD COLUMN"));
-            } else {
-                std::fputs(failure_text(*failure, "").c_str(), stderr);
-            }
-            found.has_failed = true;
-        }
-        const auto* const row = std::get_if<client::SqlRow>(&message);
-        if (row == nullptr || row->values.size() < 2 || !row->values[0]) continue;
-        found.columns.push_back({.name = std::string(*row->values[0]),
-                                 .type = std::string(row->values[1].value_or("VARCHAR"))});
-    }
+/// Returns a subquery of the newest records. It has the column `is_object`.
+std::string sampled_records(std::string_view topic, std::string_view column) {
+    return "(SELECT *, jsonb_typeof(TRY_CAST(_value AS JSONB)) = 'object' AS is_object FROM "
+           "(SELECT " +
+           std::string(column) + ", _value FROM " + in_quotes(topic, '"') +
+           " WHERE _value IS NOT NULL ORDER BY _timestamp DESC, _offset DESC LIMIT 10000))";
 }
 
-bool records_column_changes(const client::Setting& setting) {
-    return setting.name == schema::kSetting && setting.value &&
-           schema::has_member_clauses(*setting.value);
+port::Task<client::Result<void>> watch_rows(client::SqlSession* sql, RowWatcher watcher) {
+    DLOG_CO_TRY_ASSIGN(const auto failure, co_await read_rows(sql, std::move(watcher)));
+    if (failure) co_return unexpected(client::error_of(*failure));
+    co_return {};
+}
+
+port::Task<client::Result<ValueSample>> sample_values(client::SqlSession* sql, std::string topic) {
+    ValueSample sample;
+    std::vector<std::string> objects;
+    std::size_t bytes = 0;
+    DLOG_CO_TRY(co_await sql->ask("SELECT CASE WHEN is_object THEN _value END FROM " +
+                                  sampled_records(topic, "_timestamp, _offset") +
+                                  " ORDER BY _timestamp DESC, _offset DESC"));
+    const auto add = [&](const client::SqlRow& row) {
+        if (bytes > kSampleBytesMax) return;
+        if (const auto& object = row.values.at(0))
+            bytes += objects.emplace_back(*object).size();
+        else
+            ++sample.other_count;
+    };
+    DLOG_CO_TRY(co_await watch_rows(sql, add));
+    sample.object_count = objects.size();
+    for (; !objects.empty(); objects.pop_back()) {
+        // In valid JSON, a line break is always whitespace.
+        std::ranges::replace(objects.back(), '\n', ' ');
+        sample.lines += objects.back() + '\n';
+    }
+    co_return sample;
+}
+
+/// Returns the columns that `dlog topic import` would create for the lines. A record's date must be
+/// in ISO 8601 to be read as one.
+port::Task<client::Result<std::vector<schema::Column>>> infer_columns(client::SqlSession* sql,
+                                                                      std::string topic,
+                                                                      std::string_view lines) {
+    DLOG_CO_TRY(co_await sql->ask(
+        "COPY " + in_quotes(topic, '"') +
+        " FROM STDIN (FORMAT json, CREATE always, DRY_RUN, SAMPLE 0, REJECTS, DATE_ORDER iso)"));
+    DLOG_CO_TRY_ASSIGN(const client::SqlMessage first, co_await sql->next());
+    if (const auto* const failure = std::get_if<client::SqlFailure>(&first))
+        co_return unexpected(client::error_of(*failure));
+    for (std::size_t at = 0; at < lines.size(); at += kSampleChunkBytes)
+        DLOG_CO_TRY(co_await sql->copy_data(lines.substr(at, kSampleChunkBytes)));
+    DLOG_CO_TRY(co_await sql->copy_done());
+    std::vector<schema::Column> columns;
+    const auto add = [&](const client::SqlRow& row) {
+        columns.push_back({.name = std::string(row.values.at(0).value_or("")),
+                           .type = std::string(row.values.at(1).value_or(""))});
+    };
+    DLOG_CO_TRY(co_await watch_rows(sql, add));
+    DLOG_CO_TRY(co_await sql->ask("SELECT name, type FROM import_columns()"));
+    DLOG_CO_TRY(co_await watch_rows(sql, add));
+    co_return columns;
+}
+
+/// The import appends `_1` to a name that differs from an earlier one only in case.
+std::string member_of(const std::string& name, std::string_view lines) {
+    const std::size_t end = name.find_last_not_of("0123456789");
+    const bool has_suffix = end != std::string::npos && end + 1 < name.size() && name[end] == '_';
+    if (!has_suffix || lines.contains(json_string(name))) return name;
+    return name.substr(0, end);
+}
+
+/// Adds a column for the JSON member, unless one reads it or was dropped.
+void add_member(schema::Schema& declared, const std::string& member, std::string type) {
+    if (std::ranges::any_of(declared.dropped, [&](const auto& id) { return id.second == member; }))
+        return;
+    for (const schema::Column& column : declared.columns) {
+        if (!equal_ignoring_case(column.member(), member)) continue;
+        if (column.member() == member) return;
+        static_cast<void>(tell(kOk, "the field " + member +
+                                        " gets no column, because it differs from " +
+                                        column.member() + " only in case: read it from _value"));
+        return;
+    }
+    std::string name = member;
+    const auto has_name = [&](const schema::Column& one) {
+        return equal_ignoring_case(one.name, name);
+    };
+    for (int suffix = 1; std::ranges::any_of(declared.columns, has_name); ++suffix)
+        name = member + '_' + std::to_string(suffix);
+    declared.columns.push_back(
+        {.name = name, .type = std::move(type), .member_clause = name == member ? "" : member});
+}
+
+port::Task<client::Result<schema::Schema>> declared_schema(Session* session, std::string topic) {
+    DLOG_CO_TRY_ASSIGN(
+        const auto settings,
+        co_await client::describe_settings(session->cluster, {.name = topic}, session->deadline()));
+    const auto setting = std::ranges::find(settings, schema::kSetting, &client::Setting::name);
+    if (setting == settings.end() || setting->value.value_or("").empty())
+        co_return schema::Schema();
+    auto declared = schema::parse_schema(*setting->value);
+    if (declared && !schema::has_key(declared->columns)) co_return *std::move(declared);
+    co_return unexpected(client::Error{
+        .kind = client::ErrorKind::kRefused,
+        .detail = declared ? topic + " has a primary key, so its columns cannot be inferred: use "
+                                     "ALTER TABLE ... ADD COLUMN"
+                           : declared.error()});
+}
+
+/// Sets the schema, and warns about sampled values that do not fit it, such as a declared type.
+port::Task<client::Result<void>> apply_schema(Session* session, client::SqlSession* sql,
+                                              std::string topic, std::string text) {
+    std::vector<client::SettingChange> changes;
+    changes.push_back({.name = std::string(schema::kSetting), .value = std::move(text)});
+    DLOG_CO_TRY(co_await client::alter_settings(session->cluster, {.name = topic},
+                                                std::move(changes), false, session->deadline()));
+    DLOG_CO_TRY_ASSIGN(
+        const auto warning,
+        co_await first_value(sql,
+                             "SELECT 'a column is NULL in ' || count(*) || ' of the sampled "
+                             "records, and _error says why, as in ' || min(_error) FROM " +
+                                 sampled_records(topic, "_error") +
+                                 " WHERE is_object AND _error IS NOT NULL"));
+    if (warning) static_cast<void>(tell(kOk, *warning));
+    co_return {};
+}
+
+port::Task<client::Result<void>> infer_schema(Session* session, std::string topic,
+                                              bool is_applied) {
+    DLOG_CO_TRY_ASSIGN(schema::Schema declared, co_await declared_schema(session, topic));
+    DLOG_CO_TRY_ASSIGN(const auto sql,
+                       co_await client::SqlSession::open(&session->cluster, session->deadline(),
+                                                         session->statement_timeout));
+    DLOG_CO_TRY_ASSIGN(const ValueSample sample, co_await sample_values(sql.get(), topic));
+    if (sample.object_count == 0) {
+        co_return unexpected(
+            client::Error{.kind = client::ErrorKind::kRefused,
+                          .detail = topic + " has no records whose values are JSON objects"});
+    }
+    if (sample.other_count > 0) {
+        static_cast<void>(tell(
+            kOk, "the value is not a JSON object in " + std::to_string(sample.other_count) +
+                     " of " + plural(sample.other_count + sample.object_count, "sampled record") +
+                     ", whose columns will be NULL\n  to load a JSON array or another file, use "
+                     "`dlog topic import`"));
+    }
+    DLOG_CO_TRY_ASSIGN(const auto columns, co_await infer_columns(sql.get(), topic, sample.lines));
+    // Read it again, so that a change during the inference is not undone.
+    DLOG_CO_TRY_ASSIGN(declared, co_await declared_schema(session, topic));
+    for (const schema::Column& column : columns)
+        add_member(declared, member_of(column.name, sample.lines), column.type);
+    const std::string text = schema::schema_text(declared);
+    static_cast<void>(write_out(text + "\n"));
+    if (is_applied) co_return co_await apply_schema(session, sql.get(), topic, text);
+    std::fputs("  declare them with --apply, or with `dlog topic alter TOPIC --config schema=…`\n",
+               stderr);
+    co_return {};
 }
 
 port::Task<int> infer(Session& session, std::string topic, bool is_applied) {
-    const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
-                                                       session.statement_timeout);
-    if (!sql) co_return tell(sql.error());
-    const auto found = co_await find_columns(sql->get(), topic);
-    if (!found) co_return tell(found.error());
-    if (found->has_failed) co_return kFailed;
-    if (found->columns.empty()) {
-        co_return tell(kFailed, topic + " has no records whose values are JSON objects");
-    }
-    const std::string text = schema::columns_text(found->columns);
-    static_cast<void>(write_out(text + "\n"));
-    if (!is_applied) {
-        std::fputs(
-            "  declare them with --apply, or with `dlog topic alter TOPIC --config schema=…`\n",
-            stderr);
-        co_return kOk;
-    }
-    const auto settings =
-        co_await client::describe_settings(session.cluster, {.name = topic}, session.deadline());
-    if (!settings) co_return tell(settings.error());
-    if (std::ranges::any_of(*settings, records_column_changes)) {
-        co_return tell(kFailed, "--apply would undo the renames and drops of columns in " + topic +
-                                    ": use ALTER TABLE ... ADD COLUMN");
-    }
-    std::vector<client::SettingChange> changes;
-    changes.push_back({.name = std::string(schema::kSetting), .value = text});
-    const auto changed = co_await client::alter_settings(
-        session.cluster, {.kind = client::ConfigTarget::Kind::kTopic, .name = std::move(topic)},
-        std::move(changes), false, session.deadline());
-    co_return changed ? kOk : tell(changed.error());
+    const auto done = co_await infer_schema(&session, std::move(topic), is_applied);
+    co_return done ? kOk : tell(done.error());
 }
 
 }  // namespace
