@@ -17,7 +17,8 @@ export class Refusal extends Error {
   ways: string[] = [];
 
   constructor(message: string, more: Partial<Refusal> = {}) {
-    super(message.replace(/^(\p{Ll})/u, (first) => first.toUpperCase()));
+    // A message that starts with a name, such as a file's, keeps its case.
+    super(message.replace(/^\p{Ll}(?!\S*[._]\w)/u, (first) => first.toUpperCase()));
     Object.assign(this, more);
   }
 

@@ -82,6 +82,7 @@ def test_a_subscription_keeps_its_newest_rows_when_it_stops_or_fails(visit, node
     expect(window.rows("Rows").first).to_have_text("10499")
 
 
+@pytest.mark.full
 def test_a_table_opens_on_its_current_rows(visit, node):
     sql(node, """CREATE TABLE stock (item TEXT PRIMARY KEY, "it's" DECIMAL(8, 2));
         INSERT INTO stock VALUES ('tea', 4.50), ('pot', 39), ('cup', NULL); DELETE FROM stock WHERE item = 'pot'""")
@@ -91,7 +92,9 @@ def test_a_table_opens_on_its_current_rows(visit, node):
     sql(node, """UPDATE stock SET "it's" = 7.25 WHERE item = 'cup'""")
     expect(cells(window, "Rows of stock")).to_have_text(["cup", "7.25", "tea", "4.50"])
     window.go(f"topics/stock?at={before}")
-    expect(cells(window, "Rows of stock")).to_have_text(["cup", "NULL", "tea", "4.50"])
+    window.shows("Time travel: ")
+    window.button("Rows").click()
+    expect(window.rows("Rows of stock").filter(has_text="cup")).to_have_text("cupNULL")
 
 
 @pytest.mark.full

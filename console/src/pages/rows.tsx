@@ -57,10 +57,13 @@ async function load(request: Request, signal: AbortSignal) {
   const matches = columns.map(({ name }) => `contains(lower(${named(name)}::TEXT), lower(${quoted(request.find)}))`);
   const { keys, kept } = orderOf(request, columns);
   const clauses = [all, request.find && `WHERE ${matches.join(' OR ')}`, keys.length && `ORDER BY ${keys.join(', ')}`];
+  // The first statement may have had to start an engine, so it is not measured.
+  const startedMs = performance.now();
   const rows = await ask('v1/sql', `${clauses.filter(Boolean).join(' ')} LIMIT ${rowsMax + 1}`, { signal });
   if (rows.error) throw rows.error;
   // One more row than is shown tells whether there are more.
-  return { ...rows, rows: rows.rows.slice(0, rowsMax), end: rows.rows.length > rowsMax ? undefined : rows.end, kept };
+  const end = rows.rows.length > rowsMax ? undefined : rows.end;
+  return { ...rows, rows: rows.rows.slice(0, rowsMax), end, kept, startedMs, tookMs: performance.now() - startedMs };
 }
 
 /// Repeats the query while the topic changes, unless `isPaused`.
@@ -72,14 +75,15 @@ function useRows(request: Request, isPaused: boolean): Answer<Loaded> {
   const refresh = async (signal: AbortSignal) => {
     const { request, isPaused } = latest.current;
     const { records, records_in_per_second: rate } = request.topic ?? {};
-    const [before, startedMs] = [last.current, performance.now()];
+    const before = last.current;
     if (before?.request === key) {
-      const isDue = rate || records !== before.records || startedMs - before.startedMs > idleRefreshMs;
-      if (isPaused || !isDue || startedMs - before.startedMs < before.tookMs * pauseFactor) return before;
+      const ageMs = performance.now() - before.startedMs;
+      const isDue = rate || records !== before.records || ageMs > idleRefreshMs;
+      if (isPaused || !isDue || ageMs < before.tookMs * pauseFactor) return before;
     }
     last.current = undefined;
     const rows = await load(request, signal);
-    last.current = { ...rows, request: key, records, startedMs, tookMs: performance.now() - startedMs };
+    last.current = { ...rows, request: key, records };
     return last.current;
   };
   // `useAnswer` would hide a transient error behind the last rows, which the page calls live.

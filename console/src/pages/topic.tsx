@@ -27,14 +27,15 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
   const given = usePlace().query.get('tab');
   const isStored = topic?.model === 'view';
   const isView = isStored || !!topic?.model.startsWith('live');
-  // A table that was just created is not in the list of topics yet.
-  const hasRows = topic ? isStored || (topic.has_columns && topic.model !== 'live query') : given === 'rows';
+  // A new table is not in the list of topics yet, nor in a sample of the cluster's history that precedes it.
+  const hasRows = !topic || isStored || (topic.has_columns && topic.model !== 'live query');
   const tabs = {
     ...(hasRows && { rows: 'Rows' }),
     ...(!isStored && { records: 'Records', consumers: 'Consumers' }),
     settings: 'Settings',
   };
-  const tab = given && Object.hasOwn(tabs, given) ? given : Object.keys(tabs)[0]!;
+  const first = topic && hasRows ? 'rows' : 'records';
+  const tab = given && Object.hasOwn(tabs, given) ? given : first;
   const inSql = to('sql', '', { text: statement(name, topic, tab === 'records' ? sought : '') });
   return (
     <main class="fixed">

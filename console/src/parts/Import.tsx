@@ -144,7 +144,8 @@ export function Import({ file, others, close }: { file: File; others: number; cl
   const [sent, setSent] = useState<number>();
   const [failure, setFailure] = useState<Refusal>();
   const [running] = useState(new AbortController());
-  const options = { topic, path, key: keys.join(',') };
+  // The file is small, so all of its rows decide the types.
+  const options = { topic, path, key: keys.join(','), sample: 'all' };
   const { preview, error, isCurrent, share } = usePreview(file, options);
   useEffect(() => {
     dialog.current!.showModal();
@@ -179,6 +180,7 @@ export function Import({ file, others, close }: { file: File; others: number; cl
   // Once the node has the whole file, closing the connection might not prevent the commit.
   const isCommitting = sent === 1;
   const flags = [
+    '--sample all',
     keys.length && `--key ${word(options.key)}`,
     path && `--path ${word(path)}`,
     isSkipping && '--rejects rejects.json',
