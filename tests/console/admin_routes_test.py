@@ -77,7 +77,12 @@ def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges
     assert consume(node, "orders", 2) == consume(node, "old-letters", 2) == expected
 
     dlog(node, "produce", "salaries", given="secret\n")
+    dlog(node, "topic", "create", "old-people", "-c", "encryption=per-key")
+    dlog(node, "produce", "old-people", "--key-separator", ":", given="k:secret\n")
+    encrypted = {"source": {"topic": "old-people", "partition": 0, "offset": 0}}
+    assert bob.ask("POST", "/v1/topics/old-people/records", encrypted).status == 200
     for status, topic, body in [
+        (400, "old-letters", encrypted),
         (403, "orders", {"value": "x"}), (403, "old-letters", {"source": source | {"topic": "salaries", "offset": 0}}),
         (404, "old-missing", {"value": "x"}), (404, "old-letters", {"source": source | {"offset": 9}}),
         (404, "old-letters", {"source": source | {"timestamp": time_text(1)}}),

@@ -125,6 +125,19 @@ Task<RouteResult<RecordContent>> read_source(const Request* question, sasl::Json
     co_return unexpected(web::rejection_of(read.error()));
 }
 
+/// A plaintext copy of an encrypted value would outlive `dlog forget`.
+RouteResult<void> check_encryption(const Request& question, const std::string& source,
+                                   const std::string& target) {
+    const auto is_encrypted = [&](const std::string& name) {
+        const node::TopicView* const topic = question.core().view->find(name);
+        return topic != nullptr && topic->config.encrypts_values;
+    };
+    if (!is_encrypted(source) || is_encrypted(target)) return {};
+    return unexpected(web::json_rejection(
+        400, "A record of an encrypted topic can be resent only to an encrypted topic.",
+        "Select a topic with encryption=per-key."));
+}
+
 Task<client::Result<client::RecordLocation>> write_content(const Request* question,
                                                            std::string topic,
                                                            std::int32_t partition,
@@ -154,6 +167,7 @@ Task<RouteResult<Response>> produce_record(const Request* question, std::string 
     RecordContent content;
     if (change.body.has("source")) {
         DLOG_CO_TRY_ASSIGN(content, co_await read_source(question, change.body));
+        DLOG_CO_TRY(check_encryption(*question, *change.body.text("source.topic"), name));
     } else {
         DLOG_CO_TRY_ASSIGN(content, content_in(change.body));
     }
