@@ -1,4 +1,4 @@
-"""Imports three million flights into DLog, DuckDB and PostgreSQL with default settings, and queries them (README.md)."""
+"""Imports three million flights into DLog, DuckDB and PostgreSQL with default settings, and queries them."""
 
 import argparse
 import collections

@@ -17,7 +17,7 @@ def node():
 
 @pytest.fixture
 def sql(node):
-    with psycopg.connect(host="127.0.0.1", port=node.postgres_port, user="ann", dbname="dlog", autocommit=True) as opened:
+    with psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user=ann dbname=dlog", autocommit=True) as opened:
         yield opened
 
 

@@ -39,7 +39,10 @@ def reads_no_record(node: Node) -> bool:
 
 def fill(node: Node, count: int, settings: str = "") -> None:
     ask(node, f"CREATE TABLE events (id BIGINT, word VARCHAR) WITH (partitions = 1{settings})")
-    ask(node, f"INSERT INTO events SELECT i, 'w' || i % 100 FROM range({count}) AS r(i)")
+    # A bulk load would get its files at once, before the test has read or appended anything.
+    for first in range(0, count, 120_000):
+        end = min(first + 120_000, count)
+        ask(node, f"INSERT INTO events SELECT i, 'w' || i % 100 FROM range({first}, {end}) AS r(i)")
 
 
 def test_a_topic_that_is_read_gets_files_without_aborted_records(node):
