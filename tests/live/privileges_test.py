@@ -64,7 +64,9 @@ def test_a_view_reads_with_its_owners_rights_and_stops_without_them(users):
 def test_views_of_several_owners_share_a_snapshot_and_keep_their_secrets(users):
     with users.connect("ann") as ann, users.connect("root") as root:
         ann.execute("CREATE TABLE ann_in (n INT, note TEXT)")
-        ann.execute("CREATE MATERIALIZED VIEW ann_hidden AS SELECT n, note::INT AS note FROM ann_in")
+        ann.execute(
+            "CREATE MATERIALIZED VIEW ann_hidden WITH (on_error = 'stop') AS SELECT n, note::INT AS note FROM ann_in"
+        )
         ann.execute("CREATE MATERIALIZED VIEW ann_shown AS SELECT coalesce(sum(n), 0) AS n FROM ann_hidden")
         root.execute("CREATE TABLE eve_spent (n INT)")
         users.rule("add", "eve", "--operation", "read", "--topic", "ann_shown")

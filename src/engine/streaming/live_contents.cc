@@ -59,7 +59,7 @@ void add_contents(duckdb::LogicalOperator& plan, QueryContents& contents) {
 
 }  // namespace
 
-QueryContents contents_of(LiveSession& session, const duckdb::QueryNode& query) {
+QueryContents query_contents(LiveSession& session, const duckdb::QueryNode& query) {
     QueryContents contents;
     const auto statement = statement_of(query.Copy());
     StatementWalk walk;
@@ -118,7 +118,7 @@ bool is_plain_select(LiveSession& session, const duckdb::SelectNode& select) {
         has_modifier(select, duckdb::ResultModifierType::DISTINCT_MODIFIER) ||
         !session.types_of(select))
         return false;
-    const QueryContents contents = contents_of(session, select);
+    const QueryContents contents = query_contents(session, select);
     return contents.aggregate_count == 0 && contents.window_count == 0 && !contents.has_unnest;
 }
 

@@ -26,7 +26,7 @@ struct QueryContents {
 };
 
 /// Throws if the query cannot be bound, or reads the catalog.
-QueryContents contents_of(LiveSession& session, const duckdb::QueryNode& query);
+QueryContents query_contents(LiveSession& session, const duckdb::QueryNode& query);
 
 bool has_modifier(const duckdb::QueryNode& query, duckdb::ResultModifierType type);
 bool has_limit(const duckdb::QueryNode& query);

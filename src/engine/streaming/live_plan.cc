@@ -104,7 +104,7 @@ class LivePlanner {
     }
 
     void describe() {
-        contents_ = contents_of(session_, *query_);
+        contents_ = query_contents(session_, *query_);
         session_.bind(*query_, [&](duckdb::Planner& planner) {
             plan_.types = planner.types;
             ColumnOrigins origins(*planner.plan);
@@ -149,7 +149,7 @@ class LivePlanner {
     void adopt(QueryTree inlined) {
         std::optional<Window> window = expand_windows_in(session_, inlined);
         if (session_.types_of(*inlined) != plan_.types) return;
-        contents_ = contents_of(session_, *inlined);
+        contents_ = query_contents(session_, *inlined);
         plan_.window = std::move(window);
         query_ = std::move(inlined);
         is_inlined_ = true;
@@ -210,7 +210,7 @@ class LivePlanner {
             return reading_state(second, empty_state(*first), stages->types);
         };
         QueryTree second = with_state(*stages->second);
-        const QueryContents contents = contents_of(session_, *second);
+        const QueryContents contents = query_contents(session_, *second);
         if (contents.scan_count + contents.subquery_count > 0 ||
             session_.types_of(*second) != plan_.types)
             return;

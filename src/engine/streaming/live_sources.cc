@@ -86,7 +86,7 @@ ExpressionTree output_of_subquery(LiveSession& session, duckdb::TableRef& subque
     };
     const auto star = std::ranges::find_if(select.select_list, is_star);
     if (star == select.select_list.end()) {
-        const auto names = contents_of(session, *select_of("SELECT *", subquery.Copy())).names;
+        const auto names = query_contents(session, *select_of("SELECT *", subquery.Copy())).names;
         for (std::size_t i = 0; i < names.size(); ++i)
             if (equal_ignoring_case(names[i], name)) return copy_of(*select.select_list.at(i));
         return nullptr;

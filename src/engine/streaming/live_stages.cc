@@ -56,7 +56,7 @@ class StageSplitter {
         : session_(session),
           select_(select),
           parent_(parent),
-          contents_(contents_of(session, select)) {}
+          contents_(query_contents(session, select)) {}
 
     bool split(Stages& stages, const live::Definition& definition) {
         const auto has_star = [](const ExpressionTree& output) {

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "instance/testing_session.h"
+#include "schema/authors.h"
 
 namespace dlog::contract {
 namespace {
@@ -162,6 +163,33 @@ TEST_CASE_FIXTURE(StagedViews, "the latest row per key can declare that key") {
         "ORDER BY k, id DESC");
     CHECK(sql("SELECT _key, x FROM v") == "1|3\n");
     CHECK(sql("SELECT count(*) FROM \"v.errors\"") == "1\n");
+}
+
+TEST_CASE("each refresh checks the author of an inlined view") {
+    struct RevokingLog : TestingLog {
+        Result<bool> is_granted(std::string_view /*user*/, Privilege /*privilege*/,
+                                std::string_view /*topic*/) override {
+            return grants;
+        }
+        bool grants = true;
+    };
+    const auto log = std::make_shared<RevokingLog>();
+    TestingSession sql{log};
+    REQUIRE(sql("CREATE TABLE t (n INT)") == "");
+    schema::AuthorList authors;
+    authors.add("SELECT n FROM t", {"eve"});
+    log->add_topic({.name = "s", .view = "SELECT n FROM t", .authors = authors.text()});
+    REQUIRE(sql("CREATE MATERIALIZED VIEW v AS SELECT n FROM s") == "");
+    // This statement keeps its plan between refreshes.
+    const auto statement =
+        sql.session().prepare("REFRESH MATERIALIZED VIEW v CONTINUOUSLY").value();
+    const auto reports = statement->run({}).value();
+    for (int i = 0; i < 2; ++i) REQUIRE(reports->next());
+    log->grants = false;
+    REQUIRE(sql("INSERT INTO t VALUES (1)") == "");
+    const auto failed = reports->next();
+    REQUIRE(!failed);
+    CHECK(failed.error().sqlstate == "42501");
 }
 
 TEST_CASE_FIXTURE(StagedViews, "a query cannot see the columns that its subqueries export") {

@@ -107,7 +107,8 @@ TEST_CASE_FIXTURE(ViewsAtCuts, "REFRESH takes all levels of views to one snapsho
 }
 
 TEST_CASE_FIXTURE(ViewsAtCuts, "a view does not advance past an input view that fails") {
-    run("CREATE MATERIALIZED VIEW shares AS SELECT 6 / n AS share FROM events");
+    run("CREATE MATERIALIZED VIEW shares WITH (on_error = 'stop') AS "
+        "SELECT 6 / n AS share FROM events");
     run("CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c, (SELECT count(*) FROM events) AS d "
         "FROM shares");
     add_event(0, 0, 0);
