@@ -159,11 +159,13 @@ def numbers_flowing(bootstrap: str):
 def make_counting_views(sql) -> None:
     sql.execute("CREATE TABLE numbers (n BIGINT)")
     sql.execute("CREATE MATERIALIZED VIEW counts AS SELECT n % 9973 AS rest, count(*) AS n FROM numbers GROUP BY 1")
+    sql.execute("CREATE MATERIALIZED VIEW staged AS SELECT count(*) AS n FROM numbers HAVING count(*) > 0")
     sql.execute("CREATE CONTINUOUS QUERY copying INTO evens AS SELECT n FROM numbers WHERE n % 2 = 0")
 
 
 def expect_each_counted_once(sql, bootstrap: str, count: int) -> None:
     eventually(lambda: sql.execute("SELECT sum(n) FROM counts").fetchone(), equals=(count,))
+    eventually(lambda: sql.execute("FROM staged").fetchone(), equals=(count,))
     eventually(lambda: sql.execute("SELECT count(*) FROM evens").fetchone(), equals=((count + 1) // 2,))
     assert [json.loads(record.value())["n"] for record in records(bootstrap, "evens")] == list(range(0, count, 2))
     counts, total, refreshes = {}, 0, 0
@@ -235,7 +237,7 @@ def test_each_record_counts_once_while_leaders_are_killed_and_frozen(tmp_path, r
         with connect(nodes[1]) as sql:
             expect_each_counted_once(sql, cluster.bootstrap, len(sent))
         eventually(lambda: described(nodes[2], "counts")["lag"], equals=0)
-        eventually(lambda: sum(node.metric("dlog_live_views") for node in nodes), equals=2)
+        eventually(lambda: sum(node.metric("dlog_live_views") for node in nodes), equals=3)
 
 
 def test_views_on_several_nodes_share_snapshots_beside_an_open_transaction(tmp_path):
