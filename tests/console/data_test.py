@@ -223,7 +223,8 @@ def test_bad_rows_are_listed_with_line_and_column_and_skipped_only_on_request(vi
     window.button("Cancel").click()
 
     choose("readings.csv.gz", content)
-    expect(window.page.get_by_role("group", name="Bad rows").get_by_role("cell")).to_contain_text(["3", "value", "many"])
+    bad_rows = window.page.get_by_role("group", name="Bad rows")
+    expect(bad_rows.get_by_role("cell")).to_contain_text(["3", "value", "many"])
     expect(window.button("Import")).to_be_disabled()
     window.review("import-errors")
     window.page.get_by_label("Skip the bad rows").check()

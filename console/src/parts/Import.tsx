@@ -187,7 +187,7 @@ export function Import({ file, others, close }: { file: File; others: number; cl
   ];
   return (
     <dialog
-      class="change import"
+      class="import"
       ref={dialog}
       onClose={close}
       onCancel={(event) => isCommitting && event.preventDefault()}
