@@ -1,12 +1,11 @@
 """Fixtures for the tests with large frameworks, which run in their own environment: .cache/ml."""
 
 import os
-import uuid
 
-import pytest
-from dlog.testing import Node
-from node import BINARY, ROOT
-from waiting import PATIENCE_S
+from node import ROOT
+from sdk_fixtures import client, dataset, name, node
+
+__all__ = ["client", "dataset", "name", "node"]
 
 os.environ.update(
     MLFLOW_DISABLE_TELEMETRY="true",
@@ -21,24 +20,3 @@ os.environ.update(
     GLOO_SOCKET_IFNAME="lo",
     PYTHONPATH=str(ROOT / "sdk/python/src"),
 )
-
-
-@pytest.fixture(scope="session")
-def node():
-    with Node(program=BINARY, timeout=PATIENCE_S) as node:
-        yield node
-
-
-@pytest.fixture(scope="session")
-def client(node):
-    return node.connect(timeout=PATIENCE_S)
-
-
-@pytest.fixture
-def name():
-    return f"t{uuid.uuid4().hex}"
-
-
-@pytest.fixture
-def dataset(client, name):
-    return client.dataset(name)

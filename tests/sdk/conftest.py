@@ -1,23 +1,14 @@
 """Fixtures for the tests of the clients. Nodes come from the Python client's `dlog.testing`."""
 
 import subprocess
-import uuid
 
 import pytest
 from dlog.testing import Node
 from node import BINARY, ROOT, node_environment
+from sdk_fixtures import client, name, node
 from waiting import PATIENCE_S
 
-
-@pytest.fixture(scope="session")
-def node():
-    with Node(program=BINARY, timeout=PATIENCE_S) as node:
-        yield node
-
-
-@pytest.fixture(scope="session")
-def client(node):
-    return node.connect(timeout=PATIENCE_S)
+__all__ = ["client", "name", "node"]
 
 
 @pytest.fixture
@@ -25,11 +16,6 @@ def own_node():
     """A node that the test may kill."""
     with Node(program=BINARY, timeout=PATIENCE_S) as node:
         yield node
-
-
-@pytest.fixture
-def name():
-    return f"t{uuid.uuid4().hex}"
 
 
 @pytest.fixture(scope="session")

@@ -1,32 +1,9 @@
 """Fixtures for the tests of datasets."""
 
-import uuid
-
 import pytest
-from dlog.testing import Node
-from node import BINARY
-from waiting import PATIENCE_S
+from sdk_fixtures import client, dataset, name, node
 
-
-@pytest.fixture(scope="session")
-def node():
-    with Node(program=BINARY, timeout=PATIENCE_S) as node:
-        yield node
-
-
-@pytest.fixture(scope="session")
-def client(node):
-    return node.connect(timeout=PATIENCE_S)
-
-
-@pytest.fixture
-def name():
-    return f"t{uuid.uuid4().hex}"
-
-
-@pytest.fixture
-def dataset(client, name):
-    return client.dataset(name)
+__all__ = ["client", "dataset", "name", "node"]
 
 
 @pytest.fixture(params=["topic", "bucket"])
