@@ -3,9 +3,9 @@
 import os
 
 from node import ROOT
-from sdk_fixtures import client, dataset, name, node
+from sdk_fixtures import client, dataset, name, node, own_node
 
-__all__ = ["client", "dataset", "name", "node"]
+__all__ = ["client", "dataset", "name", "node", "own_node"]
 
 os.environ.update(
     MLFLOW_DISABLE_TELEMETRY="true",

@@ -13,14 +13,15 @@ import dlog
 import pytest
 
 
-def test_the_tutorial_prints_what_it_shows(node, tmp_path):
+def test_the_tutorial_prints_what_it_shows(own_node, tmp_path):
     from node import ROOT
     from waiting import PATIENCE_S
 
     for framework in ("torch", "mlflow", "feast", "sklearn"):
         if not importlib.util.find_spec(framework):
             pytest.skip(f"{framework} is missing: run ./dev setup ml")
-    command = [sys.executable, __file__, ROOT / "docs/training.md", json.dumps(node.options | {"timeout": PATIENCE_S})]
+    options = json.dumps(own_node.options | {"timeout": PATIENCE_S})
+    command = [sys.executable, __file__, ROOT / "docs/training.md", options]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=5 * PATIENCE_S)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -3,19 +3,11 @@
 import subprocess
 
 import pytest
-from dlog.testing import Node
-from node import BINARY, ROOT, node_environment
-from sdk_fixtures import client, name, node
+from node import ROOT, node_environment
+from sdk_fixtures import client, name, node, own_node
 from waiting import PATIENCE_S
 
-__all__ = ["client", "name", "node"]
-
-
-@pytest.fixture
-def own_node():
-    """A node that the test may kill."""
-    with Node(program=BINARY, timeout=PATIENCE_S) as node:
-        yield node
+__all__ = ["client", "name", "node", "own_node"]
 
 
 @pytest.fixture(scope="session")

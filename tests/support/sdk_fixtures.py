@@ -20,6 +20,13 @@ def client(node):
 
 
 @pytest.fixture
+def own_node():
+    """An empty node, which the test may kill."""
+    with Node(program=BINARY, timeout=PATIENCE_S) as node:
+        yield node
+
+
+@pytest.fixture
 def name():
     return f"t{uuid.uuid4().hex}"
 
