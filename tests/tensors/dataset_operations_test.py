@@ -9,6 +9,7 @@ import confluent_kafka
 import dlog
 import numpy as np
 import pytest
+from dlog.tensors import _manifest
 from dlog.testing import Node
 from node import BINARY, NodeCluster
 from waiting import PATIENCE_S
@@ -23,6 +24,31 @@ def fill(dataset, values=ROWS):
 
 def run(*arguments):
     subprocess.run([BINARY, *map(str, arguments)], check=True, timeout=PATIENCE_S)
+
+
+def back_up(node, dataset, directory):
+    """Returns a function that replaces the dataset's topics with this backup."""
+    run("backup", "create", directory, "--pattern", rf"{dataset.name}\..*", "--bootstrap", node.address)
+
+    def restore():
+        for suffix in ("manifest", "staging", "chunks"):
+            dataset._manifest.client.admin.delete_topic(f"{dataset.name}.{suffix}", missing_ok=True)
+        run("backup", "restore", directory, "--bootstrap", node.address)
+
+    return restore
+
+
+def interpose(monkeypatch, owner, function, action, when=lambda *_: True):
+    """Runs `action` once before a call of `function`, as if the caller were frozen meanwhile."""
+    original = getattr(owner, function)
+
+    def frozen(*arguments, **options):
+        if when(*arguments):
+            monkeypatch.undo()
+            action()
+        return original(*arguments, **options)
+
+    monkeypatch.setattr(owner, function, frozen)
 
 
 def test_a_missing_manifest_is_not_replaced_by_an_empty_one(client, dataset, name):
@@ -89,11 +115,10 @@ def test_a_transaction_cannot_commit_what_a_restore_of_its_base_version_has_remo
     fill(dataset)
     snapshot, local, shared = dataset.snapshot(), dataset.commit(), dataset.commit()
     token = shared.share()
-    run("backup", "create", tmp_path, "--pattern", rf"{dataset.name}\..*", "--bootstrap", node.address)
+    restore = back_up(node, dataset, tmp_path)
     local["a"][0] = ROWS[1]
     dataset.join(token)["b"] = [1]
-    dataset.drop()
-    run("backup", "restore", tmp_path, "--bootstrap", node.address)
+    restore()
     for transaction in (local, shared):
         with pytest.raises(dlog.ConflictError, match="restore"):
             transaction.commit()
@@ -101,6 +126,45 @@ def test_a_transaction_cannot_commit_what_a_restore_of_its_base_version_has_remo
         fill(dataset, ROWS + 1)
     fill(dataset, ROWS + 1)
     assert (snapshot["a"][:] == ROWS).all() and (dataset["a"][:] == ROWS + 1).all()
+
+
+@pytest.mark.parametrize("statement", ["BEGIN", "INSERT"])
+def test_a_commit_that_is_frozen_during_a_whole_restore_fails(node, dataset, tmp_path, monkeypatch, statement):
+    fill(dataset)
+    restore, transaction = back_up(node, dataset, tmp_path), dataset.commit()
+    transaction["a"][0] = ROWS[1]
+    interpose(monkeypatch, _manifest, "_run", restore, lambda _, text: text.startswith(statement))
+    with pytest.raises(dlog.ConflictError, match="restore"):
+        transaction.commit()
+    assert dataset.snapshot().version == 1 and (dataset["a"][:] == ROWS).all()
+
+
+def test_a_restore_does_not_revive_a_transaction_whose_chunks_were_collected_from_a_bucket(
+    node, client, name, tmp_path
+):
+    dataset = client.dataset(name, bucket=(tmp_path / "bucket").as_uri())
+    restore, transaction = back_up(node, dataset, tmp_path / "backup"), dataset.commit()
+    transaction["b"] = ROWS
+    fill(dataset)
+    assert dataset.collect_garbage(timedelta(0)).chunks == 1
+    restore()
+    with pytest.raises(dlog.ConflictError, match="restore"):
+        transaction.commit()
+
+
+@pytest.mark.parametrize("step", ["rows", "chunks"])
+def test_garbage_collection_notices_a_restore(node, tmp_path, name, monkeypatch, step):
+    with node.connect(timeout=PATIENCE_S) as client:
+        fill(dataset := client.dataset(name)), fill(dataset, ROWS + 1)
+        restore = back_up(node, dataset, tmp_path)
+        if step == "rows":
+            interpose(monkeypatch, client, "execute", restore, lambda text, *_: text.startswith("DELETE"))
+        else:
+            dataset._manifest.connection.uploaders.clear()  # A producer with a sequence would notice it too.
+            interpose(monkeypatch, dataset._storage.blobs, "delete", restore)
+        with pytest.raises(dlog.ConflictError, match="run it again" if step == "rows" else "restore it again"):
+            dataset.collect_garbage(timedelta(0))
+        assert step == "chunks" or (dataset.snapshot(1)["a"][:] == ROWS).all()
 
 
 def test_only_one_copy_of_a_manifest_writes_and_deletes_in_a_bucket(client, name, tmp_path):

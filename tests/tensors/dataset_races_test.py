@@ -104,6 +104,36 @@ def test_parallel_appends_of_one_transaction_do_not_overwrite_each_other(dataset
     transaction.abort()
 
 
+def test_an_append_that_overtakes_another_is_not_overwritten(dataset, monkeypatch):
+    transaction = dataset.commit()
+    first, second = transaction.create("a", (0,), "i4", chunks=(4,)), transaction["a"]
+    write = zarr.Array.__setitem__
+
+    def overtaken(*arguments):
+        monkeypatch.undo()
+        second.append([2])
+        write(*arguments)
+
+    monkeypatch.setattr(zarr.Array, "__setitem__", overtaken)
+    with pytest.raises(dlog.ConflictError, match="lose an update"):
+        first.append([1])
+    transaction.abort()
+
+
+def test_an_array_that_is_opened_during_an_append_sees_it(dataset, monkeypatch):
+    def overtaken(*arguments, **options):
+        monkeypatch.undo()
+        array = zarr.open_array(*arguments, **options)
+        first.append([2])
+        return array
+
+    with dataset.commit() as transaction:
+        first = transaction.put("a", [1])
+        monkeypatch.setattr(zarr, "open_array", overtaken)
+        transaction["a"].append([3])
+    assert dataset["a"][:].tolist() == [1, 2, 3]
+
+
 @pytest.mark.parametrize("failure", ["write", "block"])
 def test_the_owner_cannot_commit_after_a_worker_has_swallowed_its_failure(client, dataset, failure):
     transaction = dataset.commit()

@@ -19,13 +19,13 @@ from .._admin import Setting
 from .._client import Client
 from .._kafka import translating
 from .._receipt import Receipt
-from ..errors import AlreadyExistsError, NotFoundError, PermissionDeniedError, UsageError
+from ..errors import AlreadyExistsError, ConflictError, NotFoundError, PermissionDeniedError, UsageError
 from ._blobs import Blobs, BucketBlobs, TopicBlobs, create_topic
 from ._connection import Connection
 from ._format import VALUE_BYTES_MAX, Head, blob_base, content_digest, is_metadata, require_key, same_content
 from ._manifest import Manifest, Version
 from ._store import Store
-from ._tensor import Tensor, as_array, default_chunks, storage_options
+from ._tensor import Tensor, as_array, current_document, default_chunks, storage_options
 from ._view import Draft, Drafts, Storage, View
 
 _NAME = re.compile(r"[a-z0-9][a-z0-9_.-]{0,49}")
@@ -69,8 +69,9 @@ class _Arrays:
     def __getitem__(self, name: str) -> Tensor:
         """Returns the array at a path such as "group/array", or raises NotFoundError."""
         path, mode = node_path(name), "r" if self.store.read_only else "r+"
+        document = current_document(self._view, path)
         try:
-            return Tensor(zarr.open_array(self.store, path=path, mode=mode), self._view)
+            return Tensor(zarr.open_array(self.store, path=path, mode=mode), self._view, document)
         except (FileNotFoundError, zarr.errors.NodeTypeValidationError, zarr.errors.ContainsGroupError):
             hint = f"it is a group, and arrays({name!r}) lists its arrays" if name in self else "arrays() lists them"
             dataset = f"version {self._view.version} of dataset {self._view.storage.manifest.name!r}"
@@ -207,7 +208,7 @@ class Transaction(_Arrays):
             array = zarr.create_array(self.store, name=name, **options)
         except (ValueError, TypeError) as error:
             raise UsageError(f"cannot create the array {name!r}: {error}") from error
-        return Tensor(array, self._draft)
+        return Tensor(array, self._draft, current_document(self._draft, name))
 
     def put(self, name: str, value: Any, **options: Any) -> Tensor:
         """Creates or replaces an array with the shape, type and elements of `value`. Options are those of `create`.
@@ -384,12 +385,13 @@ class Dataset:
 
         It also removes the chunks of failed transactions that began at such a version. It is safe beside readers,
         writers and other collections, and can be interrupted. A transaction that has been open for longer than
-        `keep` may fail with ConflictError.
+        `keep` may fail with ConflictError. The collection itself raises it if a restore overlaps it.
         """
         if keep < timedelta(0):
             raise UsageError("keep must not be negative")
         if isinstance(self._storage.blobs, BucketBlobs):
             self._storage.blobs.require_owner()
+        topic_ids = self._manifest.topic_ids(cached=False)
         # A blob is named after the base version of its writer. Once the horizon has passed that version, the writer
         # cannot commit, so an unreferenced blob stays unreferenced. No clock is involved.
         horizon, versions = self._manifest.expire(keep)
@@ -398,7 +400,13 @@ class Dataset:
         candidates = [(entry, blob) for entry, blob, base in self._entries() if base < horizon]
         referenced = self._manifest.referenced_blobs()
         entries = [entry for entry, blob in candidates if blob not in referenced]
+        cause = f"a restore or failover has replaced dataset {self.name!r} during garbage collection"
+        if self._manifest.was_restored(topic_ids):
+            raise ConflictError(f"{cause}; no chunk was deleted, so run it again")
         self._storage.blobs.delete(entries)
+        # Neither a topic nor a bucket can make these deletions conditional.
+        if entries and self._manifest.was_restored(topic_ids):
+            raise ConflictError(f"{cause}, which may have deleted chunks of the restored versions; restore it again")
         return Collected(versions, len({entry.partition(".")[0] for entry in entries}))
 
     def _entries(self) -> Iterator[tuple[str, str, int]]:

@@ -6,8 +6,9 @@ The value of a key at version V is its row with the greatest version up to V. Pa
 A commit (docs/decisions/0045-tensors.md):
 1. locks the head row, and fails if its base version is below the horizon;
 2. reads the rows after its base version. If its own id is among them, an earlier attempt has succeeded;
-3. fails if those rows conflict with its writes, or if a restore has replaced its base version or its uploads;
-4. inserts its rows and a "/commit" row with the next version, in the same SQL transaction.
+3. fails if those rows conflict with its writes, or if a restore has replaced its base version or the topics;
+4. inserts its rows and a "/commit" row with the next version, in the same SQL transaction. The node rejects that
+   if the table was replaced after step 1, so no restore fits between the check and the insert.
 The "/commit" row's primary key admits one commit per version, even if a failover has lost the lock.
 """
 
@@ -153,13 +154,18 @@ class Manifest:
 
     def topic_ids(self, *, cached: bool) -> list[str]:
         """A restore or a failover replaces the topics, and so changes their ids, even if it keeps all versions."""
-        if not (cached and self._topic_ids):
-            client = self.client
-            with translating(f"describe dataset {self.name!r}"):
-                topics = TopicCollection(self._topics)
-                found = client.admin.kafka.describe_topics(topics, request_timeout=client._config.timeout)
-                self._topic_ids = [str(found[topic].result().topic_id) for topic in self._topics]
-        return self._topic_ids
+        if cached and self._topic_ids:
+            return self._topic_ids
+        client = self.client
+        with translating(f"describe dataset {self.name!r}"):
+            topics = TopicCollection(self._topics)
+            found = client.admin.kafka.describe_topics(topics, request_timeout=client._config.timeout)
+            ids = self._topic_ids = [str(found[topic].result().topic_id) for topic in self._topics]
+        return ids
+
+    def was_restored(self, topic_ids: list[str]) -> bool:
+        """Tells whether the topics have been replaced since they had these ids."""
+        return self.topic_ids(cached=False) != topic_ids
 
     def create(self, head: Head) -> None:
         """Creates what is missing. The head row is last, so an interrupted or concurrent call is harmless."""
@@ -314,12 +320,8 @@ class Manifest:
 
     # Writes
 
-    def _locked(
-        self, query: str, change: Callable[[Session, Head, list[Any]], T], prepare: Callable[[], object] = lambda: None
-    ) -> T:
+    def _locked(self, query: str, change: Callable[[Session, Head, list[Any]], T]) -> T:
         """Locks the head row, and calls `change` with the rows of `query`. Retries until the client's timeout.
-
-        Each attempt calls `prepare` once it is connected, and before it takes the lock.
 
         `change` ends the transaction with `_finish`. It must recognize the effect of an earlier attempt whose
         acknowledgement was lost, and raises _RejectedError for an error that is final.
@@ -331,7 +333,6 @@ class Manifest:
             try:
                 with self.connection.current().committers.borrow() as session:
                     try:
-                        prepare()
                         heads, *results = _run(session, f"BEGIN ISOLATION LEVEL READ COMMITTED; {lock}; {query}")
                         rows = [row for result in results for row in result]
                         return change(session, self._head(heads[0][0] if heads else None), rows)
@@ -356,11 +357,11 @@ class Manifest:
         _run(session, f"{statements}; COMMIT", commits=True)
 
     def commit(
-        self, commit_id: str, parent: CommitRow, writes: Sequence[Write], message: str, topic_ids: list[str] | None
+        self, commit_id: str, parent: CommitRow, writes: Sequence[Write], message: str, topic_ids: list[str]
     ) -> int:
         """Returns the new version. Calling it again with the same id does not commit twice.
 
-        `topic_ids` are those from before the transaction, if it has stored chunks or pointers in the cluster.
+        `topic_ids` are those from before the transaction's first write.
         """
         base = parent.version
         entries = [(write.key, encode_pointer(write.pointer), write.restructures) for write in writes]
@@ -372,7 +373,7 @@ class Manifest:
                     return int(version)
             if base < head.horizon:
                 raise _RejectedError(self._expired(base, attempted=commit_id in self._attempted))
-            if commits.get(base) != parent.entry or topic_ids not in (None, self._topic_ids):
+            if commits.get(base) != parent.entry or self.was_restored(topic_ids):
                 cause = f"a restore or failover may have removed the base version or the chunks in {self.name!r}"
                 raise _RejectedError(errors.ConflictError(f"{cause}; nothing was written, so run the commit again"))
             theirs = (Write(path, decode_pointer(path, entry), flag) for path, _, entry, flag in rows if path[0] != "/")
@@ -395,7 +396,7 @@ class Manifest:
         entry = "CASE WHEN path = '/commit' OR ends_with(path, 'zarr.json') THEN entry END"
         query = f"""SELECT path, version, {entry}, restructures FROM {self.table} WHERE version > {base};
             SELECT path, version, entry, restructures FROM {self.table} WHERE path = '/commit' AND version = {base}"""
-        version = self._locked(query, change, lambda: topic_ids and self.topic_ids(cached=False))
+        version = self._locked(query, change)
         self._attempted.discard(commit_id)
         return version
 
@@ -460,8 +461,9 @@ class Manifest:
         hiding_nothing = f"""SELECT path, version FROM (SELECT path, version, entry IS NULL AS deleted,
                 lag(entry IS NULL, 1, true) OVER (PARTITION BY path ORDER BY version) AS follows_deletion {keys}) AS old
             WHERE deleted AND follows_deletion"""
-        # The name may belong to a new dataset by the time of a deletion.
-        own = f"SELECT 1 FROM {self.table} AS head WHERE head.path = '/head' AND contains(head.entry, '{self.id}')"
+        # By the time of a deletion, the name may belong to a new dataset, or a restore may have brought versions back.
+        own = f"""SELECT 1 FROM {self.table} AS head WHERE head.path = '/head' AND contains(head.entry, '{self.id}')
+            AND (head.entry::JSON ->> 'horizon')::BIGINT >= {horizon}"""
         rows = "SELECT unnest(%s::VARCHAR[]), unnest(%s::BIGINT[])"
         delete = f"DELETE FROM {self.table} WHERE (path, version) IN ({rows}) AND EXISTS ({own})"
         for query in (superseded, hiding_nothing):

@@ -86,21 +86,24 @@ def storage_options(dtype: np.dtype[Any], options: dict[str, Any]) -> dict[str, 
     }
 
 
+def current_document(view: View, path: str) -> Pointer | None:
+    """Returns the pointer to an array's metadata in a transaction, and None in a snapshot, where it cannot change."""
+    key = posixpath.join(path, "zarr.json")
+    return view.pointers([key])[key] if isinstance(view, Draft) else None
+
+
 class Tensor:
     """An array in a snapshot or a transaction. `zarr` is the underlying `zarr.Array`, which checks less."""
 
-    def __init__(self, array: "zarr.Array[Any]", view: View) -> None:
+    def __init__(self, array: "zarr.Array[Any]", view: View, document: Pointer | None) -> None:
         self.zarr = array
         self._view = view
-        self._document = self._current_document()
-
-    def _current_document(self) -> Pointer | None:
-        key = posixpath.join(self.name, "zarr.json")
-        return self._view.pointers([key])[key] if isinstance(self._view, Draft) else None
+        # It is read before the array is opened. A change in between would otherwise leave the old shape for good.
+        self._document = document
 
     def _refresh(self) -> None:
         """Another handle of the transaction may have resized or replaced the array, which zarr would not notice."""
-        if (document := self._current_document()) != self._document:
+        if (document := current_document(self._view, self.name)) != self._document:
             if document is None or document.layout == "group":
                 raise NotFoundError(f"this transaction has deleted the array {self.name!r}")
             self.zarr, self._document = zarr.open_array(self.zarr.store, path=self.name, mode="r+"), document
@@ -290,10 +293,13 @@ class Tensor:
             shape = list(metadata.shape)
             added = slice(shape[number], shape[number] + array.shape[number])
             shape[number] = added.stop
-            document = metadata.update_shape(tuple(shape)).to_buffer_dict(default_buffer_prototype())["zarr.json"]
+            grown: Any = metadata.update_shape(tuple(shape))
+            target = zarr.Array(zarr.AsyncArray(grown, self.zarr.store_path))
+            # The shape is last, so that the next append cannot begin before these elements are written.
+            target[(slice(None),) * number + (added,)] = array
+            document = grown.to_buffer_dict(default_buffer_prototype())["zarr.json"]
             draft.write([(key, document.to_bytes())], {key: seen})
             self._refresh()
-            self.zarr[(slice(None),) * number + (added,)] = array
 
     def resize(self, shape: Sequence[int]) -> None:
         """Changes the lengths of the axes. Elements keep their indices, and new ones have the fill value."""

@@ -181,10 +181,10 @@ class Draft(View):
         self._staging = Staging(storage.manifest, self.writer, base.version) if joined else None
         self._failure: BaseException | None = None
         self._has_reported_failure = False
-        self._topic_ids: list[str] | None = None
         self._ended = False
         self._is_in_doubt = False
         self._writes: list[Write] = []
+        self._topic_ids = [] if joined else storage.manifest.topic_ids(cached=True)
 
     def __reduce__(self) -> tuple[Any, ...]:
         self.share()
@@ -327,9 +327,7 @@ class Draft(View):
                 raise UsageError(f"cannot commit, because an earlier write failed: {self._failure}") from self._failure
             changes = self._staging.seal() if self._staging else self._changes
             self._writes = plan_writes(changes, self.committed_pointers(list(filter(is_metadata, changes))))
-            if not self._staging and not any(pointer and pointer.offsets for pointer in changes.values()):
-                self._topic_ids = None  # A restore cannot have removed anything that this transaction has written.
-            elif not self._writes and self._topic_ids != self.storage.manifest.topic_ids(cached=False):
+            if self._staging and not self._writes and self.storage.manifest.was_restored(self._topic_ids):
                 raise ConflictError("a restore or failover may have removed the staged changes; run the commit again")
         except NotFoundError as error:
             raise ConflictError(f"cannot commit: {error}") from error
@@ -360,13 +358,11 @@ class Drafts:
 
     def begin(self) -> Draft:
         manifest, last = self._storage.manifest, self._last
-        topic_ids = manifest.topic_ids(cached=True)
         if last and (changes := manifest.changes_since(last[0])):
             base, changed = changes
             cache = {key: entry for key, entry in last[1].copy().items() if is_metadata(key) and key not in changed}
         else:
             base, cache = manifest.latest(), {}
         draft = Draft(self._storage, base)
-        draft._topic_ids = topic_ids
         draft._cache, self._last = cache, (base, cache)
         return draft
