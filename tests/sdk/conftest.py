@@ -1,35 +1,13 @@
 """Fixtures for the tests of the clients. Nodes come from the Python client's `dlog.testing`."""
 
 import subprocess
-import uuid
 
 import pytest
-from dlog.testing import Node
-from node import BINARY, ROOT, node_environment
+from node import ROOT, node_environment
+from sdk_fixtures import client, name, node, own_node
 from waiting import PATIENCE_S
 
-
-@pytest.fixture(scope="session")
-def node():
-    with Node(program=BINARY, timeout=PATIENCE_S) as node:
-        yield node
-
-
-@pytest.fixture(scope="session")
-def client(node):
-    return node.connect(timeout=PATIENCE_S)
-
-
-@pytest.fixture
-def own_node():
-    """A node that the test may kill."""
-    with Node(program=BINARY, timeout=PATIENCE_S) as node:
-        yield node
-
-
-@pytest.fixture
-def name():
-    return f"t{uuid.uuid4().hex}"
+__all__ = ["client", "name", "node", "own_node"]
 
 
 @pytest.fixture(scope="session")
