@@ -4,6 +4,7 @@ import json
 import random
 
 import confluent_kafka
+import pytest
 from demo_shop import add_people
 from waiting import PATIENCE_S, eventually
 from web import Visitor, dlog, path, time_text
@@ -60,6 +61,30 @@ def test_pages_show_each_committed_record_once_in_both_directions(node):
         assert visitor.status(f"/v1/topics/t/records?{wrong}") == 400, wrong
 
 
+def test_a_page_from_a_time_skips_older_records_after_a_transaction_marker(node):
+    dlog(node, "topic", "create", "t", "-c", "retention.ms=-1")
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "x"})
+    producer.init_transactions()
+    for seconds in ((1, 2), (3, 4, 5)):
+        producer.begin_transaction()
+        for second in seconds:
+            producer.produce("t", str(second), timestamp=second * 1000)
+        producer.commit_transaction()
+    address = path("/v1/topics/t/records", **{"from": time_text(4)})
+    page = eventually(lambda: Visitor(node).get(address)["records"], "the commit")
+    assert [record["_value"] for record in page] == ["4", "5"]
+
+
+@pytest.mark.full
+def test_a_search_waits_for_the_users_quota_and_skips_no_record(node):
+    chance = random.Random(1)
+    for first in ("needle", *"abcdefghijk"):
+        dlog(node, "produce", "t", given=first + chance.randbytes(50_000).hex())
+    dlog(node, "quota", "set", "--client-id", "dlog-http", "consumer_byte_rate=200000")
+    for _ in range(3):
+        assert len(Visitor(node).newest("t", find="needle")) == 1
+
+
 def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges(node):
     for topic in ("orders", "old-letters", "salaries"):
         dlog(node, "topic", "create", topic)
@@ -76,6 +101,11 @@ def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges
     expected = [(key, value, [("h", b"1"), ("h", b"\x00\xff"), ("none", None)]), (b"", None, None)]
     assert consume(node, "orders", 2) == consume(node, "old-letters", 2) == expected
 
+    dlog(node, "topic", "create", "old-seats", "-c", "cleanup.policy=compact")
+    dlog(node, "produce", "old-seats", "--key-separator", ":", "--header", "dlog-expect=-1", given="7:ann\n")
+    conditional = {"source": {"topic": "old-seats", "partition": 0, "offset": 0}}
+    assert bob.ask("POST", "/v1/topics/old-seats/records", conditional).status == 200
+
     dlog(node, "produce", "salaries", given="secret\n")
     dlog(node, "topic", "create", "old-people", "-c", "encryption=per-key")
     dlog(node, "produce", "old-people", "--key-separator", ":", given="k:secret\n")
@@ -85,6 +115,7 @@ def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges
         (400, "old-letters", encrypted),
         (403, "orders", {"value": "x"}), (403, "old-letters", {"source": source | {"topic": "salaries", "offset": 0}}),
         (404, "old-missing", {"value": "x"}), (404, "old-letters", {"source": source | {"offset": 9}}),
+        (404, "old-letters", {"source": source | {"offset": 2}}),
         (404, "old-letters", {"source": source | {"timestamp": time_text(1)}}),
         (400, "old-letters", {"valeu": "x"}), (400, "old-letters", {"value": {"total": 1}}),
         (400, "old-letters", {"value": {"hex": "0g"}}), (400, "old-letters", {"value": "", "headers": {"a": "b"}}),

@@ -57,6 +57,33 @@ RouteResult<PageStart> start_at_cursor(const std::string& text, Direction direct
     return PageStart{*std::move(cursor), direction};
 }
 
+/// Returns the offset of the first committed record of `range` at or after `time`, or its end.
+/// ListOffsets also matches aborted records and transaction markers, and older records can follow
+/// those, such as imported ones.
+Task<RouteResult<Offset>> first_committed_from(const Request* question, std::string topic,
+                                               OffsetRange range, Timestamp time) {
+    Offset found = range.end;
+    const RecordSearch::Visit visit = [&](std::int32_t /*partition*/,
+                                          const record::Record& record) {
+        if (record.timestamp >= time) found = std::min(found, record.offset);
+        return found == range.end;
+    };
+    // The first offset usually matches, and takes only a small fetch.
+    for (const Offset end : {std::min(range.first + 1, range.end), range.end}) {
+        RecordSearch search(question->context.turns, question->caller.principal.name, topic,
+                            {{range.partition, range.first, end}}, Direction::kForward);
+        while (found == range.end && !search.is_done()) {
+            if (question->core().ports.clock.now() > question->deadline) {
+                co_return unexpected(web::json_rejection(
+                    503, "The search for the first record at that time timed out.",
+                    "Start from an offset, or filter by _timestamp in SQL."));
+            }
+            DLOG_CO_TRY(as_route_result(co_await search.step(question->cluster, &visit)));
+        }
+    }
+    co_return found;
+}
+
 Task<RouteResult<PageStart>> page_start(const Request* question, client::TopicInfoPtr topic,
                                         std::vector<OffsetRange> ranges) {
     const http::RequestHead& head = question->request.head;
@@ -83,7 +110,13 @@ Task<RouteResult<PageStart>> page_start(const Request* question, client::TopicIn
         const client::PartitionName place{topic->name, partition};
         if (point->kind == Kind::kTime && !at_time.contains(place))
             co_return unexpected(reject_leaderless());
-        start.cursor.push_back(point->within(first, end, at_time[place]));
+        Offset offset = point->within(first, end, at_time[place]);
+        if (point->kind == Kind::kTime) {
+            const OffsetRange rest{partition, offset, end};
+            DLOG_CO_TRY_ASSIGN(offset, co_await first_committed_from(question, topic->name, rest,
+                                                                     Timestamp{point->number}));
+        }
+        start.cursor.push_back(offset);
     }
     co_return start;
 }
@@ -101,10 +134,8 @@ Task<RouteResult<void>> fill_part(const Request* question, const RecordQuery* qu
     const Offset start = search.boundary();
     while (!search.is_done() &&
            (search.boundary() == start || question->core().ports.clock.now() < until)) {
-        const auto stepped = co_await search.step(question->cluster, &visit);
-        if (!stepped) co_return unexpected(web::rejection_of(stepped.error()));
+        DLOG_CO_TRY(as_route_result(co_await search.step(question->cluster, &visit)));
     }
-    if (search.has_skipped()) co_return unexpected(reject_leaderless());
     part->finish(search.boundary());
     co_return RouteResult<void>();
 }

@@ -12,6 +12,7 @@
 #include "client/producer/single_record.h"
 #include "console/change_request.h"
 #include "console/record_search.h"
+#include "record/expectation.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -82,6 +83,8 @@ RecordContent content_of(record::Record record) {
     RecordContent content{.key = copy_of(record.key), .value = copy_of(record.value)};
     while (record.headers.count() > 0) {
         const record::RecordHeader header = record.headers.next();
+        // The condition of the original write can never hold again. SQL sets it on each row.
+        if (as_text(header.key) == record::kExpectHeader) continue;
         content.headers.emplace_back(as_text(header.key), copy_of(header.value));
     }
     return content;
@@ -121,7 +124,9 @@ Task<RouteResult<RecordContent>> read_source(const Request* question, sasl::Json
         question->context.turns, question->caller.principal.name, *topic,
         {{static_cast<std::int32_t>(*partition), Offset{*offset}, Offset{*offset + 1}}});
     const auto read = co_await search.step(question->cluster, &visit);
-    if (read || read.error().code == protocol::ErrorCode::kOffsetOutOfRange) co_return content;
+    if (read || read.error().code == protocol::ErrorCode::kOffsetOutOfRange ||
+        read.error().code == protocol::ErrorCode::kOffsetNotAvailable)
+        co_return content;
     co_return unexpected(web::rejection_of(read.error()));
 }
 

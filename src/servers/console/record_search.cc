@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
+#include "client/partition_text.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"
@@ -26,6 +27,7 @@ constexpr std::int64_t kFetchBytes = 1 << 20;
 constexpr std::size_t kWindowBytes = 2 << 20;
 constexpr std::int64_t kGrowth = 8;
 constexpr Duration kFetchTimeout = seconds(5);
+constexpr Duration kThrottledFetchPause = milliseconds(100);
 /// The maximum number of record views buffered to visit them in reverse order.
 constexpr std::size_t kRecordsAtOnce = 65'536;
 
@@ -93,11 +95,26 @@ Task<client::Result<client::Fetched>> RecordSearch::fetch(client::Cluster& clust
                                       .partition_bytes_max = bytes,
                                       .isolation = client::Isolation::kReadCommitted});
     fetcher.assign(topic_, span->partition, span->next);
-    auto answers = co_await fetcher.poll(cluster.ports().clock.now() + kFetchTimeout);
+    const Instant deadline = cluster.ports().clock.now() + kFetchTimeout;
+    auto responses = co_await fetcher.poll(deadline);
+    // A throttled fetch returns no partitions (KIP-219).
+    while (responses && responses->empty()) {
+        const bool is_in_time = co_await cluster.wait(kThrottledFetchPause, deadline);
+        if (!is_in_time) break;
+        responses = co_await fetcher.poll(deadline);
+    }
     co_await fetcher.close();
-    if (!answers) co_return unexpected(std::move(answers).error());
-    if (answers->empty()) co_return client::Fetched{.from = span->next, .next_offset = span->next};
-    co_return std::move(answers->front());
+    if (!responses) co_return unexpected(std::move(responses).error());
+    const auto fail = [&](protocol::ErrorCode code) {
+        return unexpected(
+            client::broker_error(code, client::partition_text(topic_, span->partition)));
+    };
+    if (responses->empty()) co_return fail(protocol::ErrorCode::kThrottlingQuotaExceeded);
+    client::Fetched& fetched = responses->front();
+    // A new leader may not know yet that the records are committed.
+    if (!fetched.error && fetched.next_offset <= span->next && fetched.high_watermark < span->end)
+        co_return fail(protocol::ErrorCode::kOffsetNotAvailable);
+    co_return std::move(fetched);
 }
 
 record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& span,
@@ -167,9 +184,7 @@ Task<client::Result<void>> RecordSearch::step(client::Cluster& cluster, const Vi
                 client::Error{.kind = client::ErrorKind::kCorrupt,
                               .detail = std::string(record::error_text(outcome.error()))});
         }
-        // If a fetch makes no progress, a new leader does not yet know of any later committed
-        // records. Treat the window as read.
-        if (fetched.next_offset <= next && fetched.high_watermark < span.end) has_skipped_ = true;
+        // A fetch makes no progress if compaction has removed the rest of the window.
         span.next = fetched.next_offset > next ? std::min(fetched.next_offset, span.end) : span.end;
         unread_ -= span.next.since(next) + from.since(span.from);
     }

@@ -66,7 +66,8 @@ class RecordSearch {
                  const std::vector<OffsetRange>& ranges,
                  Direction direction = Direction::kBackward);
 
-    /// Performs one fetch. Must not be called once `is_done` is true.
+    /// Performs one fetch. Must not be called once `is_done` is true. Fails with
+    /// OFFSET_NOT_AVAILABLE if the leader's committed records end before the range does.
     [[nodiscard]] port::Task<client::Result<void>> step(client::Cluster& cluster,
                                                         const Visit* visit);
     [[nodiscard]] bool is_done() const { return spans_.empty(); }
@@ -74,8 +75,6 @@ class RecordSearch {
     [[nodiscard]] std::int64_t unread() const { return unread_; }
     /// For a search of one partition: all offsets between the start and this one have been read.
     [[nodiscard]] Offset boundary() const { return boundary_; }
-    /// True if a leader did not return offsets that had been committed, and they were skipped.
-    [[nodiscard]] bool has_skipped() const { return has_skipped_; }
 
   private:
     /// The remaining part of a partition: from `first` to the end of the current window.
@@ -104,7 +103,6 @@ class RecordSearch {
     std::deque<Span> spans_;
     std::int64_t unread_ = 0;
     Offset boundary_;
-    bool has_skipped_ = false;
 };
 
 }  // namespace dlog::console
