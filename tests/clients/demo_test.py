@@ -7,6 +7,7 @@ import subprocess
 import pytest
 from dlog_command import dlog
 from node import BINARY, Node
+from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
 
@@ -53,10 +54,27 @@ def test_topics_and_telemetry_of_others_are_left_alone(node):
     dlog(node, "topic", "create", "dlog_traces")
     dlog(node, "demo", "--seconds", 0)
     assert dlog(node, "consume", "dlog_traces") == ""
-    dlog(node, "produce", "dlog_logs", text='{"service":"real"}\n')
+    dlog(node, "produce", "dlog_logs", text='{"service":"demo-app"}\n')
     dlog(node, "sql", "-c", "CREATE VIEW mine AS SELECT id FROM demo_orders")
     assert "mine" in dlog(node, "demo", "--remove", code=1)
     dlog(node, "sql", "-c", "DROP VIEW mine")
     dlog(node, "demo", "--remove")
     topics = dlog(node, "topic", "list")
     assert "dlog_logs" in topics and "dlog_traces" in topics and "dlog_metrics" not in topics
+
+
+@pytest.mark.full
+def test_telemetry_that_arrives_during_the_removal_is_kept(node):
+    dlog(node, "demo", "--seconds", 0)
+    with connect(node) as holder:
+        holder.execute("BEGIN; LOCK TABLE demo_suppliers")
+        with subprocess.Popen([BINARY, "demo", "--remove", "-b", node.bootstrap]) as removal:
+            waits = "SELECT count(*) FROM pg_stat_activity WHERE len(pg_blocking_pids(pid)) > 0"
+            try:
+                eventually(lambda: value(node, waits) == "1", "the DROP waits")
+                dlog(node, "produce", "dlog_logs", text='{"service":"real"}\n')
+            finally:
+                holder.execute("ROLLBACK")
+            assert removal.wait(PATIENCE_S) == 1
+    dlog(node, "demo", "--remove")
+    assert value(node, "SELECT count(*) FROM dlog_logs WHERE service = 'real'") == "1"

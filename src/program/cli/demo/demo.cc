@@ -183,12 +183,12 @@ port::Task<client::Result<void>> ShopRun::write_until_now() {
             if (!topics_.contains(one.topic)) continue;
             const record::RecordHeader trace{.key = as_bytes("trace_id"),
                                              .value = as_bytes(one.trace_id)};
-            DLOG_CO_TRY(co_await producer_.send(
-                {.topic = one.topic,
-                 .timestamp = one.time,
-                 .key = one.key.empty() ? std::nullopt : std::optional(as_bytes(one.key)),
-                 .value = as_bytes(one.value),
-                 .headers = {&trace, one.trace_id.empty() ? 0U : 1U}}));
+            DLOG_CO_TRY(
+                co_await producer_.send({.topic = one.topic,
+                                         .timestamp = one.time,
+                                         .key = as_bytes(one.key),
+                                         .value = as_bytes(one.value),
+                                         .headers = {&trace, one.trace_id.empty() ? 0U : 1U}}));
         }
     }
     co_await producer_.flush();

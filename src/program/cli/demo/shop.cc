@@ -161,7 +161,8 @@ void add_log_line(const ShopOrder& order, std::size_t step, Timestamp time,
     const std::string message =
         "order " + std::to_string(order.id) +
         (is_error ? " is not paid: the bank timed out" : " received, total " + order_total(order));
-    records.push_back({telemetry::topic_of(telemetry::Table::kLogs), time, "",
+    records.push_back({telemetry::topic_of(telemetry::Table::kLogs), time,
+                       std::string(kShopTelemetryKey),
                        json_object({{"timestamp", json_string(utc_text(time))},
                                     {"service", json_string(kOrderSteps[step].service)},
                                     {"severity", json_string(is_error ? "error" : "info")},
@@ -177,7 +178,7 @@ void add_trace(const ShopOrder& order, std::vector<ShopRecord>& records) {
         const Timestamp start{order.time.ms + step.start_ms * slowdown};
         const bool has_failed = !order.is_paid && i == kBankStep;
         records.push_back(
-            {telemetry::topic_of(telemetry::Table::kTraces), start, "",
+            {telemetry::topic_of(telemetry::Table::kTraces), start, std::string(kShopTelemetryKey),
              json_object(
                  {{"timestamp", json_string(utc_text(start))},
                   {"duration_ms", std::to_string(step.duration_ms * slowdown)},
@@ -200,7 +201,7 @@ void add_samples(std::int64_t second, std::vector<ShopRecord>& records) {
     const auto add = [&](std::string_view name, std::int64_t server, double value) {
         const std::string instance = "web-" + std::to_string(server);
         records.push_back(
-            {telemetry::topic_of(telemetry::Table::kMetrics), time, "",
+            {telemetry::topic_of(telemetry::Table::kMetrics), time, std::string(kShopTelemetryKey),
              json_object({{"timestamp", json_string(utc_text(time))},
                           {"name", json_string(name)},
                           {"labels", json_object({{"instance", json_string(instance)},

@@ -12,8 +12,8 @@
 namespace dlog::cli {
 
 inline constexpr std::string_view kShopOrders = "demo_orders";
-/// The names of the demo's services, metrics and consumer groups start with this.
-inline constexpr std::string_view kShopPrefix = "demo";
+/// The key of the demo's telemetry records, which tells them from real ones in the same topic.
+inline constexpr std::string_view kShopTelemetryKey = "dlog demo";
 
 struct ShopTable {
     std::string_view name;
@@ -27,7 +27,7 @@ struct ShopTable {
 struct ShopRecord {
     std::string_view topic;
     Timestamp time;
-    std::string key;  ///< empty: no key
+    std::string key;
     std::string value;
     std::string trace_id = {};  ///< sent as a header, unless it is empty
 };

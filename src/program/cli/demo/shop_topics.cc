@@ -55,12 +55,11 @@ port::Task<client::Result<Ownership>> signal_ownership(Session* session, client:
     const std::string_view topic = telemetry::topic_of(signal);
     DLOG_CO_TRY_ASSIGN(const Ownership ownership, co_await topic_ownership(session, topic));
     if (ownership != Ownership::kDemo) co_return ownership;
-    const std::string service = signal == telemetry::Table::kMetrics ? "labels->>'job'" : "service";
     DLOG_CO_TRY_ASSIGN(
         const auto other,
-        co_await first_value(sql, "SELECT 1 FROM " + std::string(topic) + " WHERE coalesce(" +
-                                      service + ", '') NOT LIKE '" + std::string(kShopPrefix) +
-                                      "-%' LIMIT 1"));
+        co_await first_value(sql, "SELECT 1 FROM " + std::string(topic) +
+                                      " WHERE _key IS DISTINCT FROM " +
+                                      in_quotes(kShopTelemetryKey, '\'') + " LIMIT 1"));
     co_return other ? Ownership::kOther : Ownership::kDemo;
 }
 
@@ -141,6 +140,8 @@ port::Task<client::Result<ShopTopics>> remove_shop(Session* session, client::Sql
         statements.insert(0, "DROP " + std::string(table.kind) + ' ' + std::string(table.name) +
                                  (table.kind == "TABLE" ? " PURGE;" : ";"));
     }
+    // The commit fails if real telemetry arrives between the check of its topic and the DROP.
+    DLOG_CO_TRY(co_await first_value(sql, "BEGIN"));
     for (const telemetry::Table signal : kShopSignals) {
         const std::string_view topic = telemetry::topic_of(signal);
         DLOG_CO_TRY_ASSIGN(const Ownership ownership,
@@ -157,7 +158,7 @@ port::Task<client::Result<ShopTopics>> remove_shop(Session* session, client::Sql
         DLOG_CO_TRY_ASSIGN(const bool is_own, co_await is_demo_group(session, group));
         if (is_own && topics.contains(kShopOrders)) groups.emplace_back(group);
     }
-    DLOG_CO_TRY(co_await first_value(sql, "BEGIN;" + statements + "COMMIT"));
+    DLOG_CO_TRY(co_await first_value(sql, statements + "COMMIT"));
     for (const std::string& group : groups) {
         // A run that was killed has members until their session timeout. Its offsets are gone.
         const auto deleted =
