@@ -101,6 +101,12 @@ export interface Answer<T> {
   error?: Refusal;
 }
 
+export const settled = <T>(promise: Promise<T>): Promise<Answer<T>> =>
+  promise.then(
+    (value) => ({ value }),
+    (error) => ({ error }),
+  );
+
 /// Refetches when one of `keys` changes, and every `everyMs` unless that is 0 or time travel is active. The previous
 /// result stays until the next one arrives.
 export function useAnswer<T>(
@@ -116,10 +122,7 @@ export function useAnswer<T>(
       timer = setTimeout(() => (document.hidden ? askLater(1000) : ask()), ms);
     };
     const ask = async () => {
-      const next: Answer<T> = await question(asked.signal).then(
-        (value) => ({ value }),
-        (error) => ({ error }),
-      );
+      const next = await settled(question(asked.signal));
       if (asked.signal.aborted) return;
       // A query that has taken too long would do so again.
       const mayPass = next.error?.status === 0 || (next.error?.status === 503 && next.error.code !== 'timeout');

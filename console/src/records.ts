@@ -1,7 +1,7 @@
 /// Lists topics and tails or pages through a topic's records.
 import { useEffect, useState } from 'preact/hooks';
 import type { PageProps } from './frame';
-import { type Answer, call, follow, get, type Refusal, useAnswer } from './node';
+import { type Answer, call, follow, get, type Refusal, settled, useAnswer } from './node';
 import type { Bytes, LogRecord, News, RecordPage, Topic } from './shapes';
 
 /// The topics of the moment that the user looks at. Their records go further back than the node's history of the
@@ -78,16 +78,9 @@ export function usePage(
     return page;
   };
   // An error belongs to its page too, so it is part of the value.
-  const { value } = useAnswer<{ path: string; page?: RecordPage; error?: Refusal }>(
-    (signal) =>
-      load(signal).then(
-        (page) => ({ path, page }),
-        (error) => ({ path, error }),
-      ),
-    [path, lastWrite],
-  );
-  if (value?.path !== path) return { ...nothing, unsearched };
-  return { ...nothing, ...value, records: value.page?.records };
+  const { value: last } = useAnswer(async (signal) => ({ path, ...(await settled(load(signal))) }), [path, lastWrite]);
+  if (last?.path !== path) return { ...nothing, unsearched };
+  return { ...nothing, error: last.error, page: last.value, records: last.value?.records };
 }
 
 /// Bytes that are no text are shown as SQL writes them.

@@ -66,6 +66,7 @@ export interface Imported {
   rows: number;
   rejected: number;
   columns: { name: string; type: string; example: string | null }[];
+  warnings: string[];
   /// The first of the rejected rows.
   rejects: { line: number | null; column: string | null; reason: string; record: string | null }[];
 }

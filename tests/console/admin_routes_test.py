@@ -85,6 +85,7 @@ def test_a_search_waits_for_the_users_quota_and_skips_no_record(node):
         assert len(Visitor(node).newest("t", find="needle")) == 1
 
 
+@pytest.mark.full
 def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges(node):
     for topic in ("orders", "old-letters", "salaries"):
         dlog(node, "topic", "create", topic)
@@ -131,6 +132,7 @@ def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges
     assert ("User:bob", "topic:orders", "TOPIC_AUTHORIZATION_FAILED") in events
 
 
+@pytest.mark.full
 def test_a_reset_commits_exactly_its_preview_or_nothing(node):
     for topic in ("orders", "salaries"):
         dlog(node, "topic", "create", topic)

@@ -9,6 +9,8 @@ from playwright.sync_api import expect
 from waiting import eventually
 from web import Visitor, add_user, dlog, now
 
+pytestmark = pytest.mark.full
+
 SALES = """CREATE TABLE {0} (city TEXT, amount INT, sold TIMESTAMPTZ);
 INSERT INTO {0} SELECT ['Oslo', 'Rome', 'Bern'][i % 3 + 1], 10 + i % 3 * 8 + i * 7 % 11,
     TIMESTAMPTZ '2026-01-01 10:00Z' + i * INTERVAL 20 SECOND FROM range(90) t(i);"""
@@ -56,7 +58,6 @@ def test_a_subscription_shows_its_rows_as_they_change_and_ends_with_its_page(vis
     eventually(lambda: subscriptions(node) == 0, "the statement has ended")
 
 
-@pytest.mark.full
 def test_a_subscription_keeps_its_newest_rows_when_it_stops_or_fails(visit, node):
     sql(node, SALES.format("ticks"))
     window = visit(node, "sql")
@@ -82,7 +83,6 @@ def test_a_subscription_keeps_its_newest_rows_when_it_stops_or_fails(visit, node
     expect(window.rows("Rows").first).to_have_text("10499")
 
 
-@pytest.mark.full
 def test_a_table_opens_on_its_current_rows(visit, node):
     sql(node, """CREATE TABLE stock (item TEXT PRIMARY KEY, "it's" DECIMAL(8, 2));
         INSERT INTO stock VALUES ('tea', 4.50), ('pot', 39), ('cup', NULL); DELETE FROM stock WHERE item = 'pot'""")
@@ -97,7 +97,6 @@ def test_a_table_opens_on_its_current_rows(visit, node):
     expect(window.rows("Rows of stock").filter(has_text="cup")).to_have_text("cupNULL")
 
 
-@pytest.mark.full
 def test_sorting_and_searching_cover_the_rows_that_are_not_shown(visit, node):
     sql(node, """CREATE TABLE flights (id INT, origin TEXT, delay DOUBLE, crew JSON, departed TIMESTAMP);
         INSERT INTO flights SELECT i, ['OSL', 'FCO'][i % 2 + 1], (3000 - i) / 4.0, '{"pilot": "Ada"}',
@@ -124,7 +123,6 @@ def test_sorting_and_searching_cover_the_rows_that_are_not_shown(visit, node):
     expect(cells(window, "Rows of early")).to_have_text(["0", "1"])
 
 
-@pytest.mark.full
 def test_a_live_view_has_a_moving_chart_and_links_to_its_errors(visit, node):
     sql(node, SALES.format("sales") + """CREATE MATERIALIZED VIEW by_minute AS
         SELECT window_start, city, sum(amount) AS total, count(*) AS n FROM sales WHERE 100 / amount >= 0
@@ -149,7 +147,6 @@ def test_a_live_view_has_a_moving_chart_and_links_to_its_errors(visit, node):
     expect(status).to_contain_text("Stopped: ")
 
 
-@pytest.mark.full
 def test_the_status_of_a_view_is_that_of_the_command_and_needs_its_privilege(tmp_path):
     with Node(tmp_path, {"super-users": "User:ann"}) as own:
         sql(own, "CREATE TABLE t (n INT); CREATE VIEW v AS SELECT n FROM t")
@@ -162,7 +159,6 @@ def test_the_status_of_a_view_is_that_of_the_command_and_needs_its_privilege(tmp
         assert [Visitor(own, "bob").status(f"/v1/views/{name}") for name in ("v", "t", "missing")] == [403] * 3
 
 
-@pytest.mark.full
 def test_the_sql_page_lists_tables_and_columns_and_inserts_their_names(visit, node):
     sql(node, """CREATE TABLE "my-items" ("Order" INT, label TEXT); INSERT INTO "my-items" VALUES (7, 'seven')""")
     window = visit(node, "sql")
@@ -188,20 +184,19 @@ def test_the_sql_page_lists_tables_and_columns_and_inserts_their_names(visit, no
 def test_a_dropped_file_becomes_a_table_after_a_preview(visit, node):
     window = visit(node, "sql")
     expect(window.page.get_by_role("textbox", name="Statement")).to_be_visible()
-    file = ["Tea Prices.csv", "id,tea,price,since\n1,green,4.5,2026-01-02\n2,black,3.25,2026-02-03\n"]
+    file = ["Tea Prices.csv", '"id, new",tea,price,since\n1,green,4.5,2026-01-02\n2,black,3.25,2026-02-03\n']
     window.page.evaluate(DRAG, ["dragover", *file])
     window.shows("Drop the file to import it")
     window.page.evaluate(DRAG, ["drop", *file])
     expect(window.page.get_by_role("row", name="since")).to_have_text("sinceDATE2026-01-02")
-    window.page.get_by_label("id is in the primary key").check()
-    window.shows("The table tea_prices will be created with 2 rows and the primary key (id).")
+    window.page.get_by_label("id, new is in the primary key").check()
+    window.shows("The table tea_prices will be created with 2 rows and the primary key (id, new).")
     assert "tea_prices" not in dlog(node, "topic", "list")
     window.button("Import").click()
     expect(window.rows("Rows of tea_prices")).to_have_count(2)
     assert "PRIMARY KEY" in dlog(node, "topic", "describe", "tea_prices")
 
 
-@pytest.mark.full
 def test_bad_rows_are_listed_with_line_and_column_and_skipped_only_on_request(visit, node):
     sql(node, "CREATE TABLE readings (sensor TEXT, value INT)")
     window = visit(node, "topics")

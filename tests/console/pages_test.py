@@ -65,6 +65,7 @@ def test_a_receipt_from_a_file_is_checked_in_the_page(ann, shop):
     receipt = Visitor(shop, "ann").ask("GET", "/v1/proofs/payments/0/receipt/7").text
     window = ann("proofs")
     expect(window.rows("Verified topics")).to_have_count(2)
+    expect(window.page.get_by_role("link", name="payments")).to_have_attribute("href", re.compile("tab=records"))
     window.review("proofs")
     lines = receipt.split("\n")
     wrong_path = "\n".join([*lines[:3], lines[4], lines[3], *lines[5:]])

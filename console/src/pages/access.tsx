@@ -15,7 +15,7 @@ import {
   ruleSentence,
   topicOperations,
 } from '../parts/AccessEdits';
-import { Command, Empty, State, Trouble, Waiting } from '../parts/small';
+import { Command, Empty, Select, State, Trouble, Waiting } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
 import { change, momentSeen, to, usePlace } from '../route';
 import type { Rule } from '../shapes';
@@ -78,15 +78,12 @@ function Question({ access, topics }: { access: Access; topics: string[] }) {
     <div class="stack">
       <div class="line">
         Can {name('user', users)}
-        <select
-          aria-label="operation"
+        <Select
+          label="operation"
           value={asked.operation}
-          onChange={(event) => change({ operation: event.currentTarget.value })}
-        >
-          {topicOperations.map((one) => (
-            <option key={one}>{one}</option>
-          ))}
-        </select>
+          set={(operation) => change({ operation })}
+          options={topicOperations}
+        />
         the topic {name('topic', topics)}?
         <span class="line" role="status">
           {value?.path === path && (

@@ -11,6 +11,9 @@ import { asOf, to } from '../route';
 import type { Topic } from '../shapes';
 import { lastWord, word } from '../text';
 
+/// Only a record links to its proof, and a table would open on its rows.
+const recordsOf = (topic: string) => to('topics', topic, { tab: 'records' });
+
 /// The node's receipt, and what this page makes of it.
 async function fetchReceipt(topic: string, partition: string, offset: string, signal: AbortSignal) {
   const path = `v1/proofs/${encodeURIComponent(topic)}/${partition}/receipt/${offset}`;
@@ -46,7 +49,7 @@ function OneProof({ place }: { place: string }) {
       <div class="line">
         <h1 class="wraps">Proof of {place}</h1>
         {topic && (
-          <a class="right small" href={to('topics', topic)}>
+          <a class="right small" href={recordsOf(topic)}>
             Records of {topic}
           </a>
         )}
@@ -141,12 +144,12 @@ function AllProofs(props: PageProps) {
           label="Verified topics"
           isLong={verified.length > 20}
           rows={verified}
-          open={({ name }) => (location.hash = to('topics', name))}
+          open={({ name }) => (location.hash = recordsOf(name))}
           columns={[
             {
               name: 'Verified topic',
               width: 'minmax(0, 1fr)',
-              cell: (row) => <a href={to('topics', row.name)}>{row.name}</a>,
+              cell: (row) => <a href={recordsOf(row.name)}>{row.name}</a>,
             },
             {
               name: isOpen ? 'Audit command' : 'Receipt command',

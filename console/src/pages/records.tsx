@@ -96,7 +96,7 @@ const columns: Column<LogRecord>[] = [
   },
   {
     name: 'Key',
-    width: 'minmax(72px, 1fr)',
+    width: 'minmax(96px, 1fr)',
     isData: true,
     isMinor: true,
     cell: (row) => row._key !== null && shown(row._key).slice(0, 100),

@@ -3,7 +3,7 @@
 /// The page repeats a query with a LIMIT instead of subscribing. That works for a table of any size and with time
 /// travel, sorts and searches on the node, and holds no statement open.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type Answer, useAnswer } from '../node';
+import { type Answer, settled, useAnswer } from '../node';
 import { planOf, planOfColumns, RowChart } from '../parts/RowChart';
 import { OneRow, RowTable } from '../parts/RowTable';
 import { SearchBox, useSought } from '../parts/SearchBox';
@@ -16,10 +16,10 @@ import { count, lastWord, plural } from '../text';
 const rowsMax = 1000;
 /// A larger topic is sorted only on request, because sorting reads all of it.
 const sortedRecordsMax = 5_000_000;
-/// A schema change or a stored view's input does not change the topic's record count.
-const idleRefreshMs = 30_000;
-/// The pause between queries is this many times their duration, and at least a second.
-const pauseFactor = 10;
+/// The pause after a query is this many times its duration, and at least a second.
+const pauseFactor = 20;
+/// The pause is this much longer while the record count stays the same, as it does for a stored view or a schema change.
+const idleFactor = 30;
 
 interface Request {
   name: string;
@@ -30,12 +30,16 @@ interface Request {
 }
 
 interface Loaded extends Rows {
-  request: string;
-  records?: number;
-  startedMs: number;
   tookMs: number;
   /// Which rows the LIMIT has kept, such as "newest".
   kept: string;
+}
+
+interface Attempt extends Answer<Loaded> {
+  key: string;
+  records?: number;
+  endedMs: number;
+  pauseMs: number;
 }
 
 /// Each order is stable, so that a changed row stays in its place.
@@ -63,36 +67,33 @@ async function load(request: Request, signal: AbortSignal) {
   if (rows.error) throw rows.error;
   // One more row than is shown tells whether there are more.
   const end = rows.rows.length > rowsMax ? undefined : rows.end;
-  return { ...rows, rows: rows.rows.slice(0, rowsMax), end, kept, startedMs, tookMs: performance.now() - startedMs };
+  return { ...rows, rows: rows.rows.slice(0, rowsMax), end, kept, tookMs: performance.now() - startedMs };
 }
 
 /// Repeats the query while the topic changes, unless `isPaused`.
-function useRows(request: Request, isPaused: boolean): Answer<Loaded> {
+function useRows(request: Request, isPaused: boolean): Partial<Attempt> {
   const key = JSON.stringify([request.find, request.sort, request.topic?.model]);
   const latest = useRef({ request, isPaused });
   latest.current = { request, isPaused };
-  const last = useRef<Loaded>(undefined);
+  const last = useRef<Attempt>(undefined);
   const refresh = async (signal: AbortSignal) => {
     const { request, isPaused } = latest.current;
     const { records, records_in_per_second: rate } = request.topic ?? {};
-    const before = last.current;
-    if (before?.request === key) {
-      const ageMs = performance.now() - before.startedMs;
-      const isDue = rate || records !== before.records || ageMs > idleRefreshMs;
-      if (isPaused || !isDue || ageMs < before.tookMs * pauseFactor) return before;
+    const [before, startedMs] = [last.current, performance.now()];
+    if (before?.key === key) {
+      const isIdle = !rate && records === before.records && !before.error;
+      const pauseMs = isIdle ? Math.max(before.pauseMs, 1000) * idleFactor : before.pauseMs;
+      if (isPaused || startedMs < before.endedMs + pauseMs) return before;
     }
     last.current = undefined;
-    const rows = await load(request, signal);
-    last.current = { ...rows, request: key, records };
+    // `useAnswer` would hide a transient error behind the last rows, which the page calls live.
+    const result = await settled(load(request, signal));
+    const endedMs = performance.now();
+    const pauseMs = Math.max((result.value?.tookMs ?? endedMs - startedMs) * pauseFactor, result.error ? 5000 : 0);
+    if (!signal.aborted) last.current = { ...result, key, records, endedMs, pauseMs };
     return last.current;
   };
-  // `useAnswer` would hide a transient error behind the last rows, which the page calls live.
-  const attempt = (signal: AbortSignal): Promise<Answer<Loaded>> =>
-    refresh(signal).then(
-      (value) => ({ value }),
-      (error) => ({ error }),
-    );
-  return useAnswer(attempt, [key], (result) => (result?.error ? 5000 : 1000)).value ?? {};
+  return useAnswer(refresh, [key], 1000).value ?? {};
 }
 
 export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
@@ -101,13 +102,14 @@ export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
   const sort = usePlace().query.get('sort') ?? '';
   const [isPaused, setPaused] = useState(false);
   const [chosen, setChosen] = useState<{ answer: Rows; row: unknown[] }>();
-  const { value: answer, error } = useRows({ name, topic, find, sort }, isPaused || !!chosen);
+  const { value: answer, error, pauseMs = 0 } = useRows({ name, topic, find, sort }, isPaused || !!chosen);
   useEffect(() => setChosen(undefined), [find, sort]);
 
   // In another order, the first rows would not be the newest or the highest ones.
   const plan = answer && topic?.model === 'live view' && (answer.end || !sort) && planOf(answer, true);
   const by = answer?.columns.findIndex((column) => sort && column.name === sort.slice(1)) ?? -1;
   const isStill = isPaused || !!chosen;
+  const pace = pauseMs < 5000 ? 'live' : `refreshed every ${count(Math.round(pauseMs / 1000))} s`;
   const toggle = () => {
     setPaused(!isStill);
     setChosen(undefined);
@@ -121,7 +123,7 @@ export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
             {isStill ? 'Resume' : 'Pause'}
           </button>
         )}
-        {answer && !isPast && <State is={isStill ? 'idle' : 'ok'}>{isStill ? 'paused' : 'live'}</State>}
+        {answer && !isPast && <State is={isStill ? 'idle' : 'ok'}>{isStill ? 'paused' : pace}</State>}
         <span class="soft small">
           {!answer && !error && 'Loading …'}
           {answer &&

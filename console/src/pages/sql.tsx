@@ -185,6 +185,8 @@ export default function Sql({ session }: PageProps) {
   const shown = live ?? answer;
   const chart = useMemo(() => {
     const plan = shown && planOf(shown, !!live);
+    // The highest bars may be among the rows that were dropped.
+    if (live?.isCut && plan?.kind === 'bars') return;
     return plan && <RowChart answer={shown} plan={plan} isLive={!!live} />;
   }, [shown]);
   const row = live ? live.rows.find((one) => chosen && keyOf(one) === keyOf(chosen)) : chosen;

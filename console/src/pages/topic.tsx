@@ -36,6 +36,8 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
   };
   const first = topic && hasRows ? 'rows' : 'records';
   const tab = given && Object.hasOwn(tabs, given) ? given : first;
+  // Beside the rows, a count of records would look wrong: it includes old versions and transaction markers.
+  const unit = tab === 'rows' ? 'offset' : 'record';
   const inSql = to('sql', '', { text: statement(name, topic, tab === 'records' ? sought : '') });
   return (
     <main class="fixed">
@@ -44,9 +46,8 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
         <Tabs name="tab" now={tab} all={tabs} />
         {topic && isKnown && (
           <span class="soft">
-            {topic.model},{' '}
-            {topic.records < 10_000 ? plural(topic.records, 'record') : `${rough(topic.records)} records`} in{' '}
-            {plural(topic.partitions, 'partition')}
+            {topic.model}, {topic.records < 10_000 ? plural(topic.records, unit) : `${rough(topic.records)} ${unit}s`}{' '}
+            in {plural(topic.partitions, 'partition')}
             {topic.is_verified && ', with proofs'}
           </span>
         )}

@@ -6,7 +6,7 @@ import { Refusal, send } from '../node';
 import type { Rule } from '../shapes';
 import { lastWord, word } from '../text';
 import { Change } from './Change';
-import { Field, State } from './small';
+import { Field, Select, State } from './small';
 
 export interface DialogProps {
   /// The signed-in user, or ANONYMOUS.
@@ -122,14 +122,13 @@ export function Membership({ role, members, ...props }: DialogProps & { role: st
       verb={members ? 'Revoke' : 'Grant'}
     >
       {members ? (
-        <label class="stack">
-          Member
-          <select value={member} onChange={(event) => setMember(event.currentTarget.value)}>
-            {members.map((one) => (
-              <option value={one}>{nameOf(one)}</option>
-            ))}
-          </select>
-        </label>
+        <Select
+          label="Member"
+          value={member}
+          set={setMember}
+          options={members.map((one) => [one, nameOf(one)])}
+          isLabelled
+        />
       ) : (
         <Field label="Member" value={member} set={setMember} list="principals" placeholder="ann or Group:bi" required />
       )}
@@ -172,10 +171,19 @@ const operationsOn: Record<string, string[]> = {
   'transactional-id': ['write', 'describe'],
 };
 
+const permissions = Object.entries({ allow: 'Allow', deny: 'Deny' });
+const resourceTypes = Object.entries({
+  topic: 'Topic',
+  group: 'Consumer group',
+  'transactional-id': 'Transactional id',
+  cluster: 'Cluster',
+  '': 'Everything',
+});
+
 /// The first ACL denies everything else, so by default it makes the user an administrator.
 export function NewRules({ isFirst, ...props }: DialogProps & { isFirst: boolean }) {
   const [principal, setPrincipal] = useState(isFirst ? props.self : '');
-  const [permission, setPermission] = useState<Rule['permission']>('allow');
+  const [permission, setPermission] = useState('allow');
   const [type, setType] = useState(isFirst ? '' : 'topic');
   const [name, setName] = useState('');
   const [chosen, setChosen] = useState(['read']);
@@ -187,7 +195,7 @@ export function NewRules({ isFirst, ...props }: DialogProps & { isFirst: boolean
     const isPrefix = /.\*$/.test(pattern);
     return operations.map(
       (operation): Rule => ({
-        permission,
+        permission: permission as Rule['permission'],
         principal: (/^(User|Role|Group):/.test(principal.trim()) ? '' : 'User:') + principal.trim(),
         operation,
         resource_type,
@@ -216,23 +224,8 @@ export function NewRules({ isFirst, ...props }: DialogProps & { isFirst: boolean
           placeholder="ann, Role:analyst or *"
           required
         />
-        <label class="stack">
-          Permission
-          <select value={permission} onChange={(event) => setPermission(event.currentTarget.value as 'allow')}>
-            <option value="allow">Allow</option>
-            <option value="deny">Deny</option>
-          </select>
-        </label>
-        <label class="stack">
-          Resource
-          <select value={type} onChange={(event) => setType(event.currentTarget.value)}>
-            <option value="topic">Topic</option>
-            <option value="group">Consumer group</option>
-            <option value="transactional-id">Transactional id</option>
-            <option value="cluster">Cluster</option>
-            <option value="">Everything</option>
-          </select>
-        </label>
+        <Select label="Permission" value={permission} set={setPermission} options={permissions} isLabelled />
+        <Select label="Resource" value={type} set={setType} options={resourceTypes} isLabelled />
         {type && type !== 'cluster' && (
           <Field label="Name" value={name} set={setName} class="data" placeholder="orders, orders* or *" required />
         )}

@@ -3,30 +3,24 @@ import { useEffect, useState } from 'preact/hooks';
 import { change, momentSeen, usePlace } from '../route';
 import type { RecordPage } from '../shapes';
 import { rough } from '../text';
+import { Select } from './small';
 
 /// A new start position or search begins with its first page.
 export const firstPage = { after: '', before: '' };
 
-export function PartitionSelect({
-  count,
-  value,
-  set,
-  none,
-}: {
+interface PartitionProps {
   count: number;
   value: string;
   set: (value: string) => void;
   /// The name of the choice without a partition.
   none: string;
-}) {
-  return (
-    <select aria-label="Partition" value={value} onChange={(event) => set(event.currentTarget.value)}>
-      <option value="">{none}</option>
-      {Array.from({ length: Math.max(count, value ? Math.min(+value, 10_000) + 1 : 0) }, (_, i) => (
-        <option value={i}>Partition {i}</option>
-      ))}
-    </select>
-  );
+  isLabelled?: boolean;
+}
+
+export function PartitionSelect({ count, none, ...rest }: PartitionProps) {
+  const length = Math.max(count, /^\d+$/.test(rest.value) ? Math.min(+rest.value, 10_000) + 1 : 0);
+  const options = Array.from({ length }, (_, i): [string, string] => [`${i}`, `Partition ${i}`]);
+  return <Select {...rest} label="Partition" options={[['', none], ...options]} />;
 }
 
 /// A field for a time in UTC. Its value is RFC 3339, or empty while the input is incomplete.
@@ -46,6 +40,13 @@ export function TimeInput({ value, set }: { value: string; set: (value: string) 
 }
 
 export const anHourAgo = () => new Date(+(momentSeen() ?? new Date()) - 3_600_000).toISOString().slice(0, 19) + 'Z';
+
+const starts = Object.entries({
+  end: 'From the end',
+  beginning: 'From the beginning',
+  offset: 'From an offset',
+  time: 'From a time (UTC)',
+});
 
 const kindOf = (from: string) => (/^\d+$/.test(from) ? 'offset' : /^(|end|beginning)$/.test(from) ? from : 'time');
 
@@ -72,13 +73,7 @@ export function StartControls({ partitions }: { partitions: number }) {
         value={query.get('partition') ?? ''}
         set={(partition) => change({ partition, ...firstPage })}
       />
-      <select aria-label="Start" value={kind} onChange={(event) => select(event.currentTarget.value)}>
-        <option value="">{momentSeen() ? 'Latest' : 'Live'}</option>
-        <option value="end">From the end</option>
-        <option value="beginning">From the beginning</option>
-        <option value="offset">From an offset</option>
-        <option value="time">From a time (UTC)</option>
-      </select>
+      <Select label="Start" value={kind} set={select} options={[['', momentSeen() ? 'Latest' : 'Live'], ...starts]} />
       {kind === 'offset' && (
         <input
           aria-label="Offset"

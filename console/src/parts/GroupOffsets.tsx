@@ -6,7 +6,7 @@ import type { GroupDetail } from '../shapes';
 import { count, lastWord, plural, word } from '../text';
 import { anHourAgo, PartitionSelect, TimeInput } from './Browse';
 import { Change } from './Change';
-import { Command, State, Trouble } from './small';
+import { Command, Select, State, Trouble } from './small';
 import { type Column, Table } from './Table';
 
 const groupPath = (id: string) => `v1/groups/${encodeURIComponent(id)}`;
@@ -23,6 +23,13 @@ interface Move {
 
 const distance = ({ from, to: target }: Move) => (from === null ? 0 : Number(BigInt(target) - BigInt(from)));
 
+/// A long name is cut before its partition number is.
+const placeOf = ({ topic, partition }: Pick<Move, 'topic' | 'partition'>) => (
+  <span class="place">
+    <span>{topic}</span>:{partition}
+  </span>
+);
+
 function Preview({ offsets }: { offsets: Move[] }) {
   const sum = (sign: number) => offsets.reduce((sofar, move) => sofar + Math.max(sign * distance(move), 0), 0);
   const [again, skipped] = [sum(-1), sum(1)];
@@ -34,7 +41,7 @@ function Preview({ offsets }: { offsets: Move[] }) {
         isLong={offsets.length > 6}
         rows={offsets}
         columns={[
-          { name: 'Partition', width: 'minmax(0, 2fr)', isData: true, cell: (row) => `${row.topic}:${row.partition}` },
+          { name: 'Partition', width: 'minmax(0, 2fr)', isData: true, cell: placeOf },
           { name: 'From', width: 'minmax(0, 1fr)', isNumber: true, cell: (row) => exact(row.from) },
           { name: 'To', width: 'minmax(0, 1fr)', isNumber: true, cell: (row) => <strong>{exact(row.to)}</strong> },
           { name: 'Change', width: 'minmax(0, 1fr)', isNumber: true, isMinor: true, cell: change },
@@ -62,6 +69,10 @@ function Reset({ id, rows, close }: { id: string; rows: GroupDetail['partitions'
   const [typed, setTyped] = useState<Record<string, string>>({ time: anHourAgo(), offset: '0', shift: '-10' });
   const value = typed[kind] ?? kind;
   const type = (text: string) => setTyped({ ...typed, [kind]: text });
+  const changeTopic = (name: string) => {
+    setTopic(name);
+    setPartition('');
+  };
   const option = kind === 'shift' ? 'shift' : 'to';
   const target = { [option]: value, ...(topic && { topic }), ...(partition && { partition }) };
   const scope = topic && ` --topic ${word(topic + (partition && `:${partition}`))}`;
@@ -76,38 +87,21 @@ function Reset({ id, rows, close }: { id: string; rows: GroupDetail['partitions'
       close={close}
     >
       <div class="pair">
-        <label class="stack">
-          Topic
-          <select
-            value={topic}
-            onChange={(event) => {
-              setTopic(event.currentTarget.value);
-              setPartition('');
-            }}
-          >
-            {topics.length > 1 && <option value="">All topics</option>}
-            {topics.map((one) => (
-              <option>{one}</option>
-            ))}
-          </select>
-        </label>
-        <div class="stack">
-          <span aria-hidden="true">Partition</span>
-          <PartitionSelect
-            count={rows.reduce((most, row) => (row.topic === topic ? Math.max(most, row.partition + 1) : most), 0)}
-            none="All partitions"
-            value={partition}
-            set={setPartition}
-          />
-        </div>
-        <label class="stack">
-          Reset to
-          <select value={kind} onChange={(event) => setKind(event.currentTarget.value)} autofocus>
-            {Object.entries(positions).map(([name, title]) => (
-              <option value={name}>{title}</option>
-            ))}
-          </select>
-        </label>
+        <Select
+          label="Topic"
+          value={topic}
+          set={changeTopic}
+          options={topics.length > 1 ? [['', 'All topics'], ...topics] : topics}
+          isLabelled
+        />
+        <PartitionSelect
+          count={rows.reduce((most, row) => (row.topic === topic ? Math.max(most, row.partition + 1) : most), 0)}
+          none="All partitions"
+          value={partition}
+          set={setPartition}
+          isLabelled
+        />
+        <Select label="Reset to" value={kind} set={setKind} options={Object.entries(positions)} isLabelled autofocus />
         <div class="stack bottom">
           {kind === 'time' && <TimeInput value={value} set={type} />}
           {(kind === 'offset' || kind === 'shift') && (
@@ -141,17 +135,19 @@ function Partitions({ partitions, members }: GroupDetail) {
   const columns: Column<Row>[] = [
     {
       name: 'Partition',
-      width: 'minmax(72px, 1fr)',
+      width: 'minmax(72px, 3fr)',
       isData: true,
       cell: (row) => (
-        <a href={next(row)} title="Show the records that the group reads next">{`${row.topic}:${row.partition}`}</a>
+        <a href={next(row)} title="Show the records that the group reads next">
+          {placeOf(row)}
+        </a>
       ),
     },
     { name: 'Committed', width: '76px', isNumber: true, cell: (row) => exact(row.committed) },
     { name: 'Lag', width: '64px', isNumber: true, order: (row) => row.lag ?? -1, cell: (row) => exact(row.lag) },
   ];
   // The node's history has no members.
-  if (!momentSeen()) columns.push({ name: 'Consumer', width: 'minmax(0, 1fr)', cell: reader });
+  if (!momentSeen()) columns.push({ name: 'Consumer', width: 'minmax(62px, 2fr)', cell: reader });
   return <Table label="Partitions" isLong={partitions.length > 20} rows={partitions} columns={columns} />;
 }
 
@@ -168,7 +164,8 @@ export function GroupOffsets({ id, topic }: { id: string; topic?: string }) {
       {id.startsWith('dlog-view-') ? (
         <span class="soft small">These offsets only report a live view’s progress.</span>
       ) : (
-        !momentSeen() && (
+        !momentSeen() &&
+        rows.length > 0 && (
           <div class="line">
             <button type="button" aria-disabled={isActive} onClick={() => setResetting(!isActive)}>
               Reset offsets …

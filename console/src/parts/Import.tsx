@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Refusal } from '../node';
 import { to } from '../route';
 import type { Imported } from '../shapes';
+import { named } from '../statements';
 import { bytes, count, lastWord, plural, word } from '../text';
 import { fileBytesMax, upload } from '../upload';
 import { Command, Field, State, Trouble } from './small';
@@ -145,7 +146,12 @@ export function Import({ file, others, close }: { file: File; others: number; cl
   const [failure, setFailure] = useState<Refusal>();
   const [running] = useState(new AbortController());
   // The file is small, so all of its rows decide the types.
-  const options = { topic, path, key: keys.join(','), sample: 'all' };
+  const options = {
+    topic,
+    path,
+    key: keys.map((key) => (/[,"]/.test(key) ? named(key) : key)).join(','),
+    sample: 'all',
+  };
   const { preview, error, isCurrent, share } = usePreview(file, options);
   useEffect(() => {
     dialog.current!.showModal();
@@ -206,6 +212,7 @@ export function Import({ file, others, close }: { file: File; others: number; cl
             )}
           </div>
           {preview && <Columns preview={preview} keys={keys} setKeys={setKeys} />}
+          {isValid && preview.warnings.map((warning) => <State is="warn">{warning}</State>)}
           {isValid && preview.rejected > 0 && (
             <>
               <State is="bad">{plural(preview.rejected, 'row')} cannot be imported.</State>

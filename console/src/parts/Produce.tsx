@@ -120,10 +120,7 @@ export function Produce({ topic, partitions, done, close }: Props) {
           onInput={(event) => setHeaders(event.currentTarget.value)}
         />
       </label>
-      <div class="stack">
-        <span aria-hidden="true">Partition</span>
-        <PartitionSelect count={partitions} none="Chosen by the key" value={partition} set={setPartition} />
-      </div>
+      <PartitionSelect count={partitions} none="Chosen by the key" value={partition} set={setPartition} isLabelled />
     </Change>
   );
 }
@@ -146,19 +143,19 @@ export function Resend({ topic, partitions, record, done, close }: Props & { rec
       <p class="soft">
         The key, the headers and the value ({bytes(record.value_bytes)}) are copied byte for byte. The copy gets a new
         offset and timestamp.
+        {'dlog-expect' in record._headers &&
+          ' It has no dlog-expect header, so it replaces the current value of its key.'}
       </p>
       {record._value === null && <State is="warn">This is a tombstone. It deletes its key from a table.</State>}
       <div class="pair">
         <Field label="To topic" value={target} set={setTarget} class="data" required autofocus />
-        <div class="stack">
-          <span aria-hidden="true">Partition</span>
-          <PartitionSelect
-            count={isSame ? partitions : 0}
-            none="Chosen by the key"
-            value={isSame ? partition : ''}
-            set={setPartition}
-          />
-        </div>
+        <PartitionSelect
+          count={isSame ? partitions : 0}
+          none="Chosen by the key"
+          value={isSame ? partition : ''}
+          set={setPartition}
+          isLabelled
+        />
       </div>
     </Change>
   );

@@ -10,11 +10,12 @@ interface Times {
   records: number[];
 }
 
-/// A day, or an hour if that has all of the day's records.
+/// A day, or one or three hours if those have all of the day's records.
 async function timesOf(topic: string, signal: AbortSignal): Promise<Times> {
   const ask = (query: string) => get<Times>(`v1/topics/${encodeURIComponent(topic)}/times?${query}`, signal);
   const ofDay = await ask('hours=24&steps=96');
-  return ofDay.records.slice(0, -3).some(Boolean) ? ofDay : ask('hours=1&steps=60');
+  const hasOlder = (steps: number) => ofDay.records.slice(0, -steps).some(Boolean);
+  return hasOlder(11) ? ofDay : ask(hasOlder(3) ? 'hours=3&steps=90' : 'hours=1&steps=60');
 }
 
 export function TimeBars({ topic }: { topic: string }) {

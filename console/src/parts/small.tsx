@@ -49,7 +49,8 @@ export function Copy({ text, children = 'Copy' }: { text: string; children?: str
 /// Shows a command for the terminal, with a button that copies it.
 export const Command = ({ text }: { text: string }) => (
   <div class="command">
-    <code title={text}>{text}</code>
+    {/* Browsers would break a line after the hyphen of an option. */}
+    <code title={text}>{text.split(/(?<= )(-\S+)/).map((part, i) => (i % 2 ? <span>{part}</span> : part))}</code>
     <Copy text={text} />
   </div>
 );
@@ -105,6 +106,34 @@ export const Field = ({
     <input {...rest} value={value} onInput={(event) => set(event.currentTarget.value)} />
   </label>
 );
+
+interface SelectProps {
+  label: string;
+  value: string;
+  set: (value: string) => void;
+  /// Each is a value, or a value and its title.
+  options: (string | [string, string])[];
+  /// The label is shown above the field.
+  isLabelled?: boolean;
+  [more: string]: unknown;
+}
+
+export function Select({ label, set, options, isLabelled, ...rest }: SelectProps) {
+  const select = (
+    <select {...rest} aria-label={label} onChange={(event) => set(event.currentTarget.value)}>
+      {options.map((one) =>
+        typeof one === 'string' ? <option value={one}>{one}</option> : <option value={one[0]}>{one[1]}</option>,
+      )}
+    </select>
+  );
+  if (!isLabelled) return select;
+  return (
+    <div class="stack">
+      <span aria-hidden="true">{label}</span>
+      {select}
+    </div>
+  );
+}
 
 /// A few views of one thing, of which the address names one. The first has no name there.
 export const Tabs = ({ name, now, all }: { name: string; now: string; all: Record<string, string> }) => (
