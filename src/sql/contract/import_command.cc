@@ -76,6 +76,35 @@ Result<void> read_import_option(SqlReader& reader, ImportCommand& command) {
     return command.set(name, value);
 }
 
+/// Splits at commas. As in CSV, a name in double quotes may contain commas and doubled quotes.
+void add_key_columns(std::string_view list, std::vector<std::string>& key) {
+    if (!list.empty()) key.emplace_back();
+    bool is_quoted = false;
+    for (std::size_t i = 0; i < list.size(); ++i) {
+        if (is_quoted && list.substr(i).starts_with("\"\"")) {
+            key.back() += list[++i];
+        } else if (list[i] == '"' && (is_quoted || key.back().empty())) {
+            is_quoted = !is_quoted;
+        } else if (list[i] == ',' && !is_quoted) {
+            key.emplace_back();
+        } else {
+            key.back() += list[i];
+        }
+    }
+}
+
+/// The engine embeds each type in `CAST(NULL AS ...)` to check it, so it must not close the CAST.
+bool are_single_types(const std::vector<std::string>& pairs) {
+    for (std::size_t i = 1; i < pairs.size(); i += 2) {
+        int depth = 0;
+        for (SqlReader reader(pairs[i]); !reader.is_at_end(); reader.skip()) {
+            if (reader.peek().is_sign('(')) ++depth;
+            if (reader.peek().is_sign(')') && --depth < 0) return false;
+        }
+    }
+    return true;
+}
+
 /// Returns the text of the tokens before FROM or `stop`.
 std::string take_import_target(SqlReader& reader, char stop) {
     const char* const begin = reader.peek().text.data();
@@ -103,6 +132,8 @@ Result<void> ImportCommand::set(std::string_view name, const std::string& value)
         if (value != "\\t" && (value.size() != 1 || value.find_first_of("\"\r\n") == 0))
             return invalid_import_option(name, "one character, and no quote or line break");
         delimiter = value.size() == 1 ? value[0] : '\t';
+    } else if (name == "key") {
+        add_key_columns(value, key);
     } else if (name == "path") {
         path = value;
     } else if (name == "null") {
@@ -151,7 +182,7 @@ Result<std::optional<ImportCommand>> parse_import(std::string_view text) {
     if (!reader.take_sign(')')) return import_syntax_error(reader);
     reader.take_sign(';');
     if (!reader.is_at_end()) return import_syntax_error(reader);
-    if (command.types.size() % 2 != 0)
+    if (command.types.size() % 2 != 0 || !are_single_types(command.types))
         return invalid_import_option("types", "pairs of a column and a type");
     return command;
 }
