@@ -12,6 +12,7 @@
 #include "control/messages/catalog_calls.h"
 #include "node/core.h"
 #include "node/cross_core.h"
+#include "partition/commit_times.h"
 #include "port/entropy.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
@@ -146,6 +147,14 @@ Task<CatalogReply> run_catalog_call(Controller* /*controller*/, CatchUpCall /*ca
     co_return CatalogReply();
 }
 
+/// Returns true once the changes up to `time` are committed, and no controller can stamp another.
+Task<bool> advance_metadata_log(node::Core* core, std::int64_t time) {
+    const auto log = core->shard.find(replicas::kMetadataGroup.topic, PartitionId(0));
+    if (log == nullptr || !is_hybrid_time(time)) co_return false;
+    const Instant deadline = core->ports.clock.now() + seconds(1);
+    co_return (co_await log->commit_times().advance_to(HybridTime(time), deadline)).has_value();
+}
+
 bool is_retriable(const CatalogReply& reply) {
     return reply.error_code == ErrorCode::kNotController ||
            reply.error_code == ErrorCode::kRequestTimedOut;
@@ -155,6 +164,12 @@ bool is_retriable(const CatalogReply& reply) {
 Task<std::optional<CatalogReply>> decide_catalog_call(node::Core* core, ByteView request) {
     auto call = protocol::read_record<CatalogCall>(request);
     if (!call) co_return std::nullopt;
+    if (const auto* const catch_up = std::get_if<CatchUpCall>(&*call);
+        catch_up != nullptr && catch_up->time != 0) {
+        if (!co_await advance_metadata_log(core, catch_up->time)) {
+            co_return catalog_reply({ErrorCode::kRequestTimedOut, {}});
+        }
+    }
     Controller* const controller = core->shared.controller;
     CatalogReply reply = co_await std::visit(
         [controller](auto& known) { return run_catalog_call(controller, std::move(known)); },
@@ -296,7 +311,12 @@ Task<Rejection> lower_starts(node::Core* home, metadata::LowerStarts request, In
 }
 
 Task<bool> catch_up_with_controller(node::Core* home, Instant deadline) {
+    return catch_up_until(home, HybridTime{}, deadline);
+}
+
+Task<bool> catch_up_until(node::Core* home, HybridTime time, Instant deadline) {
     CatchUpCall call;
+    call.time = time.value;
     call.node_id = home->config.node_id.value;
     const ErrorCode code = (co_await call_controller(home, call, deadline)).error_code;
     // A cluster with a node of an older release has no catalog yet.

@@ -453,6 +453,27 @@ TEST_CASE("a node that was unreachable during a validation stamps new partitions
     }
 }
 
+port::Task<void> catch_up_at(node::Core* core, HybridTime time) {
+    CHECK(co_await control::catch_up_until(core, time, core->ports.clock.now() + seconds(5)));
+}
+
+TEST_CASE("a controller's successor stamps new partitions above a validation that it has missed") {
+    DdlCluster cluster;
+    sim::World& world = cluster.nodes.world;
+    const std::int32_t first = cluster.controller();
+    node::Core& old = cluster.core(first);
+    REQUIRE(sim::run_task(world, old.ports, create_idle_log(&old), seconds(60)));
+    world.run_for(seconds(2));
+    const HybridTime ahead = old.shard.hybrid_clock().stamp() + seconds(600).ns;
+    REQUIRE(sim::run_task(world, old.ports, catch_up_at(&old, ahead), seconds(60)));
+    cluster.crash(first);
+    world.run_for(seconds(20));
+    node::Core& next = cluster.core(cluster.core(first % 3 + 1).shared.controller->leader()->value);
+    REQUIRE(sim::run_task(world, next.ports, widen_idle_log(&next), seconds(60)));
+    CHECK(next.view->state().topic("idle")->partitions.size() == 24);
+    CHECK(next.shard.hybrid_clock().last() > ahead);
+}
+
 /// Replaces all settings of "t".
 port::Task<void> set_only_setting(ddl_nodes::Wire* wire, std::string name, std::string value,
                                   protocol::ErrorCode expected = protocol::ErrorCode::kNone) {

@@ -132,9 +132,10 @@ port::Task<contract::Result<void>> check_unchanged_until(CommitContext* context,
     const Instant deadline = context->now() + kStagedValidationTimeout;
     core.shard.hybrid_clock().observe(commit_time);
     if (may_gain_partitions(core, *message)) {
-        // In this order, a partition is either cut below, or added when all clocks are raised.
+        // A partition is either cut below, or added by a later metadata record, which raises its
+        // leader's clock. The poll, which may miss nodes, is for a controller of an older release.
         co_await snapshots::raise_clocks(&core, commit_time);
-        if (!co_await control::catch_up_with_controller(&core, deadline)) {
+        if (!co_await control::catch_up_until(&core, commit_time, deadline)) {
             co_return contract::fail(sqlstate::kSerializationFailure,
                                      "could not serialize access: the controller is unavailable",
                                      "Run the transaction again, and see dlog cluster status.");
