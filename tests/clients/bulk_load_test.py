@@ -50,6 +50,13 @@ def test_a_large_write_is_compressed_unless_its_topic_decides_otherwise(node, sq
     consumer.close()
 
 
+def test_a_row_above_the_limit_for_decompressed_batches_stays_uncompressed(node, sql):
+    limits = '"max.message.bytes" = 4000000, "max.decompressed.message.bytes" = 1048576'
+    sql.execute(f"CREATE TABLE bounded (word TEXT) WITH (partitions = 1, {limits})")
+    sql.execute("INSERT INTO bounded VALUES (repeat('a', 1100000))")
+    assert first_codec(node, "bounded") == NONE
+
+
 def test_copy_names_the_line_and_column_of_a_bad_value(sql):
     sql.execute("CREATE TABLE birds (name TEXT, weight DOUBLE PRECISION)")
 

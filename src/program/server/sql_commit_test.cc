@@ -467,6 +467,27 @@ TEST_CASE("a streamed write fails if a partition loses its earlier records") {
     CHECK(outcome == "a partition of cached has lost rows of this transaction");
 }
 
+TEST_CASE("a streamed write outlasts the transaction timeout, up to transaction.max.timeout.ms") {
+    for (const int write_count : {2, 3}) {
+        CommitterCluster cluster;
+        TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
+        const auto write = [&](bool is_commit) {
+            RowCommit& commit = cluster.prepare("a", {{"t", 0}});
+            commit.message.is_commit = is_commit;
+            commit.message.records[0].expected = ipc::kNoExpectation;
+            cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
+            return cluster.finish(commit);
+        };
+        for (int i = 0; i < write_count; ++i) {
+            REQUIRE(write(false) == "done");
+            cluster.nodes.world.run_for(seconds(320));
+        }
+        CHECK(write(true) == (write_count == 2
+                                  ? "done"
+                                  : "the transaction has been writing for more than 900000 ms"));
+    }
+}
+
 TEST_CASE("the commits of a user with a quota are not grouped") {
     CommitterCluster cluster;
     cluster.has_quota = true;

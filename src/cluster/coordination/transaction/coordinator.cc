@@ -150,7 +150,7 @@ void Coordinator::handle(Step& step, const Add& add) {
     if (const ErrorCode error = check_producer(state, add.producer); error != ErrorCode::kNone) {
         return reply(error);
     }
-    // A bulk load may take any time. Kafka's clients keep the timeout that they have requested.
+    // The writing node bounds a bulk load. Kafka's clients keep the timeout that they requested.
     if (entry->first.starts_with(kSqlIdPrefix)) state.renewed = step.now.wall;
     if (state.state == State::kOngoing && has_all(state.partitions, add.partitions)) {
         return reply(ErrorCode::kNone);

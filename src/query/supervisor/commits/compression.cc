@@ -15,8 +15,9 @@ constexpr int kCommitZstdLevel = 1;
 
 bool is_compressible(const node::Core& core, const CommitBatch& batch) {
     const node::TopicView* const topic = core.view->find(batch.destination.topic);
-    // A row above max.message.bytes is rejected however well it would compress.
+    // Compression must not change whether the topic's size limits accept the batch.
     return topic != nullptr && batch.bytes.size() <= topic->limits.batch_bytes_max &&
+           batch.bytes.size() <= topic->limits.decompressed_bytes_max &&
            topic->config.compression_type == metadata::CompressionType::kProducer &&
            !topic->config.encrypts_values;
 }

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "metadata/catalog/hidden_names.h"
 #include "port/teardown.h"
 #include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
@@ -57,17 +58,33 @@ contract::Error not_visible() {
             .hint = "Its commit marker has not reached all partitions: see dlog txn list."};
 }
 
+CommitFailure is_open_too_long(Duration limit) {
+    return {{.sqlstate = sqlstate::kProgramLimitExceeded,
+             .message = "the transaction has been writing for more than " +
+                        std::to_string(limit.ms()) + " ms",
+             .detail = "Its open records block the read_committed consumers of their partitions.",
+             .hint = "Split the load, or raise the node setting transaction.max.timeout.ms."}};
+}
+
 }  // namespace
 
 port::Task<CommitAttempt> KafkaTransaction::prepare(CommitContext* context,
                                                     std::span<const RoutedRecords* const> commits,
                                                     Instant give_up) {
     DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
+    // Each write restarts the coordinator's timeout, so only this bounds the consumers' wait.
+    const Duration limit = context->core().config.transactions.timeout_max;
+    if (blocks_since_ && context->now() > *blocks_since_ + limit) {
+        co_return std::unexpected(is_open_too_long(limit));
+    }
     coordination::transaction::Partitions added;
     const bool renews = context->now() >= added_at_ + kTransactionRenewalInterval;
     for (const RoutedRecords* const commit : commits) {
         for (const auto& [destination, share] : commit->shares) {
             if (written_.contains(destination) && !renews) continue;
+            if (!blocks_since_ && !metadata::is_hidden_name(share.topic_name)) {
+                blocks_since_ = context->now();
+            }
             added[{share.topic_name, destination.topic}].insert(destination.partition);
         }
     }

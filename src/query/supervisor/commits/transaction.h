@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <vector>
@@ -65,6 +66,8 @@ class KafkaTransaction {
     coordination::Producer identity_;
     /// The time of the last call that added partitions.
     Instant added_at_;
+    /// The time of the first write to a topic that is not hidden, and so may have consumers.
+    std::optional<Instant> blocks_since_;
     std::vector<CommitBatch> prepared_;
     WrittenSpans written_;
     std::set<Destination> unavailable_;
