@@ -6,7 +6,6 @@
 
 #include <duckdb/main/extension_helper.hpp>
 
-#include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "columnstore/column_copies.h"
 #include "commands/copied_rows.h"
@@ -32,6 +31,7 @@
 #include "import/import_statement.h"
 #include "instance/column_builder.h"
 #include "instance/column_maintainer.h"
+#include "instance/parquet_export.h"
 #include "operators/asof_joins.h"
 #include "operators/dynamic_filters.h"
 #include "operators/index_scan.h"
@@ -149,12 +149,7 @@ class DuckEngine : public contract::Engine {
                                          const std::atomic<bool>& is_unwanted) override {
         const auto [database, views] = current();
         try {
-            if (take_loaded(*topic)) {
-                // A query opens the row stores and replays the load.
-                const auto counted = connect_maintainer(log)->context().Query(
-                    "SELECT count(*) FROM " + in_quotes(topic->name, '"'), false);
-                if (counted->HasError()) counted->ThrowError();
-            }
+            if (take_loaded(*topic)) replay_load(log, *topic, is_unwanted);
             const duckdb::Connection connection(*database);
             return views->fold({.context = *connection.context,
                                 .log = log,
@@ -202,6 +197,30 @@ class DuckEngine : public contract::Engine {
             loaded_tables_[topic_id] = *topic;
         } else if (column_maintainer_) {
             columns_->note_load(topic_id, count);
+        }
+    }
+
+    /// Opens the row stores. It runs no query, because the name may belong to a view by now.
+    void replay_load(contract::Log& log, const contract::Topic& loaded,
+                     const std::atomic<bool>& is_unwanted) {
+        const auto session = connect_maintainer(log);
+        begin_transaction(*session);
+        duckdb::ClientContext& context = session->context();
+        const auto entry = duckdb::Catalog::GetEntry(
+            context, std::string(LogCatalog::kDatabase), DEFAULT_SCHEMA,
+            {duckdb::CatalogType::TABLE_ENTRY, loaded.name}, duckdb::OnEntryNotFound::RETURN_NULL);
+        const auto* const table = dynamic_cast<const KeyedTable*>(entry.get());
+        if (table == nullptr || !have_same_rows(*table->topic(), loaded)) return;
+        const RowStore::Reader reader{.context = context,
+                                      .log = log,
+                                      .shared_log = log,
+                                      .topic = table->topic(),
+                                      .is_unwanted = is_unwanted};
+        const auto ranges = value_or_raise(log.ranges({&reader.topic, 1})).at(0);
+        for (std::size_t i = 0; i < ranges.size(); ++i) {
+            const auto store =
+                session->state().views->of(context, *table, static_cast<std::int32_t>(i));
+            store->read(reader, ranges[i], [](const StoreState&) {});
         }
     }
 

@@ -50,6 +50,19 @@ TEST_CASE("a bulk load into a new keyed table is replayed before its first query
     CHECK(log->records_read() == read_before);
 }
 
+TEST_CASE("the replay of a bulk load does not run a view that has taken the table's name") {
+    const auto log = std::make_shared<TestingLog>();
+    const auto engine = *open_engine({.threads = 1, .column_group_rows = 100});
+    TestingSession sql(log, *engine);
+    for (const char* const text :
+         {"CREATE TABLE t (id BIGINT PRIMARY KEY)", "INSERT INTO t FROM range(100)", "DROP TABLE t",
+          "CREATE VIEW t AS FROM range(3) AS r(i) WHERE error('ran ' || i) IS NULL"})
+        REQUIRE(sql(text) == "");
+    const std::atomic<bool> is_unwanted = false;
+    REQUIRE(engine->open_tables().size() == 1);
+    CHECK(engine->refresh_table(*log, engine->open_tables()[0], is_unwanted).has_value());
+}
+
 TEST_CASE("hash chains name the records of a hash, the newest first") {
     duck::HashChains chains;
     // All of these hashes map to the same slot.
