@@ -384,7 +384,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);
     check_aggregates(*statement.plan);
-    check_json_order(*statement.plan);
+    correct_json_order(input.context, *statement.plan);
     correct_sort_key_aggregates(input.context, *statement.plan);
     correct_text_casts(input.context, *statement.plan);
     std::vector<LogicalOperator*> above;

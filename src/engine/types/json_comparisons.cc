@@ -2,14 +2,18 @@
 
 #include <string>
 
+#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/planner/collation_binding.hpp>
 #include <duckdb/planner/expression/list.hpp>
 #include <duckdb/planner/operator/logical_comparison_join.hpp>
+#include <duckdb/planner/operator/logical_distinct.hpp>
+#include <duckdb/planner/operator/logical_order.hpp>
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "types/jsonb_type.h"
+#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {
@@ -17,13 +21,19 @@ namespace {
 constexpr const char* kJsonCastHint =
     "Cast the JSON value to the type that it holds, as in (doc->>'price')::numeric.";
 
+/// Returns the operand of a cast that the binder has added, or else the expression itself.
+const duckdb::Expression& without_implicit_cast(const duckdb::Expression& expression) {
+    if (expression.GetExpressionClass() != duckdb::ExpressionClass::BOUND_CAST) return expression;
+    const duckdb::Expression& source = *expression.Cast<duckdb::BoundCastExpression>().child;
+    // Such a cast takes the position of its operand in the statement.
+    return expression.GetQueryLocation() == source.GetQueryLocation() ? source : expression;
+}
+
 /// DuckDB calls this for each comparison operand, after it has cast both to a common type.
 bool check_json_number(duckdb::ClientContext& /*context*/, BoundPtr& operand,
                        const duckdb::LogicalType& type, duckdb::CollationType /*wanted*/) {
-    if (operand->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CAST) return false;
-    const duckdb::Expression& source = *operand->Cast<duckdb::BoundCastExpression>().child;
-    // A cast that the binder has added takes the position of its operand in the statement.
-    if (!(operand->GetQueryLocation() == source.GetQueryLocation())) return false;
+    const duckdb::Expression& source = without_implicit_cast(*operand);
+    if (&source == operand.get()) return false;
     const bool is_rounded = holds_json(source.return_type) && type.IsNumeric() &&
                             type.id() != duckdb::LogicalTypeId::DOUBLE;
     // For IN (subquery), DuckDB casts the number instead, so that 4 differs from 4.0.
@@ -59,8 +69,39 @@ void expect_ordered_type(const duckdb::Expression& operand) {
         raise(sqlstate::kUndefinedFunction, "values of type json have no order", kJsonCastHint);
 }
 
-void check_json_joins(const duckdb::LogicalOperator& plan) {
-    for (const auto& child : plan.children) check_json_joins(*child);
+void sort_json_by_value(duckdb::ClientContext& context,
+                        duckdb::vector<duckdb::BoundOrderByNode>& orders) {
+    const auto is_json = [](const duckdb::LogicalType& type) { return type.IsJSONType(); };
+    for (duckdb::BoundOrderByNode& order : orders) {
+        if (!duckdb::TypeVisitor::Contains(order.expression->return_type, is_json)) continue;
+        const auto type = duckdb::TypeVisitor::VisitReplace(
+            order.expression->return_type,
+            [&](const duckdb::LogicalType& part) { return is_json(part) ? jsonb_type() : part; });
+        order.expression = bind_sort_key(context, duckdb::BoundCastExpression::AddCastToType(
+                                                      context, std::move(order.expression), type));
+    }
+}
+
+void correct_json_sorts(duckdb::ClientContext& context, duckdb::Expression& expression) {
+    if (expression.GetExpressionClass() == duckdb::ExpressionClass::BOUND_WINDOW) {
+        auto& window = expression.Cast<duckdb::BoundWindowExpression>();
+        sort_json_by_value(context, window.orders);
+        sort_json_by_value(context, window.arg_orders);
+    }
+    if (expression.GetExpressionClass() != duckdb::ExpressionClass::BOUND_AGGREGATE) return;
+    auto& aggregate = expression.Cast<duckdb::BoundAggregateExpression>();
+    if (aggregate.order_bys) sort_json_by_value(context, aggregate.order_bys->orders);
+    const std::string& name = aggregate.function.name;
+    if (aggregate.children.size() > 1 && (name.starts_with("arg") || name.ends_with("_by")))
+        expect_ordered_type(without_implicit_cast(*aggregate.children[1]));
+}
+
+void correct_json_operators(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    for (const auto& child : plan.children) correct_json_operators(context, *child);
+    if (plan.type == Operator::LOGICAL_ORDER_BY)
+        sort_json_by_value(context, plan.Cast<duckdb::LogicalOrder>().orders);
+    if (plan.type == Operator::LOGICAL_DISTINCT && plan.Cast<duckdb::LogicalDistinct>().order_by)
+        sort_json_by_value(context, plan.Cast<duckdb::LogicalDistinct>().order_by->orders);
     if (plan.type != Operator::LOGICAL_COMPARISON_JOIN) return;
     for (const auto& condition : plan.Cast<duckdb::LogicalComparisonJoin>().conditions)
         if (is_order_comparison(condition.comparison)) expect_ordered_type(*condition.left);
@@ -73,9 +114,10 @@ void add_json_number_check(duckdb::ClientContext& context) {
         duckdb::CollationCallback(check_json_number));
 }
 
-void check_json_order(duckdb::LogicalOperator& plan) {
-    check_json_joins(plan);
-    for_each_expression(plan, [](const BoundPtr& expression) {
+void correct_json_order(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    correct_json_operators(context, plan);
+    for_each_expression(plan, [&](const BoundPtr& expression) {
+        correct_json_sorts(context, *expression);
         if (!depends_on_order(*expression)) return;
         // A function returns one of its operands.
         if (!is_order_comparison(expression->GetExpressionType()))

@@ -11,6 +11,7 @@ namespace dlog::duck {
 void add_json_number_check(duckdb::ClientContext& context);
 
 /// Rejects `<`, BETWEEN, min(), max() and the like for JSON, which DuckDB would compare as text.
-void check_json_order(duckdb::LogicalOperator& plan);
+/// Makes every ORDER BY sort it by value, as JSONB.
+void correct_json_order(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck
