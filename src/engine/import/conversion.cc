@@ -14,9 +14,11 @@
 #include "ddl/column_types.h"
 #include "duck/vectors.h"
 #include "import/value_text.h"
+#include "schema/text_cast.h"
 #include "types/json_fields.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
+#include "types/sort_key.h"
 #include "types/type_names.h"
 
 namespace dlog::duck {
@@ -63,6 +65,18 @@ bool number_fits(std::string_view text, const LogicalType& type) {
     if (type.id() == LogicalTypeId::DECIMAL)
         return number->fraction_digits <= duckdb::DecimalType::GetScale(type);
     return type.id() == LogicalTypeId::FLOAT || number->fraction_digits == 0;
+}
+
+/// Whether a cast to a time or an interval keeps the date, the zone and all digits of the text.
+bool time_fits(std::string_view text, LogicalTypeId type) {
+    if (const std::size_t point = text.rfind('.'); point != text.npos) {
+        const std::string_view digits =
+            text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
+        if (digits.find_first_not_of('0', type == LogicalTypeId::TIME_NS ? 9 : 6) != digits.npos)
+            return false;
+    }
+    return type == LogicalTypeId::INTERVAL || scan_time(text) ||
+           schema::is_time(text, type == LogicalTypeId::TIME_TZ);
 }
 
 class ExactConverter {
@@ -239,13 +253,15 @@ class ExactConverter {
         if (holds_json(type)) return is_valid_json(text);
         if (is_cast_) return true;
         if (type.IsNumeric()) return number_fits(without_spaces(text), type);
-        return type.id() != LogicalTypeId::TIME || scan_time(text).value_or(0) % 1000 == 0;
+        const LogicalTypeId id = type.id();
+        const bool is_time = id == LogicalTypeId::TIME || id == LogicalTypeId::TIME_NS ||
+                             id == LogicalTypeId::TIME_TZ || id == LogicalTypeId::INTERVAL;
+        return !is_time || time_fits(without_spaces(text), id);
     }
 
     std::string with_year_first(std::string_view text) const {
         const auto moment = scan_moment(without_spaces(text));
-        if (!moment || moment->is_year_first || order_ == contract::DateOrder::kIso)
-            return std::string(text);
+        if (!moment || moment->is_year_first || !moment->days(order_)) return std::string(text);
         const bool is_day_first = order_ == contract::DateOrder::kDayFirst;
         return std::to_string(moment->year) + "-" +
                std::to_string(is_day_first ? moment->second : moment->first) + "-" +
@@ -265,7 +281,7 @@ class ExactConverter {
             const auto moment = text ? scan_moment(without_spaces(*text)) : std::nullopt;
             const auto days = moment ? moment->days(order_) : std::nullopt;
             const std::int64_t time_ns = days ? moment->time_ns.value_or(0) : 0;
-            if (!days || (time_ns % 1000 != 0 && !has_nanoseconds) ||
+            if (!days || (has_nanoseconds ? !moment->fits_nanoseconds() : time_ns % 1000 != 0) ||
                 (moment->offset_s.value_or(0) != 0 && !has_zone)) {
                 if (text) add_misfit(source, type, cells, at);
                 FlatVector::SetNull(local, at, true);
@@ -324,29 +340,45 @@ class ExactConverter {
     std::vector<std::optional<RowFault>>& faults_;
 };
 
+/// Whether a value, or each element of an array, has at most this length or this precision.
+bool fits_modifier(const duckdb::Value& value, std::size_t length, std::int64_t unit_us) {
+    if (value.IsNull()) return true;
+    switch (value.type().id()) {
+        case LogicalTypeId::LIST:
+        case LogicalTypeId::ARRAY:
+            return std::ranges::all_of(parts_of(value), [&](const duckdb::Value& element) {
+                return fits_modifier(element, length, unit_us);
+            });
+        case LogicalTypeId::VARCHAR: {
+            const std::string_view text = duckdb::StringValue::Get(value);
+            return count_characters(text.substr(0, text.find_last_not_of(' ') + 1)) <= length;
+        }
+        case LogicalTypeId::TIME:
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return value.GetValueUnsafe<std::int64_t>() % unit_us == 0;
+        case LogicalTypeId::TIME_TZ:
+            return value.GetValueUnsafe<duckdb::dtime_tz_t>().time().micros % unit_us == 0;
+        case LogicalTypeId::INTERVAL:
+            return duckdb::IntervalValue::Get(value).micros % unit_us == 0;
+        default:
+            return true;
+    }
+}
+
 /// INSERT would round a TIMESTAMP(3), and would not tell which row is too long for a VARCHAR(20).
 void check_type_modifier(Vector& values, const ColumnPlan& column,
                          std::vector<std::optional<RowFault>>& faults) {
     constexpr std::int64_t kMicrosecondDigits = 6;
-    const LogicalTypeId id = column.type.id();
-    const auto length =
-        id == LogicalTypeId::VARCHAR ? ddl::length_of(column.declared) : std::nullopt;
+    const auto length = ddl::length_of(column.declared);
     std::int64_t unit_us = 1;
-    if (!column.is_cast && (id == LogicalTypeId::TIME || id == LogicalTypeId::TIMESTAMP ||
-                            id == LogicalTypeId::TIMESTAMP_TZ))
-        for (auto digits = ddl::precision_of(column.declared).value_or(kMicrosecondDigits);
-             digits < kMicrosecondDigits; ++digits)
-            unit_us *= 10;
+    for (auto digits = ddl::precision_of(column.declared).value_or(kMicrosecondDigits);
+         digits < kMicrosecondDigits && !column.is_cast; ++digits)
+        unit_us *= 10;
     for (std::size_t row = 0; row < faults.size() && (length || unit_us > 1); ++row) {
-        if (faults[row] || FlatVector::IsNull(values, row)) continue;
+        if (faults[row]) continue;
         const duckdb::Value value = values.GetValue(row);
-        if (length) {
-            const std::string_view text = duckdb::StringValue::Get(value);
-            if (count_characters(text.substr(0, text.find_last_not_of(' ') + 1)) <= *length)
-                continue;
-        } else if (value.GetValueUnsafe<std::int64_t>() % unit_us == 0) {
-            continue;
-        }
+        if (fits_modifier(value, length.value_or(SIZE_MAX), unit_us)) continue;
         faults[row] = misfit_fault(value.ToString(), column.declared);
         faults[row]->column = column.name;
     }

@@ -27,7 +27,6 @@ class ConvertedRows {
     /// Limits the rejects of one import.
     static constexpr std::size_t kRejectBytesMax = std::size_t{128} << 20;
 
-    /// The command's date order must not be kAuto.
     ConvertedRows(duckdb::ClientContext& context, const contract::ImportCommand& command,
                   const FilePlan& plan, std::size_t earlier_reject_bytes);
 

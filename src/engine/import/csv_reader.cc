@@ -2,11 +2,13 @@
 /// are split here, because DuckDB's scanner does not tell on which line a row begins.
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include <duckdb/common/multi_file/multi_file_states.hpp>
 #include <duckdb/function/table/read_csv.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 
+#include "base/ascii.h"
 #include "base/text.h"
 #include "duck/vectors.h"
 #include "import/file_reader.h"
@@ -23,6 +25,22 @@ struct CsvDialect {
     bool has_header = true;
     std::size_t column_count = 0;
 };
+
+/// Excel names the delimiter in a first line such as `sep=;`.
+bool is_delimiter_line(std::string_view line) {
+    return line.size() == 5 && line.starts_with("sep=") && line[4] != '"';
+}
+
+bool is_number_or_date(std::string_view text) {
+    return scan_number(text) || scan_moment(text);
+}
+
+/// Whether other programs write this text for NULL.
+bool is_null_marker(std::string_view text) {
+    constexpr std::array<std::string_view, 9> kMarkers = {"",     "na",  "n/a", "#n/a", "null",
+                                                          "none", "\\n", "-",   "?"};
+    return std::ranges::count(kMarkers, lower_ascii(text)) > 0;
+}
 
 /// Returns the default dialect, without columns, if DuckDB finds none.
 CsvDialect run_csv_sniffer(const UploadedFile& sample, const contract::ImportCommand& command,
@@ -67,8 +85,13 @@ CsvDialect run_csv_sniffer(const UploadedFile& sample, const contract::ImportCom
 CsvDialect sniff_csv(const UploadedFile& file, const contract::ImportCommand& command) {
     constexpr std::size_t kSniffedBytes = 128 << 10;
     UploadedFile sample = file;
-    if (file.size > kSniffedBytes)
-        sample.size = std::min(file.bytes_at(0, kSniffedBytes).find_last_of("\r\n"), kSniffedBytes);
+    const std::string head = file.bytes_at(0, kSniffedBytes);
+    if (file.size > kSniffedBytes) sample.size = std::min(head.find_last_of("\r\n"), kSniffedBytes);
+    // The sniffer takes 32 KiB for each column that the first line may have.
+    const auto first_line = std::string_view(head).substr(0, head.find_first_of("\r\n"));
+    for (const char sign : {',', ';', '|', '\t', command.delimiter.value_or(',')})
+        if (std::cmp_greater(std::ranges::count(first_line, sign), 2 * TypeInference::kColumnsMax))
+            sample.size = 0;
     CsvDialect dialect = run_csv_sniffer(sample, command, false);
     // One malformed row makes the file look like a single column.
     if (dialect.column_count <= 1) {
@@ -77,7 +100,6 @@ CsvDialect sniff_csv(const UploadedFile& file, const contract::ImportCommand& co
     }
     // An unclosed quote does so even then, but the first line still shows the delimiter.
     if (dialect.column_count <= 1) {
-        const std::string head = file.bytes_at(0, kSniffedBytes);
         const std::size_t first = head.find_first_of(",;|\t\r\n");
         if (first != head.npos && head[first] != '\r' && head[first] != '\n')
             dialect = {.delimiter = head[first]};
@@ -91,6 +113,13 @@ class CsvFileReader final : public FileReader {
   public:
     CsvFileReader(const UploadedFile& file, const contract::ImportCommand& command)
         : command_(command), dialect_(sniff_csv(file, command)), window_(file) {
+        const std::string_view line =
+            window_.rest().substr(0, window_.rest().find_first_of("\r\n"));
+        if (is_delimiter_line(line)) {
+            dialect_ = {.delimiter = command.delimiter.value_or(line[4]),
+                        .has_header = command.has_header.value_or(true)};
+            window_.consume(line.size());
+        }
         for (const char end : {dialect_.delimiter, '\r', '\n'})
             ends_field_[static_cast<unsigned char>(end)] = true;
         if (!next_row()) return;
@@ -98,7 +127,8 @@ class CsvFileReader final : public FileReader {
         if (fields_.size() > TypeInference::kColumnsMax)
             file.fail("the first row has more than 1600 fields");
         for (const Field& field : fields_) names_.emplace_back(without_spaces(value_of(field)));
-        if (!dialect_.has_header && !command.has_header) first_row_ = names_;
+        first_row_ = names_;
+        if (!command.has_header && !fault_ && is_index_header()) dialect_.has_header = true;
         if (!dialect_.has_header) std::ranges::fill(names_, "");
         names_ = distinct_column_names(std::move(names_));
         if (dialect_.has_header) window_.consume(row_bytes_);
@@ -109,12 +139,25 @@ class CsvFileReader final : public FileReader {
         std::vector<ValueShape*> shapes;
         for (const std::string& name : names_) shapes.push_back(&inference.column(name));
         const std::uint64_t limit = command_.sample_rows;
-        for (std::uint64_t rows = 0; (limit == 0 || rows < limit) && next_row(); ++rows) {
+        std::uint64_t rows = 0;
+        std::uint64_t delimited_rows = 0;
+        for (; (limit == 0 || rows < limit) && next_row(); ++rows) {
+            if (names_.size() == 1 && !fields_[0].is_quoted && !command_.delimiter &&
+                row_.find_first_of(",;|\t") != row_.npos)
+                ++delimited_rows;
             for (std::size_t i = 0; i < shapes.size() && !fault_; ++i)
                 if (!is_null(fields_[i], false))
                     TypeInference::observe_field(fields_[i].text, *shapes[i]);
         }
-        return {.names = names_, .allows_positions = !dialect_.has_header, .first_row = first_row_};
+        FileColumns columns{.names = names_, .allows_positions = !dialect_.has_header};
+        if (!command_.has_header && rows > 0) {
+            columns.doubt = header_doubt(shapes);
+            if (!dialect_.has_header) columns.first_row = first_row_;
+        }
+        if (delimited_rows > rows / 2)
+            columns.doubt = {.message = "the file was read as one column",
+                             .hint = "If title or comment lines precede the header, remove them."};
+        return columns;
     }
 
     duckdb::vector<duckdb::LogicalType> start(const std::vector<ColumnPlan>& columns) override {
@@ -149,6 +192,28 @@ class CsvFileReader final : public FileReader {
         bool is_quoted = false;
         bool has_escapes = false;
     };
+
+    /// pandas and R do not name the first column, which has the row numbers.
+    bool is_index_header() const {
+        return first_row_.size() > 1 && first_row_[0].empty() &&
+               std::ranges::none_of(std::span(first_row_).subspan(1), [](const std::string& text) {
+                   return is_null_marker(text) || is_number_or_date(text);
+               });
+    }
+
+    /// A first row is certainly a header only if it has no numbers, and a name above typed values.
+    std::optional<contract::Error> header_doubt(const std::vector<ValueShape*>& shapes) const {
+        if (!dialect_.has_header)
+            return {{.message = "the first row was read as data",
+                     .hint = "If it names the columns, use --header true."}};
+        for (std::size_t i = 0; i < shapes.size(); ++i)
+            if (shapes[i]->kinds != 0 && (shapes[i]->kinds & ValueShape::kText) == 0 &&
+                !is_null_marker(first_row_[i]) &&
+                std::ranges::none_of(first_row_, is_number_or_date))
+                return std::nullopt;
+        return {{.message = "the first row was read as the names of the columns",
+                 .hint = "If it is data, use --header false."}};
+    }
 
     /// As in PostgreSQL, a quoted empty field is an empty string.
     bool is_null(const Field& field, bool is_text) const {
@@ -243,7 +308,7 @@ class CsvFileReader final : public FileReader {
     }
 
     const contract::ImportCommand& command_;
-    const CsvDialect dialect_;
+    CsvDialect dialect_;
     std::array<bool, 256> ends_field_{};
     TextWindow window_;
     std::vector<std::string> names_;

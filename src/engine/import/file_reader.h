@@ -58,6 +58,10 @@ struct FileColumns {
     bool allows_positions = false;
     /// The first row of a CSV file, if it was detected to be data and not a header.
     std::vector<std::string> first_row = {};
+    /// The JSON members that only some rows have.
+    std::vector<std::string> sparse_names = {};
+    /// Warns that the file's layout may have been misread, if no table's columns can confirm it.
+    std::optional<contract::Error> doubt = {};
 };
 
 /// Reads a file once: call either `describe`, or `start` and then `read`. Throws 22P04 if the file
@@ -85,6 +89,11 @@ class FileReader {
                                                     const contract::ImportCommand& command);
 [[nodiscard]] std::unique_ptr<FileReader> open_parquet(const UploadedFile& file);
 [[nodiscard]] std::unique_ptr<FileReader> open_arrow(const UploadedFile& file);
+
+/// Checks one field of a Parquet or Arrow schema: its number among all fields, its depth, and the
+/// size of its group. DuckDB recurses on each level, and compares each pair of a STRUCT's members.
+void expect_modest_schema(const UploadedFile& file, std::size_t number, std::size_t depth,
+                          std::size_t group_size);
 
 /// Names the unnamed columns, and appends _1, _2 and so on to repeated names, as DuckDB does.
 [[nodiscard]] std::vector<std::string> distinct_column_names(std::vector<std::string> names);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -28,6 +29,22 @@ std::optional<std::size_t> position_of_name(const Range& names, std::string_view
         names, [&](std::string_view each) { return equal_ignoring_case(each, name); });
     if (found == names.end()) return std::nullopt;
     return static_cast<std::size_t>(found - names.begin());
+}
+
+bool is_record_column(std::string_view name) {
+    return position_of_name(kPlaces, name) || position_of_name(kRecordParts, name) ||
+           equal_ignoring_case(name, "_value");
+}
+
+/// Other programs use some of these names for data, but only an export of a topic has them all.
+bool is_exported_topic(const ImportTarget& target, ColumnNames in_file) {
+    const bool is_raw = target.kind == ImportTarget::Kind::kTopicOfRawValues;
+    constexpr std::array<std::string_view, 4> kNames = {"_partition", "_offset", "_timestamp",
+                                                        "_key"};
+    return std::ranges::all_of(kNames, [&](std::string_view name) {
+        return position_of_name(in_file, name) ||
+               (is_raw && position_of_name(in_file, name.substr(1)));
+    });
 }
 
 [[noreturn]] void raise_mismatch(std::string message, ColumnNames in_file, std::string hint) {
@@ -77,6 +94,7 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
                                       bool allows_positions) {
     std::vector<ImportedColumn> columns;
     std::vector<std::string> unknown;
+    const bool is_export = is_exported_topic(target, in_file);
     for (std::size_t at = 0; at < in_file.size(); ++at) {
         std::string name = in_file[at];
         if (position_of_name(target.declared, name)) {
@@ -90,7 +108,7 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
         if (target.kind != ImportTarget::Kind::kRows &&
             (is_part || equal_ignoring_case(name, "_value")))
             columns.push_back({at, name});
-        else if (!is_part && !position_of_name(kPlaces, name))
+        else if (!is_export || (!is_part && !position_of_name(kPlaces, name)))
             unknown.push_back(in_file[at]);
     }
     if (allows_positions && unknown.size() == in_file.size() &&
@@ -114,6 +132,7 @@ std::string format_column_names(ColumnNames names) {
 std::vector<std::string> table_column_names(ColumnNames in_file, ColumnNames known) {
     std::vector<std::string> names(in_file.size());
     std::set<std::string> used;
+    std::map<std::string, int> next_suffixes;
     const auto take = [&](std::size_t at, const std::string& name) {
         if (names[at].empty() && used.insert(lower_ascii(name)).second) names[at] = name;
     };
@@ -123,8 +142,8 @@ std::vector<std::string> table_column_names(ColumnNames in_file, ColumnNames kno
     for (std::size_t at = 0; at < in_file.size(); ++at) take_known(at, in_file[at]);
     for (std::size_t at = 0; at < in_file.size(); ++at) {
         const std::string base = in_file[at].empty() ? "column" + std::to_string(at) : in_file[at];
-        if (position_of_name(known, base)) take_known(at, base + "_1");
-        for (int suffix = 0; names[at].empty(); ++suffix) {
+        if (position_of_name(known, base) || is_record_column(base)) take_known(at, base + "_1");
+        for (int& suffix = next_suffixes[lower_ascii(base)]; names[at].empty(); ++suffix) {
             const std::string name = suffix == 0 ? base : base + "_" + std::to_string(suffix);
             const auto position = position_of_name(known, name);
             if (suffix == 0 || !position_of_name(in_file, name))
@@ -134,10 +153,14 @@ std::vector<std::string> table_column_names(ColumnNames in_file, ColumnNames kno
     return names;
 }
 
-bool becomes_column(const ImportTarget& target, const std::string& name) {
-    if (!target.listed.empty() && !position_of_name(target.listed, name)) return false;
-    return !position_of_name(kPlaces, name) && !position_of_name(kRecordParts, name) &&
-           !equal_ignoring_case(name, "_value");
+std::optional<std::string> new_column_name(const ImportTarget& target, ColumnNames in_file,
+                                           const std::string& name) {
+    if (!target.listed.empty() && !position_of_name(target.listed, name)) return std::nullopt;
+    if (!is_record_column(name)) return name;
+    if (!target.listed.empty() ||
+        (is_exported_topic(target, in_file) && !equal_ignoring_case(name, "_value")))
+        return std::nullopt;
+    return name + "_1";
 }
 
 std::vector<ImportedColumn> match_columns(const ImportTarget& target, ColumnNames in_file,

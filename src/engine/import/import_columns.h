@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -33,8 +34,11 @@ struct ImportedColumn {
 [[nodiscard]] std::vector<std::string> table_column_names(std::span<const std::string> in_file,
                                                           std::span<const std::string> known);
 
-/// Whether a new table declares a file's column. The others are parts of a record.
-[[nodiscard]] bool becomes_column(const ImportTarget& target, const std::string& name);
+/// Returns the name of a file's column in a new table, or nothing if the column is not listed or is
+/// a part of an exported record. Other reserved names, such as `_key`, get the suffix _1.
+[[nodiscard]] std::optional<std::string> new_column_name(const ImportTarget& target,
+                                                         std::span<const std::string> in_file,
+                                                         const std::string& name);
 
 [[nodiscard]] std::string format_column_names(std::span<const std::string> names);
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
+#include "contract/client.h"
 #include "contract/import_command.h"
 #include "duck/errors.h"
 #include "import/converted_rows.h"
@@ -21,6 +23,7 @@
 #include "session/postgres_names.h"
 #include "session/session.h"
 #include "session/statement.h"
+#include "types/notice_receiver.h"
 
 namespace dlog::duck {
 namespace {
@@ -39,6 +42,19 @@ std::string import_table_text(const duckdb::CopyInfo& copy) {
     return text;
 }
 
+bool names_temporary_table(duckdb::ClientContext& context, const duckdb::CopyInfo& copy) {
+    if (!copy.schema.empty() && copy.schema != TEMP_CATALOG && !copy.schema.starts_with("pg_temp"))
+        return false;
+    bool exists = false;
+    context.RunFunctionInTransaction([&] {
+        exists =
+            duckdb::Catalog::GetCatalog(context, TEMP_CATALOG)
+                .GetEntry(context, DEFAULT_SCHEMA, {duckdb::CatalogType::TABLE_ENTRY, copy.table},
+                          duckdb::OnEntryNotFound::RETURN_NULL) != nullptr;
+    });
+    return exists;
+}
+
 /// Steps 2 to 5 of one import.
 class ImportRun {
   public:
@@ -50,6 +66,16 @@ class ImportRun {
           target_{.table = copy.table, .declared = {}, .listed = copy.select_list},
           rejects_(*session.context().db, ImportReport::Kind::kRejects) {
         using Create = ImportCommand::Create;
+        // INSERT resolves the name to a temporary table first.
+        if (names_temporary_table(session.context(), copy)) {
+            if (command_.create == Create::kAlways && !command_.is_dry_run)
+                raise(sqlstate::kDuplicateTable, "a temporary table " + table_ + " exists");
+            if (command_.create != Create::kAlways) {
+                read_columns();
+                read_fields({});
+                return;
+            }
+        }
         const auto topic = command_.create == Create::kAlways
                                ? nullptr
                                : value_or_raise(log_of(session.context()).find(copy.table));
@@ -58,10 +84,7 @@ class ImportRun {
             target_.kind = topic && topic->fields.empty() ? ImportTarget::Kind::kTopicOfRawValues
                                                           : ImportTarget::Kind::kTopic;
         if (is_new_) return;
-        const auto all = DuckStatement::prepare(session, "SELECT * FROM " + table_);
-        if (target_.kind != ImportTarget::Kind::kTopicOfRawValues)
-            for (std::size_t i = 0; i < all->columns().size(); ++i)
-                add_column(all->columns()[i].name).type = all->column_types()[i];
+        read_columns();
         if (topic) read_fields(topic->fields);
     }
 
@@ -91,6 +114,7 @@ class ImportRun {
         std::string type_text = {};
         bool is_cast = false;
         bool is_required = false;
+        bool has_default = false;
         duckdb::Value example = duckdb::Value();
     };
 
@@ -113,6 +137,13 @@ class ImportRun {
                .detail = "The columns are " + format_column_names(target_.declared) + "."});
     }
 
+    void read_columns() {
+        const auto all = DuckStatement::prepare(session_, "SELECT * FROM " + table_);
+        if (target_.kind == ImportTarget::Kind::kTopicOfRawValues) return;
+        for (std::size_t i = 0; i < all->columns().size(); ++i)
+            add_column(all->columns()[i].name).type = all->column_types()[i];
+    }
+
     void read_fields(const std::vector<contract::Field>& fields) {
         std::vector<std::string> key;
         for (const contract::Field& field : fields) {
@@ -120,6 +151,7 @@ class ImportRun {
             if (TableColumn* const column = find_column(field.name)) {
                 column->type_text = field.type;
                 column->is_required = field.is_key || field.is_required;
+                column->has_default = !field.default_value.empty();
             }
         }
         if (command_.key.empty() ||
@@ -135,10 +167,15 @@ class ImportRun {
         std::map<std::string, std::vector<std::string>> names_in_files;
         for (const FileColumns& file : described) {
             const auto names = table_column_names(file.names, target_.declared);
+            if (file.doubt) warn(file.doubt->message, file.doubt->hint);
             for (std::size_t i = 0; i < names.size(); ++i) {
-                if (!becomes_column(target_, names[i])) continue;
-                if (find_column(names[i]) == nullptr) add_column(names[i]);
-                auto& known = names_in_files[names[i]];
+                const auto name = new_column_name(target_, names, names[i]);
+                if (!name) continue;
+                if (*name != names[i])
+                    warn("the name " + names[i] + " is reserved, so its column is " + *name);
+                const TableColumn* const column = find_column(*name);
+                auto& known =
+                    names_in_files[(column != nullptr ? *column : add_column(*name)).name];
                 if (std::ranges::count(known, file.names[i]) == 0) known.push_back(file.names[i]);
             }
         }
@@ -188,9 +225,10 @@ class ImportRun {
 
     FilePlan plan(const UploadedFile& file, const FileColumns& described) {
         // A header such as country,2025,2026 looks like data.
-        if (!described.first_row.empty() &&
+        const auto is_name = [&](const std::string& text) { return find_column(text) != nullptr; };
+        if (std::ranges::any_of(described.first_row, is_name) &&
             std::ranges::all_of(described.first_row,
-                                [&](const auto& text) { return find_column(text); }))
+                                [&](const auto& text) { return text.empty() || is_name(text); }))
             file.fail("the first row may be a header or data",
                       "Use --header true or --header false.");
         FilePlan plan{.file = &file, .columns = {}};
@@ -207,6 +245,10 @@ class ImportRun {
                 column.is_cast = declared->is_cast;
                 column.is_required = declared->is_required;
                 column.declared = declared->type_text;
+                if (declared->has_default && !declared->is_required &&
+                    std::ranges::count(described.sparse_names, column.name_in_file) > 0)
+                    warn("column " + column.name + " is NULL in the rows that lack the member",
+                         "Its DEFAULT applies only if no row of a file has the member.");
                 continue;
             }
             // INSERT casts the parts of a record, such as `_timestamp`. Keys and values stay text.
@@ -217,7 +259,27 @@ class ImportRun {
                  column.type != LogicalType::BLOB))
                 column.type = LogicalType::VARCHAR;
         }
+        // Appending an export to a topic omits only the positions, which the topic assigns itself.
+        if (target_.listed.empty() && (is_new_ || target_.kind == ImportTarget::Kind::kRows))
+            warn_about_omitted_columns(plan, names);
         return plan;
+    }
+
+    void warn_about_omitted_columns(const FilePlan& plan, std::vector<std::string> names) {
+        for (const ColumnPlan& column : plan.columns) names[column.position].clear();
+        std::erase(names, "");
+        if (names.empty()) return;
+        warn("the file is an exported topic, so these columns are left out: " +
+             format_column_names(names));
+    }
+
+    /// Sends each warning once, however many files it concerns.
+    void warn(const std::string& message, std::string hint = {}) {
+        contract::Client* const client = NoticeReceiver::of(session_.context()).client;
+        if (client == nullptr || !warnings_.insert(message).second) return;
+        client->notice({.sqlstate = sqlstate::kWarning,
+                        .message = printable(message),
+                        .hint = std::move(hint)});
     }
 
     /// Handles a file without columns. It is empty, or all its rows are malformed or empty objects.
@@ -308,6 +370,7 @@ class ImportRun {
     bool is_new_ = false;
     std::vector<TableColumn> columns_;
     std::map<std::string, LogicalType> resolved_types_;
+    std::set<std::string> warnings_;
     TypeInference inference_;
     ImportReport rejects_;
 };

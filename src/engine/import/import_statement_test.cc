@@ -1,9 +1,11 @@
 /// Files of other writers are tested in tests/clients/import_test.py and parquet_files_test.py.
 #include <doctest/doctest.h>
 
+#include "base/joined.h"
 #include "base/result.h"
 #include "codec/compression.h"
 #include "contract/import_command.h"
+#include "contract/notice_collector.h"
 #include "instance/testing_session.h"
 
 namespace dlog::contract {
@@ -11,7 +13,14 @@ namespace {
 
 class Importer {
   public:
-    explicit Importer(Engine& engine = testing_engine()) : sql(make_log(), engine) {}
+    explicit Importer(Engine& engine = testing_engine()) : sql(make_log(), engine) {
+        sql.session().set_client(&client_);
+    }
+
+    /// Returns the warnings since the last call.
+    std::string warnings() {
+        return joined(client_.take(), ";", [](const Error& each) { return each.message; });
+    }
 
     std::string file_of(std::string_view query, FileFormat format = FileFormat::kParquet) {
         const auto statement = sql.session().prepare(query).value();
@@ -54,6 +63,10 @@ class Importer {
         return send(target, file_of(query));
     }
 
+  private:
+    NoticeCollector client_;
+
+  public:
     TestingSession sql;
 
   private:
@@ -119,6 +132,72 @@ TEST_CASE("an import keeps the parts of records, but not their places") {
     CHECK(in.sql("FROM keyed") == "1\n");
 }
 
+TEST_CASE("reserved names are data unless the file is an exported topic") {
+    Importer in;
+    const std::string file = R"({"_key":"k","_offset":5,"_value":0.5})";
+    CHECK(in.infer(file) == "_key_1 TEXT;_offset_1 BIGINT;_value_1 DOUBLE;");
+    CHECK(in.warnings().contains("_offset is reserved"));
+    CHECK(in.create("others", file) == "1");
+    CHECK(in.create("others", file) == "1");
+    CHECK(in.sql("FROM others") == "k|5|0.5\nk|5|0.5\n");
+    CHECK(in.create("t", R"({"n":1,"_error":"lost"})").starts_with("42703"));
+    in.sql("CREATE TABLE keyed (n BIGINT PRIMARY KEY)");
+    CHECK(in.create("keyed", R"({"n":1,"_key":"lost"})").starts_with("42703"));
+    CHECK(in.infer("_partition,_offset,_timestamp,_key,n\n0,0,2026-01-02,k,1\n") == "n BIGINT;");
+    CHECK(in.warnings().ends_with("left out: _partition, _offset"));
+}
+
+TEST_CASE("an import warns if it has to guess the layout of a file") {
+    Importer in;
+    const auto warnings = [&](const std::string& file, const std::string& options = {}) {
+        in.infer(file, options);
+        return in.warnings();
+    };
+    CHECK(warnings("name,n\nann,1\n").empty());
+    CHECK(warnings("ann,oslo\nbob,rome\n", ", HEADER false").empty());
+    CHECK(warnings("ann,oslo\nbob,rome\n").contains("as the names"));
+    CHECK(warnings("1,a,NA\n2,b,3\n3,c,4\n").contains("as the names"));
+    CHECK(warnings("country,2025\nx,1\ny,2\n").contains("as data"));
+    CHECK(warnings("Report\na,b\n1,2\n3,4\n").contains("one column"));
+    CHECK(warnings(R"({"features":[{"n":1}]})").contains("one row"));
+    CHECK(in.infer(",a,b\n0,x,y\n1,z,w\n") == "column0 BIGINT;a TEXT;b TEXT;");
+    CHECK(in.infer("sep=;\r\na;b\r\n1;2,5\r\n") == "a BIGINT;b TEXT;");
+}
+
+TEST_CASE("an import warns if rows that lack a member do not get its default") {
+    Importer in;
+    in.sql("CREATE TABLE filled (n INT, s TEXT DEFAULT 'd')");
+    CHECK(in.create("filled", R"({"n":1} {"n":2})") == "2");
+    CHECK(in.create("filled", R"({"s":null} {"n":3,"s":"x"})") == "2");
+    CHECK(in.warnings().empty());
+    CHECK(in.create("filled", R"({"n":4} {"n":5,"s":"y"})") == "2");
+    CHECK(in.warnings().starts_with("column s is NULL"));
+    CHECK(in.sql("SELECT s FROM filled") == "d\nd\nNULL\nx\nNULL\ny\n");
+}
+
+TEST_CASE("an import truncates no time, and widens no integer to REAL") {
+    Importer in;
+    in.sql("CREATE TABLE clocks (a TIMESTAMP(1)[], t TIME, i INTERVAL, n TIMESTAMP_NS)");
+    for (const char* const row :
+         {R"({"a":["2026-01-02 03:04:05.55"]})", R"({"t":"2026-01-02 03:04:05"})",
+          R"({"t":"03:04:05+02"})", R"({"i":"1.0000001 seconds"})", R"({"n":"1500-01-02"})"})
+        CHECK_MESSAGE(in.create("clocks", row).starts_with("22P02 line 1"), row);
+    CHECK(in.create("clocks", R"({"a":["2026-01-02 03:04:05.5",null],"t":"03:04","i":"1.5 s"})") ==
+          "1");
+    CHECK(in.infer("t\n1500-01-02 00:00:00\n2026-01-02 00:00:00.000000001\n") == "t TEXT;");
+    CHECK(in.load("mixed", "auto, CREATE, NAMES ('a', 'b')",
+                  {"n\n16777217\n", in.file_of("SELECT 0.5::REAL AS n")}) == "2");
+    CHECK(in.sql("SELECT max(n)::BIGINT FROM mixed") == "16777217\n");
+}
+
+TEST_CASE("with DATE_ORDER iso, only the times that a record may have are inferred") {
+    Importer in;
+    const std::string row =
+        R"({"a":"2026-03-01T10:00Z","b":"01:30:00 PM","c":"2026-03-01T10:00:00Z","d":"01:30:00"})";
+    CHECK(in.infer(row) == "a TIMESTAMPTZ;b TIME;c TIMESTAMPTZ;d TIME;");
+    CHECK(in.infer(row, ", DATE_ORDER iso") == "a TEXT;b TEXT;c TIMESTAMPTZ;d TIME;");
+}
+
 TEST_CASE("an import writes all rows in their order, or none") {
     Importer in;
     const std::string rows = "SELECT range AS n, md5(range::VARCHAR) AS s FROM range(130000)";
@@ -173,6 +252,15 @@ TEST_CASE("no statement names a file of the server by way of an import") {
         CHECK_MESSAGE(in.sql(text).starts_with("42501"), text);
     CHECK(in.copy("t", "SELECT 1 AS n") == "1");
     CHECK(in.sql("FROM imported_rows()").starts_with("42883"));
+}
+
+TEST_CASE("an import into a temporary table creates no topic of that name") {
+    Importer in;
+    in.sql("CREATE TEMP TABLE own (n INT)");
+    CHECK(in.create("own", "n\n1\n") == "1");
+    CHECK(in.load("own", "auto, CREATE always", {"n\n2\n"}).starts_with("42P07"));
+    CHECK(in.sql("FROM own") == "1\n");
+    CHECK(in.sql("FROM public.own").starts_with("42P01"));
 }
 
 TEST_CASE("an import command survives its text") {

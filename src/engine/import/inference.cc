@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <duckdb/common/type_visitor.hpp>
+
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/parse_number.h"
@@ -9,6 +11,7 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "import/value_text.h"
+#include "schema/text_cast.h"
 #include "types/json_values.h"
 
 namespace dlog::duck {
@@ -40,6 +43,8 @@ void observe_string(std::string_view text, ValueShape& shape) {
         shape.has_times = shape.has_times || moment->time_ns;
         shape.has_zones = shape.has_zones || moment->offset_s;
         shape.has_nanoseconds = shape.has_nanoseconds || moment->time_ns.value_or(0) % 1000 != 0;
+        shape.fit_nanoseconds = shape.fit_nanoseconds && moment->fits_nanoseconds();
+        shape.fit_records = shape.fit_records && schema::is_timestamp(text, true);
         shape.has_year_last = shape.has_year_last || !moment->is_year_first;
         shape.fit_day_first = shape.fit_day_first && moment->days(DateOrder::kDayFirst);
         shape.fit_month_first = shape.fit_month_first && moment->days(DateOrder::kMonthFirst);
@@ -48,6 +53,7 @@ void observe_string(std::string_view text, ValueShape& shape) {
     // 12:30 may be minutes and seconds, or a score.
     const auto time_ns = text.size() >= 8 ? scan_time(text) : std::nullopt;
     shape.kinds |= time_ns && *time_ns % 1000 == 0 ? ValueShape::kTime : ValueShape::kText;
+    if (time_ns) shape.fit_records = shape.fit_records && schema::is_time(text, false);
 }
 
 LogicalType inferred_number_type(const ValueShape& shape) {
@@ -69,8 +75,10 @@ LogicalType inferred_moment_type(const ValueShape& shape, DateOrder order) {
                            : order == DateOrder::kMonthFirst
                                ? shape.fit_month_first
                                : !shape.has_year_last && shape.fit_day_first;
-    if (!are_dates || (shape.has_nanoseconds && shape.has_zones)) return LogicalType::VARCHAR;
-    if (shape.has_nanoseconds) return LogicalType::TIMESTAMP_NS;
+    if (!are_dates || (order == DateOrder::kIso && !shape.fit_records)) return LogicalType::VARCHAR;
+    if (shape.has_nanoseconds)
+        return shape.fit_nanoseconds && !shape.has_zones ? LogicalType::TIMESTAMP_NS
+                                                         : LogicalType::VARCHAR;
     if (shape.has_zones) return LogicalType::TIMESTAMP_TZ;
     return shape.has_times ? LogicalType::TIMESTAMP : LogicalType::DATE;
 }
@@ -88,7 +96,8 @@ LogicalType inferred_type(const ValueShape& shape, DateOrder order) {
         case ValueShape::kMoment:
             return inferred_moment_type(shape, order);
         case ValueShape::kTime:
-            return LogicalType::TIME;
+            return order != DateOrder::kIso || shape.fit_records ? LogicalType::TIME
+                                                                 : LogicalType::VARCHAR;
         case ValueShape::kArray:
             return LogicalType::LIST(inferred_type(*shape.element, order));
         case ValueShape::kObject: {
@@ -195,7 +204,7 @@ DateOrder TypeInference::date_order(DateOrder requested) const {
     bool day_first = true;
     bool month_first = true;
     for (const auto& column : columns_) narrow_date_orders(column.second, day_first, month_first);
-    if (day_first == month_first) return DateOrder::kIso;
+    if (day_first == month_first) return DateOrder::kAuto;
     return day_first ? DateOrder::kDayFirst : DateOrder::kMonthFirst;
 }
 
@@ -208,7 +217,12 @@ LogicalType TypeInference::type_of(duckdb::ClientContext& context,
         if (all.id() != LogicalTypeId::SQLNULL &&
             !LogicalType::TryGetMaxLogicalType(context, all, type, wider))
             wider = all.IsNested() || type.IsNested() ? LogicalType::JSON() : LogicalType::VARCHAR;
-        all = wider;
+        // DuckDB widens BIGINT and REAL to REAL, which would round the integers.
+        all = all.id() == LogicalTypeId::SQLNULL
+                  ? wider
+                  : duckdb::TypeVisitor::VisitReplace(wider, [](const LogicalType& part) {
+                        return part.id() == LogicalTypeId::FLOAT ? LogicalType::DOUBLE : part;
+                    });
     };
     for (const std::string& name : names) {
         const ValueShape& shape = columns_.find(name)->second;

@@ -48,6 +48,9 @@ struct ValueShape {
     bool has_times = false;
     bool has_zones = false;
     bool has_nanoseconds = false;
+    bool fit_nanoseconds = true;
+    /// The decoder of records reads all these dates and times.
+    bool fit_records = true;
     bool fit_day_first = true;
     bool fit_month_first = true;
     bool has_year_last = false;
@@ -74,7 +77,7 @@ class TypeInference {
     void observe_json(duckdb_yyjson::yyjson_val* value, ValueShape& shape, bool is_in_sample,
                       int depth = 0);
 
-    /// Resolves kAuto. It becomes kIso if the sample fits both orders or neither.
+    /// Resolves kAuto, unless the sample fits both orders or neither.
     [[nodiscard]] contract::DateOrder date_order(contract::DateOrder requested) const;
     /// Returns a type for the columns with these names, or SQLNULL if none has a value.
     [[nodiscard]] duckdb::LogicalType type_of(duckdb::ClientContext& context,

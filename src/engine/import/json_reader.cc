@@ -120,10 +120,13 @@ class JsonFileReader final : public FileReader {
         std::vector<std::string> names;
         std::vector<ValueShape*> shapes;
         std::map<std::string, std::size_t, std::less<>> positions;
+        std::vector<std::uint64_t> counts;
+        std::uint64_t object_count = 0;
         for (std::uint64_t rows = 0; const auto text = records_.next(); ++rows) {
             std::optional<RowFault> fault;
             const JsonDocument document = parse(*text, fault);
             if (fault) continue;
+            ++object_count;
             const bool is_in_sample = command_.sample_rows == 0 || rows < command_.sample_rows;
             std::size_t at = 0;
             for_each_child(document->root, [&](yyjson_val* value) {
@@ -134,13 +137,24 @@ class JsonFileReader final : public FileReader {
                     if (at == names.size()) {
                         names.emplace_back(name);
                         shapes.push_back(&shape);
+                        counts.push_back(0);
                     }
                 }
+                ++counts[at];
                 inference.observe_json(value, *shapes[at++], is_in_sample);
                 return true;
             });
         }
-        return {.names = std::move(names)};
+        FileColumns columns{.names = names};
+        for (std::size_t i = 0; i < names.size(); ++i) {
+            if (counts[i] < object_count) columns.sparse_names.push_back(names[i]);
+            if (object_count == 1 && command_.path.empty() && !columns.doubt &&
+                shapes[i]->element && shapes[i]->element->kinds == ValueShape::kObject)
+                columns.doubt = {.message = "the whole document is one row",
+                                 .hint = "For a row for each element of its array, use --path " +
+                                         printable(names[i]) + "."};
+        }
+        return columns;
     }
 
     duckdb::vector<LogicalType> start(const std::vector<ColumnPlan>& columns) override {

@@ -41,6 +41,8 @@ struct MomentText {
 
     /// Returns the days since 1970, or nothing if it is no date in that order.
     [[nodiscard]] std::optional<std::int32_t> days(contract::DateOrder order) const;
+    /// Whether the whole year is in the range of TIMESTAMP_NS.
+    [[nodiscard]] bool fits_nanoseconds() const { return year >= 1678 && year <= 2261; }
 };
 
 [[nodiscard]] std::optional<MomentText> scan_moment(std::string_view text);

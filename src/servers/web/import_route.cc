@@ -12,7 +12,6 @@
 #include "base/parse_number.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "base/split.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "client/sql_messages.h"
@@ -36,14 +35,15 @@ wire::Result<contract::ImportCommand> requested_import(const http::RequestHead& 
     for (const auto& [name, value] : head.query) {
         if (value.contains('\0') || !is_utf8(value))
             return contract::fail(sqlstate::kInvalidParameterValue, "a parameter is not text");
-        if (value.empty() && name != "null") continue;
+        if (value != *head.parameter(name))
+            return contract::fail(sqlstate::kInvalidParameterValue,
+                                  "the parameter " + printable(name) + " is repeated");
+        // Ignoring `?dry_run` would import the file.
+        if (value.empty() && name != "null" && name != "dry_run") continue;
         if (name == "topic")
             command.table = in_quotes(value, '"');
         else if (name == "name")
             command.names = {value};
-        else if (name == "key")
-            for (const std::string_view column : split_at(value, ','))
-                command.key.emplace_back(column);
         else
             DLOG_TRY(command.set(name, value));
     }
@@ -87,7 +87,8 @@ class HttpImport final : private port::Notifier::Listener {
                                {"rows", std::to_string(rows)},
                                {"rejected", count.empty() ? "0" : number_json(count[0][0])},
                                {"columns", json_array(columns, column_json)},
-                               {"rejects", json_array(rejects, reject_json)}});
+                               {"rejects", json_array(rejects, reject_json)},
+                               {"warnings", json_array(warnings_)}});
     }
 
   private:
@@ -155,8 +156,12 @@ class HttpImport final : private port::Notifier::Listener {
                 const bool is_code = std::ranges::all_of(failure->sqlstate, is_alphanumeric);
                 return contract::fail(
                     is_code ? failure->sqlstate : sqlstate::kInternalError, failure->message,
-                    failure->detail + (failure->detail.empty() ? "" : " ") + failure->hint);
+                    failure->detail +
+                        (failure->detail.empty() || failure->hint.empty() ? "" : " ") +
+                        failure->hint);
             }
+            if (const auto* const notice = std::get_if<client::SqlNotice>(&**message))
+                warnings_.push_back(json_string(notice->message));
             if (const auto* const done = std::get_if<client::SqlDone>(&**message)) tag_ = done->tag;
             if (const auto* const row = std::get_if<client::SqlRow>(&**message)) {
                 Cells& cells = rows.emplace_back();
@@ -170,11 +175,18 @@ class HttpImport final : private port::Notifier::Listener {
     supervisor::Session& session_;
     const port::StopSignal& gone_;
     std::string tag_;
+    /// JSON strings.
+    std::vector<std::string> warnings_;
     bool is_committing_ = false;
 };
 
 port::Task<http::Response> handle_import(supervisor::Service* service, const port::Ports* home,
                                          http::Request request, access::Caller caller) {
+    const std::string* const content_type = request.head.header("content-type");
+    if (content_type != nullptr && lower_ascii(*content_type).starts_with("multipart/"))
+        co_return sql_error_response({.sqlstate = sqlstate::kBadCopyFileFormat,
+                                      .message = "the body must be the file itself, not a form",
+                                      .hint = "Send it as with curl --data-binary @FILE."});
     auto command = requested_import(request.head);
     if (!command) co_return sql_error_response(command.error());
     auto session =
