@@ -82,6 +82,7 @@ def test_bad_input_leaves_no_table(node, tmp_path):
     assert "cut.csv.gz: cannot decompress" in load(node, "bad", "good.csv", "cut.csv.gz", code=1)
     assert "latin.csv: line 2, column s: invalid UTF-8" in load(node, "bad", "good.csv", "latin.csv", code=1)
     assert "would overwrite" in load(node, "bad", "good.csv", "--rejects", "good.csv", code=2)
+    assert "the first argument names the table" in load(node, "good.csv", "latin.csv", code=2)
     assert not exists(node, "bad")
     assert "rejected 1 row" in load(node, "bad", "latin.csv", "--rejects", "out.csv")
     assert (tmp_path / "out.csv").read_text().splitlines()[1] == 'latin.csv,2,s,invalid UTF-8,"2,caf\\xe9"'
@@ -123,6 +124,12 @@ def test_http_imports_a_body(node):
     assert not post(node, "topic=posted", gzip.compress(b"n\n2\n"))[1]["created"]
     assert rows(node, "FROM posted ORDER BY n") == [(1,), (2,)]
     assert post(node, "topic=posted&colour=red", body)[0] == 400
+
+
+def test_a_guessed_header_is_reported(node):
+    body = b"ann,oslo\nbob,rome\n"
+    assert "--header false" in load(node, "guessed", "-", "--dry-run", stdin=body)
+    assert "--header false" in post(node, "topic=guessed&dry_run=true", body)[1]["warnings"][0]
 
 
 @pytest.mark.full

@@ -58,6 +58,8 @@ port::Task<client::Result<Transfer>> import_files(client::SqlSession* sql, FileS
     for (std::size_t i = 0; i < paths.size() && !all.failure; ++i) {
         DLOG_CO_TRY_ASSIGN(Transfer one,
                            co_await upload(sql, statements[i], std::vector(1, paths[i])));
+        for (const std::string& warning : one.warnings)
+            std::fprintf(stderr, "%s\n", warning.c_str());
         if (one.failure && paths.size() > 1) one.failure->message.insert(0, paths[i] + ": ");
         all = {.rows = all.rows + one.rows, .failure = std::move(one.failure)};
     }

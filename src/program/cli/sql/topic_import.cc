@@ -13,7 +13,6 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "base/split.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
@@ -47,8 +46,7 @@ std::expected<void, std::string> read_import_options(const Invocation& invocatio
             command.set(option == "date-order" ? "date_order" : option, invocation.option(option));
         if (!set) return unexpected(set.error().message);
     }
-    for (const std::string& key : invocation.all("key"))
-        for (const std::string_view name : split_at(key, ',')) command.key.emplace_back(name);
+    for (const std::string& key : invocation.all("key")) static_cast<void>(command.set("key", key));
     for (const std::string& type : invocation.all("type")) {
         const std::size_t sign = type.rfind('=');
         if (sign == std::string::npos)
@@ -89,6 +87,13 @@ std::expected<ImportPlan, std::string> plan_import(const Invocation& invocation)
         }
     }
     if (has_pipe) plan.total_bytes = 0;
+    // `dlog topic import *.csv` would leave out the first file, and name the table after it.
+    std::error_code ignored;
+    if (fs::path(topic).has_extension() && fs::is_regular_file(topic, ignored) &&
+        std::ranges::count(plan.paths, topic) == 0)
+        return unexpected(topic +
+                          " is a file, but the first argument names the table\n  as in "
+                          "`dlog topic import flights flights.csv`");
     return plan;
 }
 
@@ -104,7 +109,7 @@ std::string reject_line(const client::SqlRow& row) {
 /// One run of the import. The client commits, so that the rejected rows are saved before the others
 /// are, and so that a pipe that Ctrl-C has cut short is never taken for a whole file. A failing
 /// step prints the error and returns the exit code.
-class TopicImport {
+class TopicImport final : private port::Timer {
   public:
     using Step = port::Task<std::expected<void, int>>;
 
@@ -125,6 +130,8 @@ class TopicImport {
         const auto transfer = co_await upload(&sql_, plan_.command.text(), plan_.paths,
                                               [this](std::size_t bytes) { show_progress(bytes); });
         if (!transfer) co_return fail(transfer.error());
+        draw("");
+        for (const std::string& warning : transfer->warnings) tell(kOk, "warning: " + warning);
         if (transfer->failure) co_return fail(*transfer->failure);
         DLOG_CO_TRY(co_await query(std::string(contract::kImportColumnsQuery),
                                    [this](const client::SqlRow& row) { keep_column(row); }));
@@ -203,8 +210,17 @@ class TopicImport {
         const Instant now = session_.ports.clock.now();
         if (bytes > 0 && now - drawn_at_ < milliseconds(200)) return;
         drawn_at_ = now;
-        draw(progress_bar(sent_bytes_, plan_.total_bytes) + size_text(sent_bytes_) + " sent" +
-             (bytes > 0 ? "" : ", the node is loading the rows"));
+        if (bytes == 0) return fired();
+        draw(progress_bar(sent_bytes_, plan_.total_bytes) + size_text(sent_bytes_) + " sent");
+    }
+    /// The node does not report the progress of the load, so this shows its duration.
+    void fired() override {
+        port::Clock& clock = session_.ports.clock;
+        const auto elapsed_s = static_cast<std::int64_t>((clock.now() - drawn_at_).seconds());
+        draw(size_text(sent_bytes_) + " sent, the node is " +
+             (is_committing_ ? "committing" : "loading") +
+             " the rows: " + std::to_string(elapsed_s) + " s");
+        if (shows_progress_ && !is_armed()) clock.arm(*this, clock.now() + milliseconds(500));
     }
     void draw(const std::string& line) const {
         if (shows_progress_) std::fprintf(stderr, "\r%-78s\r", line.c_str());

@@ -99,7 +99,7 @@ port::Task<client::Result<std::vector<schema::Column>>> infer_columns(client::Sq
     co_return columns;
 }
 
-/// The import appends `_1` to a name that differs from an earlier one only in case.
+/// The import appends `_1` to a name that is reserved, or differs from another only in case.
 std::string member_of(const std::string& name, std::string_view lines) {
     const std::size_t end = name.find_last_not_of("0123456789");
     const bool has_suffix = end != std::string::npos && end + 1 < name.size() && name[end] == '_';
@@ -108,7 +108,8 @@ std::string member_of(const std::string& name, std::string_view lines) {
 }
 
 /// Adds a column for the JSON member, unless one reads it or was dropped.
-void add_member(schema::Schema& declared, const std::string& member, std::string type) {
+void add_member(schema::Schema& declared, const std::string& member,
+                const schema::Column& inferred) {
     if (std::ranges::any_of(declared.dropped, [&](const auto& id) { return id.second == member; }))
         return;
     for (const schema::Column& column : declared.columns) {
@@ -119,14 +120,14 @@ void add_member(schema::Schema& declared, const std::string& member, std::string
                                         column.member() + " only in case: read it from _value"));
         return;
     }
-    std::string name = member;
+    std::string name = inferred.name;
     const auto has_name = [&](const schema::Column& one) {
         return equal_ignoring_case(one.name, name);
     };
     for (int suffix = 1; std::ranges::any_of(declared.columns, has_name); ++suffix)
         name = member + '_' + std::to_string(suffix);
     declared.columns.push_back(
-        {.name = name, .type = std::move(type), .member_clause = name == member ? "" : member});
+        {.name = name, .type = inferred.type, .member_clause = name == member ? "" : member});
 }
 
 port::Task<client::Result<schema::Schema>> declared_schema(Session* session, std::string topic) {
@@ -186,7 +187,7 @@ port::Task<client::Result<void>> infer_schema(Session* session, std::string topi
     // Read it again, so that a change during the inference is not undone.
     DLOG_CO_TRY_ASSIGN(declared, co_await declared_schema(session, topic));
     for (const schema::Column& column : columns)
-        add_member(declared, member_of(column.name, sample.lines), column.type);
+        add_member(declared, member_of(column.name, sample.lines), column);
     const std::string text = schema::schema_text(declared);
     static_cast<void>(write_out(text + "\n"));
     if (is_applied) co_return co_await apply_schema(session, sql.get(), topic, text);

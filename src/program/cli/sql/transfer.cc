@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "cli/read_text.h"
 
 namespace dlog::cli {
@@ -36,12 +37,16 @@ void fail(Transfer& transfer, std::string message) {
     transfer.failure.emplace().message = std::move(message);
 }
 
-/// Records the row count from a command tag such as "COPY 12", and the first error.
+/// Records the row count from a command tag such as "COPY 12", warnings and the first error.
 void note(Transfer& transfer, const client::SqlMessage& message) {
     if (const auto* const done = std::get_if<client::SqlDone>(&message)) {
         const std::string_view count = std::string_view(done->tag).substr(done->tag.rfind(' ') + 1);
         std::from_chars(count.data(), count.data() + count.size(), transfer.rows);
     }
+    constexpr std::size_t kWarningsMax = 20;
+    const auto* const notice = std::get_if<client::SqlNotice>(&message);
+    if (notice != nullptr && transfer.warnings.size() < kWarningsMax)
+        transfer.warnings.push_back(printable(notice->message));
     const auto* const failure = std::get_if<client::SqlFailure>(&message);
     if (failure != nullptr && !transfer.failure) transfer.failure = *failure;
 }

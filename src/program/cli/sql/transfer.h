@@ -20,6 +20,7 @@ struct Transfer {
     std::uint64_t rows = 0;
     /// A SQL error from the node, or a local file error.
     std::optional<client::SqlFailure> failure = {};
+    std::vector<std::string> warnings = {};
 };
 
 /// Receives the size of each chunk.
