@@ -76,16 +76,6 @@ def test_a_page_from_a_time_skips_older_records_after_a_transaction_marker(node)
 
 
 @pytest.mark.full
-def test_a_search_waits_for_the_users_quota_and_skips_no_record(node):
-    chance = random.Random(1)
-    for first in ("needle", *"abcdefghijk"):
-        dlog(node, "produce", "t", given=first + chance.randbytes(50_000).hex())
-    dlog(node, "quota", "set", "--client-id", "dlog-http", "consumer_byte_rate=200000")
-    for _ in range(3):
-        assert len(Visitor(node).newest("t", find="needle")) == 1
-
-
-@pytest.mark.full
 def test_a_record_is_produced_and_resent_byte_for_byte_with_the_users_privileges(node):
     for topic in ("orders", "old-letters", "salaries"):
         dlog(node, "topic", "create", topic)

@@ -27,7 +27,6 @@ constexpr std::int64_t kFetchBytes = 1 << 20;
 constexpr std::size_t kWindowBytes = 2 << 20;
 constexpr std::int64_t kGrowth = 8;
 constexpr Duration kFetchTimeout = seconds(5);
-constexpr Duration kThrottledFetchPause = milliseconds(100);
 /// The maximum number of record views buffered to visit them in reverse order.
 constexpr std::size_t kRecordsAtOnce = 65'536;
 
@@ -95,26 +94,17 @@ Task<client::Result<client::Fetched>> RecordSearch::fetch(client::Cluster& clust
                                       .partition_bytes_max = bytes,
                                       .isolation = client::Isolation::kReadCommitted});
     fetcher.assign(topic_, span->partition, span->next);
-    const Instant deadline = cluster.ports().clock.now() + kFetchTimeout;
-    auto responses = co_await fetcher.poll(deadline);
-    // A throttled fetch returns no partitions (KIP-219).
-    while (responses && responses->empty()) {
-        const bool is_in_time = co_await cluster.wait(kThrottledFetchPause, deadline);
-        if (!is_in_time) break;
-        responses = co_await fetcher.poll(deadline);
-    }
+    auto responses = co_await fetcher.poll(cluster.ports().clock.now() + kFetchTimeout);
     co_await fetcher.close();
     if (!responses) co_return unexpected(std::move(responses).error());
-    const auto fail = [&](protocol::ErrorCode code) {
-        return unexpected(
-            client::broker_error(code, client::partition_text(topic_, span->partition)));
-    };
-    if (responses->empty()) co_return fail(protocol::ErrorCode::kThrottlingQuotaExceeded);
-    client::Fetched& fetched = responses->front();
+    for (client::Fetched& fetched : *responses) {
+        if (fetched.error || fetched.next_offset > span->next ||
+            fetched.high_watermark >= span->end)
+            co_return std::move(fetched);
+    }
     // A new leader may not know yet that the records are committed.
-    if (!fetched.error && fetched.next_offset <= span->next && fetched.high_watermark < span->end)
-        co_return fail(protocol::ErrorCode::kOffsetNotAvailable);
-    co_return std::move(fetched);
+    co_return unexpected(client::broker_error(protocol::ErrorCode::kOffsetNotAvailable,
+                                              client::partition_text(topic_, span->partition)));
 }
 
 record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& span,
