@@ -53,9 +53,6 @@ def insert_before(path, line, new):
 insert_before("nanoarrow/ipc/decoder.c", "  dictionary_decoder_private_data->last_message = record_batch;", """
   if (record_batch == NULL) return EINVAL;
   NANOARROW_RETURN_NOT_OK(ArrowIpcDecoderDecodeRecordBatchHeader(&dictionary->decoder, record_batch, error));""")
-# It accepts a negative or overflowing buffer length.
-insert_before("nanoarrow/ipc/decoder.c", "  int64_t buffer_start = offset;",
-              "  if (offset < 0 || length < 0 || length > INT64_MAX - offset) return EINVAL;")
 # Some writers align vectors of 64-bit numbers to only 4 bytes, which Arrow's C++ library accepts.
 insert_before("flatcc/src/runtime/verifier.c", "    align = n == 0 ? uoffset_size : align;",
               "    align = uoffset_size;")

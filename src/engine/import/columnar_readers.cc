@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <cstdlib>
 
-#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/table/arrow.hpp>
 
 // DuckDB's headers declare Arrow's C interface too, so they come first.
@@ -14,7 +13,10 @@
 #include "base/text.h"
 #include "duck/errors.h"
 #include "duck/parquet_file.h"
+#include "iceberg/parquet_footer.h"
+#include "import/arrow_framing.h"
 #include "import/file_reader.h"
+#include "import/stored_values.h"
 
 namespace dlog::duck {
 namespace {
@@ -28,8 +30,6 @@ thread_local std::size_t arrow_allowance = 0;
 class ColumnarReader : public FileReader {
   public:
     FileColumns describe(TypeInference& inference) override {
-        if (names_.size() > TypeInference::kColumnsMax)
-            file_.fail("the file has more than 1600 columns");
         const auto names = distinct_column_names({names_.begin(), names_.end()});
         for (std::size_t i = 0; i < names.size(); ++i) {
             if (!is_utf8(names[i]) || !is_utf8(types_[i].ToString()))
@@ -41,21 +41,26 @@ class ColumnarReader : public FileReader {
     }
 
     duckdb::vector<LogicalType> start(const std::vector<ColumnPlan>& columns) override {
+        columns_ = &columns;
         duckdb::vector<LogicalType> types;
         for (const ColumnPlan& column : columns) {
             selected_.push_back(column.position);
             types.push_back(types_[column.position]);
-            // Sessions do not support the type (see `define_types`).
-            if (duckdb::TypeVisitor::Contains(types.back(), duckdb::LogicalTypeId::VARIANT))
-                reject("the file's column for " + in_quotes(column.name, '"') +
-                           " has the type VARIANT",
+            if (const auto part = unsupported_part(types.back()))
+                reject("the file's column for " + in_quotes(column.name, '"') + " has " + *part,
                        "Write the column as JSON or as text.");
         }
         return types;
     }
 
     void read(FileBatch& batch) override {
-        guarded([&] { scan(batch.values); });
+        guarded([&] {
+            scan(batch.values);
+            for (std::size_t i = 0; i < columns_->size() && batch.values.size() > 0; ++i)
+                if (!are_in_range(batch.values.data[i], batch.values.size()))
+                    fail_column((*columns_)[i], "a value outside the range of its type",
+                                "The file is corrupt. Write it again.");
+        });
         for (std::size_t i = 0; i < batch.values.size(); ++i) batch.lines.push_back(++row_count_);
         batch.faults.resize(batch.values.size());
     }
@@ -79,34 +84,104 @@ class ColumnarReader : public FileReader {
             if (cause.Type() == duckdb::ExceptionType::OUT_OF_MEMORY ||
                 cause.ExtraInfo().contains("sqlstate"))
                 throw;
+            if (cause.Type() == duckdb::ExceptionType::NOT_IMPLEMENTED)
+                file_.fail("the file uses an unsupported type or encoding",
+                           "Write such columns as text or DOUBLE.", printable(cause.RawMessage()));
             file_.fail(std::string("the file is corrupt or is not ") + format_ + " file",
                        "Check that the file is complete, and that its format is the one named.",
                        printable(error_from(cause, {}).message));
         }
     }
 
+    [[noreturn]] void fail_column(const ColumnPlan& column, const std::string& fault,
+                                  std::string hint) const {
+        file_.fail("column " + in_quotes(printable(column.name_in_file), '"') + " has " + fault,
+                   std::move(hint));
+    }
+
+    [[noreturn]] void fail_lost_nanoseconds(const ColumnPlan& column) const {
+        const std::string type = column_type_text(types_[column.position]);
+        fail_column(column, "nanoseconds, which " + printable(type.substr(0, 100)) + " cannot hold",
+                    "To allow rounding, name its type with --type COLUMN=TYPE.");
+    }
+
     const UploadedFile& file_;
     const FileConnection connection_;
+    const std::vector<ColumnPlan>* columns_ = nullptr;
     duckdb::vector<std::string> names_;
     duckdb::vector<LogicalType> types_;
     duckdb::vector<duckdb::column_t> selected_;
+    std::uint64_t row_count_ = 0;
 
   private:
     const char* const format_;
-    std::uint64_t row_count_ = 0;
 };
 
 class ParquetFileReader final : public ColumnarReader {
   public:
     explicit ParquetFileReader(const UploadedFile& file) : ColumnarReader(file, "a Parquet") {
-        guarded([&] { parquet_.emplace(connection_.context(), connection_.path()); });
+        guarded([&] {
+            read_schema();
+            parquet_.emplace(connection_.context(), connection_.path());
+        });
         names_ = parquet_->names();
         types_ = parquet_->types();
     }
 
   private:
+    void read_schema() {
+        constexpr std::size_t kFooterBytesMax = std::size_t{128} << 20;
+        const std::size_t trailer = file_.size - iceberg::kTrailerBytes;
+        const auto size = iceberg::footer_bytes(file_.bytes_at(trailer, iceberg::kTrailerBytes));
+        if (!size || *size > std::min(trailer, kFooterBytesMax))
+            throw duckdb::IOException("the footer is missing, encrypted or larger than 128 MiB");
+        const std::string footer = file_.bytes_at(trailer - *size, *size);
+        const auto schema = iceberg::parse_schema(footer);
+        if (!schema) throw duckdb::IOException("the schema is malformed or larger than 1 MiB");
+        // The number of children that each enclosing group still has.
+        std::vector<std::int64_t> open;
+        for (std::size_t i = 0; i < schema->size(); ++i) {
+            while (!open.empty() && open.back() == 0) open.pop_back();
+            if (!open.empty()) --open.back();
+            const std::int64_t child_count = (*schema)[i].child_count;
+            expect_modest_schema(file_, i, open.size(), static_cast<std::size_t>(child_count));
+            open.push_back(child_count);
+            // DuckDB would read it as a DOUBLE, and for some widths as a wrong one.
+            if ((*schema)[i].precision > duckdb::DecimalType::MaxWidth())
+                file_.fail("the file has a DECIMAL column of more than 38 digits",
+                           "Write the column as text, or with a smaller precision.");
+        }
+        if (std::ranges::any_of(*schema, [](const auto& each) { return !each.raw.empty(); }))
+            raw_footer_ = iceberg::with_raw_nanoseconds(footer, *schema);
+    }
+
+    /// DuckDB has no option to report rounding, so the columns are read again with another footer.
+    void expect_no_lost_nanoseconds() {
+        const FileConnection connection(file_, std::move(raw_footer_));
+        ParquetFile raw(connection.context(), connection.path());
+        std::vector<const ColumnPlan*> checked;
+        for (const ColumnPlan& column : *columns_) {
+            const LogicalType& type = types_[column.position];
+            if (column.is_cast || type == LogicalType::TIMESTAMP_NS ||
+                type == raw.types().at(column.position))
+                continue;
+            raw.select(column.position);
+            checked.push_back(&column);
+        }
+        if (checked.empty()) return;
+        raw.start(connection.context());
+        for (ParquetFile::Reader reader(connection.context(), raw); !reader.has_ended();) {
+            file_.upload->check_cancel();
+            duckdb::DataChunk& rows = reader.read();
+            for (std::size_t i = 0; i < checked.size() && rows.size() > 0; ++i)
+                if (loses_nanoseconds(rows.data[i], rows.size(), types_[checked[i]->position]))
+                    fail_lost_nanoseconds(*checked[i]);
+        }
+    }
+
     void scan(duckdb::DataChunk& to) override {
         if (!reader_) {
+            if (!raw_footer_.empty()) expect_no_lost_nanoseconds();
             for (const duckdb::column_t column : selected_) parquet_->select(column);
             parquet_->start(connection_.context());
             reader_.emplace(connection_.context(), *parquet_);
@@ -114,6 +189,8 @@ class ParquetFileReader final : public ColumnarReader {
         while (to.size() == 0 && !reader_->has_ended()) to.Reference(reader_->read());
     }
 
+    /// Empty unless some column has nanoseconds.
+    std::string raw_footer_;
     std::optional<ParquetFile> parquet_;
     std::optional<ParquetFile::Reader> reader_;
 };
@@ -121,16 +198,10 @@ class ParquetFileReader final : public ColumnarReader {
 /// An Arrow file is a stream between a magic number and a footer, so both are read sequentially.
 class ArrowFileReader final : public ColumnarReader {
   public:
-    explicit ArrowFileReader(const UploadedFile& file) : ColumnarReader(file, "an Arrow") {
-        constexpr std::string_view kMagic = "ARROW1";
-        const bool has_footer = file.bytes_at(0, kMagic.size()) == kMagic;
-        position_ = has_footer ? 8 : 0;
-        // Without its end marker, a stream that was cut between two batches would look complete.
-        const std::string_view end =
-            has_footer ? kMagic : std::string_view("\xFF\xFF\xFF\xFF\0\0\0\0", 8);
-        if (file.size < 16 || file.bytes_at(file.size - end.size(), end.size()) != end)
-            file.fail("the file is truncated or is not an Arrow file",
-                      "Check that the file is complete, and that its writer was closed.");
+    explicit ArrowFileReader(const UploadedFile& file)
+        : ColumnarReader(file, "an Arrow"),
+          messages_(check_arrow_framing(file)),
+          position_(messages_.begin) {
         ArrowIpcInputStream input{
             .read = read_input,
             .release = [](ArrowIpcInputStream* self) { self->release = nullptr; },
@@ -154,7 +225,7 @@ class ArrowFileReader final : public ColumnarReader {
         auto& self = *static_cast<ArrowFileReader*>(input->private_data);
         if (count < 0) return EINVAL;
         const std::size_t part =
-            std::min(static_cast<std::size_t>(count), self.file_.size - self.position_);
+            std::min(static_cast<std::size_t>(count), self.messages_.end - self.position_);
         try {
             self.file_.read(std::exchange(self.position_, self.position_ + part), part, to);
         } catch (const std::exception&) {
@@ -171,9 +242,7 @@ class ArrowFileReader final : public ColumnarReader {
         const int status = use_nanoarrow();
         if (input_error_) std::rethrow_exception(input_error_);
         if (status == NANOARROW_OK) return;
-        if (status == ENOMEM || stream().release == nullptr)
-            file_.fail("the file is corrupt, or has a record batch of more than 256 MiB",
-                       "Write smaller batches, as with max_chunksize=65536 in pyarrow.");
+        if (status == ENOMEM || stream().release == nullptr) fail_large_arrow_batch(file_);
         const std::string message = printable(stream().get_last_error(&stream()));
         if (status == ENOTSUP)
             file_.fail("the file uses an unsupported Arrow feature: " + message,
@@ -191,7 +260,15 @@ class ArrowFileReader final : public ColumnarReader {
             batch_.reset();
             auto next = duckdb::make_uniq<duckdb::ArrowArrayWrapper>();
             call([&] { return stream().get_next(&stream(), &next->arrow_array); });
-            if (next->arrow_array.release == nullptr) return;
+            const ArrowArray& rows = next->arrow_array;
+            if (rows.release == nullptr && row_count_ == messages_.row_count) return;
+            // nanoarrow returns some errors as the end of the stream.
+            if (rows.release == nullptr) throw duckdb::IOException("a record batch is invalid");
+            for (const ColumnPlan& column : *columns_)
+                if (!column.is_cast &&
+                    loses_nanoseconds(*rows.children[column.position],
+                                      *schema_.arrow_schema.children[column.position]))
+                    fail_lost_nanoseconds(column);
             batch_.emplace(std::move(next), connection_.context());
             batch_->column_ids = selected_;
         }
@@ -200,7 +277,8 @@ class ArrowFileReader final : public ColumnarReader {
         batch_->chunk_offset += to.size();
     }
 
-    std::size_t position_ = 0;
+    const ArrowMessages messages_;
+    std::size_t position_;
     std::exception_ptr input_error_;
     duckdb::ArrowArrayStreamWrapper stream_;
     duckdb::ArrowSchemaWrapper schema_;

@@ -64,6 +64,17 @@ std::unique_ptr<FileReader> open_file_reader(const UploadedFile& file,
     return format == ImportFormat::kJson ? open_json(file, command) : open_csv(file, command);
 }
 
+void expect_modest_schema(const UploadedFile& file, std::size_t number, std::size_t depth,
+                          std::size_t group_size) {
+    constexpr std::size_t kFieldsMax = 10'000;
+    constexpr std::size_t kLevelsMax = 40;
+    if (group_size > TypeInference::kColumnsMax)
+        file.fail("the file has more than 1600 columns, or members in one STRUCT");
+    if (number > kFieldsMax || depth > kLevelsMax)
+        file.fail("the file's schema has more than 10000 fields or 40 levels",
+                  "Write the nested columns as JSON.");
+}
+
 std::vector<std::string> distinct_column_names(std::vector<std::string> names) {
     const std::set<std::string> given(names.begin(), names.end());
     std::set<std::string> used;
@@ -86,6 +97,7 @@ TextWindow::TextWindow(const UploadedFile& file) : file_(file) {
 
 std::string_view TextWindow::consume(std::size_t count) {
     DLOG_ASSERT(count <= rest().size(), count);
+    file_.upload->check_cancel();
     const std::string_view bytes = rest().substr(0, count);
     line_ += static_cast<std::uint64_t>(std::ranges::count(bytes, line_end_));
     at_ += count;
@@ -96,7 +108,6 @@ bool TextWindow::extend(const char* hint) {
     constexpr std::size_t kReadBytes = std::size_t{1} << 20;
     if (has_whole_rest()) return false;
     if (rest().size() > kRecordBytesMax) fail("a row is larger than 16 MiB", hint);
-    file_.upload->check_cancel();
     bytes_.erase(0, std::exchange(at_, 0));
     const std::size_t kept = bytes_.size();
     const std::size_t count = std::min(kReadBytes, file_.size - read_bytes_);

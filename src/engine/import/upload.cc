@@ -39,7 +39,11 @@ void expect_decompressed(const UploadedFile& file, const codec::Result<void>& re
 
 class OneFile final : public duckdb::FileSystem {
   public:
-    OneFile(UploadedFile file, std::string path) : file_(std::move(file)), path_(std::move(path)) {}
+    OneFile(UploadedFile file, std::string suffix, std::string path)
+        : file_(std::move(file)),
+          suffix_(std::move(suffix)),
+          size_(file_.size + suffix_.size()),
+          path_(std::move(path)) {}
 
     duckdb::unique_ptr<FileHandle> OpenFile(
         const std::string& path, duckdb::FileOpenFlags flags,
@@ -48,22 +52,29 @@ class OneFile final : public duckdb::FileSystem {
         return duckdb::make_uniq<Handle>(*this, path, flags);
     }
     void Read(FileHandle& /*handle*/, void* to, std::int64_t count, duckdb::idx_t at) override {
-        file_.read(at, static_cast<std::size_t>(count), to);
+        const auto wanted = static_cast<std::size_t>(count);
+        if (at > size_ || wanted > size_ - at)
+            throw duckdb::IOException("the file refers to bytes past its end");
+        const std::size_t stored = at < file_.size ? std::min(wanted, file_.size - at) : 0;
+        if (stored > 0) file_.read(at, stored, to);
+        if (stored < wanted)
+            suffix_.copy(static_cast<char*>(to) + stored, wanted - stored,
+                         at + stored - file_.size);
     }
     std::int64_t Read(FileHandle& handle, void* to, std::int64_t count) override {
         std::size_t& at = handle.Cast<Handle>().position;
-        const std::size_t part = std::min(static_cast<std::size_t>(count), file_.size - at);
-        file_.read(std::exchange(at, at + part), part, to);
+        const std::size_t part = std::min(static_cast<std::size_t>(count), size_ - at);
+        Read(handle, to, static_cast<std::int64_t>(part), std::exchange(at, at + part));
         return static_cast<std::int64_t>(part);
     }
     void Seek(FileHandle& handle, duckdb::idx_t at) override {
-        handle.Cast<Handle>().position = std::min<std::size_t>(at, file_.size);
+        handle.Cast<Handle>().position = std::min<std::size_t>(at, size_);
     }
     duckdb::idx_t SeekPosition(FileHandle& handle) override {
         return handle.Cast<Handle>().position;
     }
     std::int64_t GetFileSize(FileHandle& /*handle*/) override {
-        return static_cast<std::int64_t>(file_.size);
+        return static_cast<std::int64_t>(size_);
     }
     duckdb::timestamp_t GetLastModifiedTime(FileHandle& /*handle*/) override {
         return duckdb::timestamp_t(0);
@@ -89,14 +100,15 @@ class OneFile final : public duckdb::FileSystem {
     };
 
     const UploadedFile file_;
+    const std::string suffix_;
+    const std::size_t size_;
     const std::string path_;
 };
 
 }  // namespace
 
 void UploadedFile::read(std::size_t at, std::size_t count, void* to) const {
-    if (at > size || count > size - at)
-        throw duckdb::IOException("the file refers to bytes past its end");
+    DLOG_ASSERT(at <= size && count <= size - at, at, count, size);
     upload->read(offset + at, count, static_cast<char*>(to));
 }
 
@@ -213,9 +225,10 @@ void Upload::spill_oldest() {
     }
 }
 
-FileConnection::FileConnection(const UploadedFile& file)
+FileConnection::FileConnection(const UploadedFile& file, std::string suffix)
     : path_(new_upload_path()), connection_(file.upload->database()) {
-    duckdb::ClientData::Get(context()).client_file_system = duckdb::make_uniq<OneFile>(file, path_);
+    duckdb::ClientData::Get(context()).client_file_system =
+        duckdb::make_uniq<OneFile>(file, std::move(suffix), path_);
     connection_.BeginTransaction();
 }
 

@@ -24,7 +24,6 @@ struct UploadedFile {
     std::size_t offset = 0;
     std::size_t size = 0;
 
-    /// Throws if the file ends before `at + count`.
     void read(std::size_t at, std::size_t count, void* to) const;
     /// Returns fewer than `count` bytes if the file ends before.
     [[nodiscard]] std::string bytes_at(std::size_t at, std::size_t count) const;
@@ -78,7 +77,8 @@ class Upload {
 /// session's, so that an internal error, which some corruption causes, affects no transaction.
 class FileConnection {
   public:
-    explicit FileConnection(const UploadedFile& file);
+    /// The file appears to end with `suffix`.
+    explicit FileConnection(const UploadedFile& file, std::string suffix = {});
     FileConnection(const FileConnection&) = delete;
     FileConnection& operator=(const FileConnection&) = delete;
     ~FileConnection();

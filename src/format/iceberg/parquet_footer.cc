@@ -1,6 +1,7 @@
 #include "iceberg/parquet_footer.h"
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "base/bytes.h"
@@ -28,19 +29,22 @@ constexpr int kDepthMax = 16;
 
 // Field ids from parquet.thrift, grouped by struct.
 constexpr int kFileSchema = 2, kFileRowCount = 3, kFileRowGroups = 4;
-constexpr int kElementType = 1, kElementFieldId = 9;
+constexpr int kElementType = 1, kElementLength = 2, kElementRepetition = 3, kElementName = 4;
+constexpr int kElementChildCount = 5, kElementPrecision = 8, kElementFieldId = 9;
+constexpr int kElementLogicalType = 10;
+constexpr int kLogicalTime = 7, kLogicalTimestamp = 8, kTimeUnit = 2, kUnitNanoseconds = 3;
 constexpr int kGroupColumns = 1;
 constexpr int kChunkMetadata = 3;
 constexpr int kMetadataStatistics = 12;
 constexpr int kStatisticsMax = 5, kStatisticsMin = 6;
 // Parquet physical types.
-constexpr int kInt32 = 1, kInt64 = 2;
+constexpr int kInt32 = 1, kInt64 = 2, kInt96 = 3, kFixedBytes = 7;
 
 /// A decoded Thrift value of any type.
 struct Node {
     std::int64_t field = 0;  ///< the field id in the enclosing struct
     std::int64_t number = 0;
-    std::string_view bytes = {};
+    std::string_view bytes = {};   ///< a string, or the encoding of a struct
     std::vector<Node> parts = {};  ///< list elements or struct fields
 
     /// Returns an empty node with `field` 0 if the field is missing.
@@ -82,17 +86,9 @@ class ThriftReader {
         }
     }
 
-  private:
-    Node read_list(int depth) {
-        const std::uint8_t head = take_byte();
-        const std::uint64_t count = head >> 4 == 15 ? take_unsigned() : head >> 4U;
-        Node list;
-        while (list.parts.size() < count && !has_failed_)
-            list.parts.push_back(read(static_cast<Kind>(head & 15), depth + 1));
-        return list;
-    }
-
-    Node read_struct(int depth) {
+    /// Stops after the field `last`.
+    Node read_struct(int depth, std::optional<int> last = {}) {
+        const std::string_view start = rest_;
         Node all;
         std::int64_t field = 0;
         for (std::uint8_t head = take_byte(); head != 0; head = take_byte()) {
@@ -101,8 +97,20 @@ class ThriftReader {
             if (kind == Kind::kTrue || kind == Kind::kFalse) continue;
             all.parts.push_back(read(kind, depth + 1));
             all.parts.back().field = field;
+            if (field == last) break;
         }
+        all.bytes = start.substr(0, start.size() - rest_.size());
         return all;
+    }
+
+  private:
+    Node read_list(int depth) {
+        const std::uint8_t head = take_byte();
+        const std::uint64_t count = head >> 4 == 15 ? take_unsigned() : head >> 4U;
+        Node list;
+        while (list.parts.size() < count && !has_failed_)
+            list.parts.push_back(read(static_cast<Kind>(head & 15), depth + 1));
+        return list;
     }
 
     Node fail() {
@@ -162,6 +170,29 @@ std::optional<Bounds> bounds_of(const std::vector<Node>& row_groups, std::size_t
     return all;
 }
 
+std::string raw_element(const Node& element) {
+    constexpr int kInt96Bytes = 12;
+    const Node& logical = element[kElementLogicalType];
+    const bool is_int96 = element[kElementType].number == kInt96;
+    if (element[kElementChildCount].number != 0 ||
+        (!is_int96 && logical[kLogicalTime][kTimeUnit][kUnitNanoseconds].field == 0 &&
+         logical[kLogicalTimestamp][kTimeUnit][kUnitNanoseconds].field == 0))
+        return {};
+    std::string bytes;
+    // The fields have the consecutive ids 1 to 4.
+    const auto add_field = [&](Kind kind, std::uint64_t number) {
+        std::array<std::uint8_t, codec::kVarlongBytesMax> digits{};
+        bytes += static_cast<char>(0x10 | static_cast<int>(kind));
+        bytes.append(digits.data(), codec::write_unsigned_varlong(digits.data(), number));
+    };
+    for (const std::int64_t number : {is_int96 ? kFixedBytes : element[kElementType].number,
+                                      is_int96 ? kInt96Bytes : element[kElementLength].number,
+                                      element[kElementRepetition].number})
+        add_field(Kind::kI32, codec::zig_zag(number));
+    add_field(Kind::kBinary, element[kElementName].bytes.size());
+    return bytes + std::string(element[kElementName].bytes) + '\0';
+}
+
 }  // namespace
 
 std::optional<std::uint32_t> footer_bytes(std::string_view trailer) {
@@ -184,6 +215,37 @@ std::optional<Footer> parse_footer(std::string_view bytes) {
             footer.bounds.emplace(element[kElementFieldId].number, *bounds);
     }
     return footer;
+}
+
+std::optional<std::vector<SchemaElement>> parse_schema(std::string_view footer) {
+    // One byte can become a Node.
+    constexpr std::size_t kSchemaBytesMax = std::size_t{1} << 20;
+    ThriftReader reader(footer.substr(0, kSchemaBytesMax));
+    const Node file = reader.read_struct(0, kFileSchema);
+    if (reader.has_failed()) return std::nullopt;
+    std::vector<SchemaElement> schema;
+    for (const Node& element : file[kFileSchema].parts) {
+        if (element[kElementName].field == 0) return std::nullopt;
+        schema.push_back({.bytes = element.bytes,
+                          .child_count = element[kElementChildCount].number,
+                          .precision = element[kElementPrecision].number,
+                          .raw = raw_element(element)});
+    }
+    return schema;
+}
+
+std::string with_raw_nanoseconds(std::string_view footer, std::span<const SchemaElement> schema) {
+    std::string changed;
+    const char* copied = footer.data();
+    for (const SchemaElement& element : schema) {
+        if (element.raw.empty()) continue;
+        changed.append(copied, element.bytes.data()).append(element.raw);
+        copied = element.bytes.data() + element.bytes.size();
+    }
+    changed.append(copied, footer.data() + footer.size());
+    std::array<std::uint8_t, sizeof(std::uint32_t)> size{};
+    store_little_endian(size.data(), static_cast<std::uint32_t>(changed.size()));
+    return changed.append(size.begin(), size.end()).append("PAR1");
 }
 
 }  // namespace dlog::iceberg

@@ -1,11 +1,14 @@
-/// Reads the row count and min/max statistics from a Parquet footer (parquet.thrift).
+/// Reads the row count, min/max statistics and schema from a Parquet footer (parquet.thrift).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace dlog::iceberg {
 
@@ -22,6 +25,16 @@ struct Footer {
     std::map<std::int32_t, Bounds> bounds = {};
 };
 
+/// A column or a group of columns. A schema lists them in depth-first order.
+struct SchemaElement {
+    /// The element's encoding, within the footer.
+    std::string_view bytes;
+    std::int64_t child_count = 0;
+    std::int64_t precision = 0;
+    /// Set if its values have nanoseconds: its encoding as a plain INT64, or as 12 bytes for INT96.
+    std::string raw = {};
+};
+
 /// The size of the trailer that follows the footer at the end of the file.
 inline constexpr std::size_t kTrailerBytes = 8;
 
@@ -29,5 +42,11 @@ inline constexpr std::size_t kTrailerBytes = 8;
 [[nodiscard]] std::optional<std::uint32_t> footer_bytes(std::string_view trailer);
 /// Returns nothing if the footer is malformed.
 [[nodiscard]] std::optional<Footer> parse_footer(std::string_view bytes);
+/// Returns nothing if the schema is malformed, or is not within the footer's first MiB.
+[[nodiscard]] std::optional<std::vector<SchemaElement>> parse_schema(std::string_view footer);
+/// Returns the footer and a trailer, with the `raw` form of each element that has one. A reader
+/// then returns the stored values of these columns, instead of rounding them.
+[[nodiscard]] std::string with_raw_nanoseconds(std::string_view footer,
+                                               std::span<const SchemaElement> schema);
 
 }  // namespace dlog::iceberg
