@@ -173,14 +173,17 @@ port::Task<std::expected<RequestHead, StatusCode>> Server::read_head(Client* cli
 port::Task<std::expected<std::string, StatusCode>> Server::read_body(Client* client,
                                                                      const RequestHead* head) {
     port::Connection* const connection = client->connection.get();
-    const port::CloseAfter limit(ports_.clock, *connection, kTimeout);
+    std::optional<port::CloseAfter> limit(std::in_place, ports_.clock, *connection, kTimeout);
     BodyDecoder decoder(*head, client->handler->body_bytes_max(*head));
     bool is_asked_for = !head->expects_continue;
     while (!decoder.is_done()) {
+        const std::size_t mebibytes = decoder.body().size() >> 20;
         // Feed even empty input, so that an excessive length is rejected before the body arrives.
         DLOG_CO_TRY_ASSIGN(const std::size_t taken, decoder.feed(client->incoming->unread));
         client->incoming->unread.erase(0, taken);
         if (decoder.is_done()) break;
+        if (decoder.body().size() >> 20 > mebibytes)
+            limit.emplace(ports_.clock, *connection, kTimeout);
         if (!std::exchange(is_asked_for, true) &&
             !co_await send({connection, &ports_.clock}, "HTTP/1.1 100 Continue\r\n\r\n", {})) {
             co_return unexpected(kGone);

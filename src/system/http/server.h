@@ -50,8 +50,8 @@ class Handler {
 };
 
 /// Belongs to one core. A request head must arrive within kTimeout of its first byte (or of the
-/// accept), and the body within another kTimeout. Idle connections close after kIdleMax. Beyond
-/// kConnectionsMax connections, one is evicted from the address that has the most.
+/// accept), and each MiB of the body within another kTimeout. Idle connections close after
+/// kIdleMax. Beyond kConnectionsMax connections, one is evicted from the address that has the most.
 class Server {
   public:
     static constexpr std::size_t kHeadBytesMax = 16 << 10;

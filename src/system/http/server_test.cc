@@ -36,7 +36,7 @@ struct Pages {
         ++requests;
         const std::string& path = request.head.path;
         if (path == "/page" && request.head.method != "GET") co_return method_not_allowed("GET");
-        if (path == "/page") co_return Response{.body = "hello\n"};
+        if (path == "/page" || path == "/upload") co_return Response{.body = "hello\n"};
         if (path == "/echo") co_return Response{.body = std::move(request.body)};
         if (path == "/wait") {
             (void)co_await request.gone->pause_for(*clock, seconds(100));
@@ -56,7 +56,8 @@ struct Pages {
 };
 
 struct Exchange {
-    std::vector<std::string> pieces;  ///< sent one after another, a millisecond apart
+    std::vector<std::string> pieces;  ///< sent one after another
+    Duration pause = milliseconds(1);
     std::string answer;
     bool hangs_up = false;  ///< without reading
     bool is_done = false;
@@ -74,7 +75,7 @@ class TestHandler final : public Handler {
         return pages_.answer(std::move(request));
     }
     std::size_t body_bytes_max(const RequestHead& head) const override {
-        return head.path == "/echo" ? 10 : 0;
+        return head.path == "/echo" ? 10 : head.path == "/upload" ? 4 << 20 : 0;
     }
 
   private:
@@ -111,7 +112,7 @@ port::Task<void> ask(port::Ports& ports, Exchange& exchange) {
         std::vector<port::OutPart> parts;
         parts.emplace_back(Buffer::copy_of(as_bytes(piece)));
         if (!co_await (*connection)->write(std::move(parts))) break;
-        co_await port::sleep_for(ports.clock, milliseconds(1));
+        co_await port::sleep_for(ports.clock, exchange.pause);
     }
     std::uint8_t chunk[256];
     while (!exchange.hangs_up) {
@@ -124,9 +125,10 @@ port::Task<void> ask(port::Ports& ports, Exchange& exchange) {
 }
 
 /// Sends the pieces on one connection and returns the responses. `took` gets the elapsed time.
-std::string answer_to(std::vector<std::string> pieces, Duration* took = nullptr) {
+std::string answer_to(std::vector<std::string> pieces, Duration* took = nullptr,
+                      Duration pause = milliseconds(1)) {
     Pages pages;
-    Exchange exchange{.pieces = std::move(pieces)};
+    Exchange exchange{.pieces = std::move(pieces), .pause = pause};
     bool is_stopped = false;
     sim::World world(1);
     sim::Host& web = world.add_host("web");
@@ -224,6 +226,18 @@ TEST_CASE("a client that says nothing is let go after a while") {
     CHECK(answer_to({"GET /page HTTP/1.1\r\n\r\n"}, &took).ends_with("hello\n"));
     CHECK(took >= Server::kIdleMax);
     CHECK(took < Server::kIdleMax + seconds(5));
+}
+
+TEST_CASE("a large body may take long, as long as it makes progress") {
+    const auto upload = [](std::size_t piece_bytes) {
+        const std::string piece(piece_bytes, 'x');
+        const std::string head =
+            "POST /upload HTTP/1.1\r\nContent-Length: " + std::to_string(3 * piece_bytes) + "\r\n" +
+            std::string(kClose);
+        return answer_to({head, piece, piece, piece}, nullptr, seconds(6));
+    };
+    CHECK(upload(1 << 20).ends_with("hello\n"));
+    CHECK(upload(1 << 10).empty());
 }
 
 TEST_CASE("each request of a connection learns that its client has gone") {
