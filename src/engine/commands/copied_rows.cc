@@ -1,6 +1,7 @@
 #include "commands/copied_rows.h"
 
 #include <algorithm>
+#include <cmath>
 #include <optional>
 #include <span>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "contract/copied_rows.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
+#include "session/constraint_checks.h"
 #include "session/session.h"
 #include "session/statement.h"
 #include "tables/plan_copies.h"
@@ -39,16 +41,20 @@ struct CopiedValues : duckdb::ClientContextState {
 
 class CopiedValuesScope {
   public:
-    CopiedValuesScope(ClientContext& context, duckdb::shared_ptr<CopiedValues> copied)
-        : context_(context) {
-        context_.registered_state->Insert(kCopiedRowsFunction, std::move(copied));
+    CopiedValuesScope(DuckSession& session, duckdb::shared_ptr<CopiedValues> copied)
+        : session_(session) {
+        session_.context().registered_state->Insert(kCopiedRowsFunction, std::move(copied));
+        set_partial_write(session_, true);
     }
     CopiedValuesScope(const CopiedValuesScope&) = delete;
     CopiedValuesScope& operator=(const CopiedValuesScope&) = delete;
-    ~CopiedValuesScope() { context_.registered_state->Remove(kCopiedRowsFunction); }
+    ~CopiedValuesScope() {
+        set_partial_write(session_, false);
+        session_.context().registered_state->Remove(kCopiedRowsFunction);
+    }
 
   private:
-    ClientContext& context_;
+    DuckSession& session_;
 };
 
 struct CopiedScan : duckdb::GlobalTableFunctionState {
@@ -89,6 +95,14 @@ duckdb::Value parse_copied(ClientContext& context, const std::optional<std::stri
     return to.GetValue(0);
 }
 
+template <class Float>
+bool has_infinity(duckdb::Vector& numbers, idx_t count) {
+    const Float* const cells = duckdb::FlatVector::GetData<Float>(numbers);
+    for (idx_t row = 0; row < count; ++row)
+        if (!duckdb::FlatVector::IsNull(numbers, row) && std::isinf(cells[row])) return true;
+    return false;
+}
+
 /// Parses `count` values of one column with one cast. Returns false if that is not possible. The
 /// strings of `out` may point into the values.
 bool cast_copied(ClientContext& context, const CopiedValues& copied, std::size_t first, idx_t count,
@@ -116,6 +130,10 @@ bool cast_copied(ClientContext& context, const CopiedValues& copied, std::size_t
     cast.Flatten(count);
     if (duckdb::FlatVector::Validity(cast).CountValid(count) !=
         duckdb::FlatVector::Validity(texts).CountValid(count))
+        return false;
+    // The cast reads a number that is too large as Infinity.
+    if ((cast.GetType() == LogicalType::FLOAT && has_infinity<float>(cast, count)) ||
+        (cast.GetType() == LogicalType::DOUBLE && has_infinity<double>(cast, count)))
         return false;
     out.Reference(cast);
     return true;
@@ -172,7 +190,7 @@ class CopiedRowsStatement final : public contract::Statement {
             targets_.push_back({type, field ? *field : contract::Field()});
             copied_->types.push_back(copied_type(column, type));
         }
-        const CopiedValuesScope scope(session_.context(), copied_);
+        const CopiedValuesScope scope(session_, copied_);
         insert_ = DuckStatement::prepare(session_, text);
     }
 
@@ -182,7 +200,8 @@ class CopiedRowsStatement final : public contract::Statement {
 
     contract::Result<std::unique_ptr<contract::Rows>> run(
         std::span<const std::optional<std::string>> values) override {
-        const CopiedValuesScope scope(session_.context(), copied_);
+        if (values.empty()) return finish();
+        const CopiedValuesScope scope(session_, copied_);
         copied_->values = values;
         copied_->invalid.reset();
         auto rows = insert_->run({});
@@ -197,6 +216,16 @@ class CopiedRowsStatement final : public contract::Statement {
         LogicalType type;
         contract::Field field;
     };
+
+    contract::Result<std::unique_ptr<contract::Rows>> finish() {
+        try {
+            check_partial_writes(session_);
+            return std::make_unique<NoRows>(0);
+        } catch (const std::exception& thrown) {
+            session_.note_failure();
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
 
     /// Returns the first value that fails its column's cast, type modifier or NOT NULL, depending
     /// on the error. The INSERT checks those a vector at a time, and so cannot name the row.

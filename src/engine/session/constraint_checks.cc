@@ -219,9 +219,12 @@ void add_keys(Checks& checks, const Check& check, Keys keys) {
 /// The checks deferred until COMMIT, and the modes set by SET CONSTRAINTS.
 class Deferred : public TransactionPart, public duckdb::ClientContextState {
   public:
+    /// Unlike `of`, this does not join the transaction.
+    static duckdb::shared_ptr<Deferred> find(DuckSession& session) {
+        return session.context().registered_state->GetOrCreate<Deferred>("dlog_deferred");
+    }
     static Deferred& of(DuckSession& session) {
-        const auto state =
-            session.context().registered_state->GetOrCreate<Deferred>("dlog_deferred");
+        const auto state = find(session);
         if (!std::exchange(state->has_joined_, true))
             session.block().join({state.get(), [state](TransactionPart*) {}});
         return *state;
@@ -252,15 +255,32 @@ class Deferred : public TransactionPart, public duckdb::ClientContextState {
         }
     }
 
-    void before_commit(DuckSession& session) override { check(session, {}); }
+    void postpone(const Check& check, Keys keys) { add_keys(postponed_, check, std::move(keys)); }
+    [[nodiscard]] bool has_postponed() const { return !postponed_.empty(); }
+    void check_postponed(DuckSession& session) {
+        const CheckingScope scope(session.context(), Checking::kNobody);
+        for (const auto& [check, keys] : postponed_)
+            verify_constraints(session.context(), check, keys, false);
+        postponed_.clear();
+    }
+
+    void before_commit(DuckSession& session) override {
+        check_postponed(session);
+        check(session, {});
+    }
     void end() override {
+        postponed_.clear();
         checks_.clear();
         set({}, false);
         all_.reset();
         has_joined_ = false;
     }
 
+    /// See `set_partial_write`.
+    bool is_partial_write = false;
+
   private:
+    Checks postponed_;
     Checks checks_;
     std::optional<bool> all_;
     std::map<std::string, bool> by_name_;
@@ -386,7 +406,11 @@ class Checker {
         // key locks later, or two transactions that go on to lock the row would deadlock.
         if (!defers(key)) lock_referenced_rows(context_, key, added);
         claim_references(context_, rows.topic->name, key, added);
-        add({rows.topic->name, key.name, false}, key, std::move(added));
+        const Check check{rows.topic->name, key.name, false};
+        if (key.table == rows.topic->name && !defers(key) &&
+            Deferred::find(session_)->is_partial_write)
+            return Deferred::of(session_).postpone(check, std::move(added));
+        add(check, key, std::move(added));
     }
 
     void look_at_removed(const WrittenRows& rows, const Constraint& line) {
@@ -562,6 +586,16 @@ void write_rows_checked(DuckSession& session, const std::function<void()>& write
     const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
     write();
     check_written_rows(session, take_written(context), false);
+}
+
+void set_partial_write(DuckSession& session, bool is_partial) {
+    Deferred::find(session)->is_partial_write = is_partial;
+}
+
+void check_partial_writes(DuckSession& session) {
+    const auto deferred = Deferred::find(session);
+    if (deferred->has_postponed())
+        run_in_block(session, StatementKind::kQuery, [&] { deferred->check_postponed(session); });
 }
 
 void defer_constraints(DuckSession& session, const std::vector<std::string>& names,

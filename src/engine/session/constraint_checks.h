@@ -22,6 +22,12 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
 /// `RowCollector`. Call it within a statement of the session's transaction.
 void write_rows_checked(DuckSession& session, const std::function<void()>& write);
 
+/// A COPY consists of many partial writes, and a row may refer to one of a later write. So they
+/// leave the foreign keys from a table to itself to `check_partial_writes`, or else to COMMIT.
+void set_partial_write(DuckSession& session, bool is_partial);
+/// Throws on a violation.
+void check_partial_writes(DuckSession& session);
+
 /// SET CONSTRAINTS. An empty `names` means ALL. Throws if a check that is no longer deferred fails.
 void defer_constraints(DuckSession& session, const std::vector<std::string>& names,
                        bool is_deferred);

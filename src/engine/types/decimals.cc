@@ -63,6 +63,22 @@ void write_numbers(Vector& source, Vector& texts, idx_t count) {
     duckdb::VectorOperations::DefaultCast(source, texts, count);
 }
 
+/// DuckDB reports a number that is too large as invalid syntax. `result` is NULL for each failure.
+void reject_decimal_overflow(Vector& numbers, const Vector& result, idx_t count) {
+    const Texts cells(numbers, count);
+    for (idx_t row = 0; row < count; ++row) {
+        const auto text = cells.at(row);
+        if (!text || !result.GetValue(row).IsNull()) continue;
+        if (text->find_first_not_of("0123456789+-. ") != text->npos ||
+            !duckdb::Value(std::string(*text)).DefaultTryCastAs(LogicalType::DOUBLE))
+            return;
+        raise({.sqlstate = sqlstate::kNumericValueOutOfRange,
+               .message = "numeric field overflow",
+               .detail = std::string(text->substr(0, 100)) + " does not fit into " +
+                         result.GetType().ToString() + "."});
+    }
+}
+
 bool cast_to_decimal(Vector& source, Vector& result, idx_t count,
                      duckdb::CastParameters& parameters) {
     Vector texts(LogicalType::VARCHAR, count);
@@ -88,6 +104,12 @@ bool cast_to_decimal(Vector& source, Vector& result, idx_t count,
     }
     if (source.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR)
         numbers.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
+    if (std::string reason; parameters.error_message == nullptr) {
+        if (duckdb::VectorOperations::DefaultTryCast(numbers, result, count, &reason,
+                                                     parameters.strict))
+            return true;
+        reject_decimal_overflow(numbers, result, count);
+    }
     return duckdb::VectorOperations::DefaultTryCast(numbers, result, count,
                                                     parameters.error_message, parameters.strict) &&
            is_good;

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <system_error>
 
+#include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "pgcatalog/types.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/types.h"
@@ -159,6 +162,11 @@ bool cast_together(duckdb::ClientContext& context,
     return true;
 }
 
+/// DuckDB also reads a number that is too large as Infinity.
+bool is_infinite_float(const duckdb::Value& value) {
+    return value.type().IsFloating() && !value.IsNull() && std::isinf(value.GetValue<double>());
+}
+
 duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text,
                          const LogicalType& type) {
     const LogicalType* element = &duckdb::ListType::GetChildType(type);
@@ -180,7 +188,8 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
     duckdb::vector<duckdb::Value> values;
     // The strict cast to BLOB expects the record format, and the one to JSON accepts NaN.
     if (element->id() == LogicalTypeId::BLOB || element->IsJSONType() || array->elements.empty() ||
-        !cast_together(context, array->elements, *element, values)) {
+        !cast_together(context, array->elements, *element, values) ||
+        std::ranges::any_of(values, is_infinite_float)) {
         // Casting one value at a time identifies the invalid one.
         values.clear();
         for (const auto& each : array->elements)
@@ -202,6 +211,18 @@ bool is_number(const std::string& text, const LogicalType& type) {
     duckdb::Value number;
     std::string reason;
     return type.IsNumeric() && duckdb::Value(text).DefaultTryCastAs(widest, number, &reason, true);
+}
+
+/// Removes what only DuckDB's strict cast rejects: spaces, a plus sign and leading zeros.
+std::string strict_number_text(std::string_view number) {
+    constexpr std::string_view kNumberSpaces = " \t\n\v\f\r";
+    number = number.substr(0, number.find_last_not_of(kNumberSpaces) + 1);
+    number.remove_prefix(std::min(number.find_first_not_of(kNumberSpaces), number.size()));
+    const bool is_negative = number.starts_with('-');
+    if (is_negative || (number.starts_with('+') && !number.starts_with("+-")))
+        number.remove_prefix(1);
+    while (number.size() > 1 && number[0] == '0' && is_digit(number[1])) number.remove_prefix(1);
+    return (is_negative ? "-" : "") + std::string(number);
 }
 
 /// Returns nullopt unless the string is an optional minus sign and digits, and is in range.
@@ -255,11 +276,14 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
         return parse_list(context, *text, type);
     duckdb::Value value;
     std::string reason;
-    const bool fits = literal_of(context, duckdb::Value(*text), type)
-                          .TryCastAs(context, type, value, &reason, true);
+    const std::string input =
+        type.IsIntegral() || type.IsFloating() ? strict_number_text(*text) : *text;
+    const bool fits = literal_of(context, duckdb::Value(input), type)
+                          .TryCastAs(context, type, value, &reason, true) &&
+                      (!is_infinite_float(value) || input.find_first_of("iI") != input.npos);
     if (fits && (!value.IsNull() || type.id() == LogicalTypeId::SQLNULL)) return value;
     const std::string shown = '"' + text->substr(0, 100) + '"';
-    if (is_number(*text, type))
+    if (is_number(input, type))
         raise(sqlstate::kNumericValueOutOfRange,
               "value " + shown + " is out of range for type " + postgres_name(type));
     raise({.sqlstate = sqlstate::kInvalidTextRepresentation,

@@ -147,6 +147,7 @@ contract::Result<void> CopyWriter::feed(std::string_view bytes) {
 contract::Result<std::uint64_t> CopyWriter::finish(contract::Session& session) {
     DLOG_TRY(is_file_ ? pass_on(std::nullopt) : parse(std::nullopt));
     if (!values_.empty()) DLOG_TRY(write());
+    if (!is_file_) DLOG_TRY(run_to_end(*insert_, {}));
     if (owns_transaction_) DLOG_TRY(run_text(session, "COMMIT"));
     return row_count_;
 }

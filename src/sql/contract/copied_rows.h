@@ -11,7 +11,8 @@ inline constexpr std::string_view kCopiedRowsEnd = " OVERRIDING SYSTEM VALUE FRO
 
 /// Returns a statement that takes the values of any number of rows, row by row, in PostgreSQL's
 /// text format. If one value causes an error, `Error::position` is its 1-based index, and otherwise
-/// 0. `table` and `columns` are SQL text; `columns` is parenthesized or empty.
+/// 0. A last run without values checks the references between the rows. `table` and `columns` are
+/// SQL text; `columns` is parenthesized or empty.
 [[nodiscard]] inline std::string copied_rows_text(std::string_view table,
                                                   std::string_view columns) {
     std::string text(kCopiedRowsStart);
