@@ -4,12 +4,65 @@
 #include <functional>
 #include <utility>
 
+#include "access/caller_text.h"
 #include "metadata/catalog/hidden_names.h"
+#include "schema/columns.h"
+#include "schema/live.h"
 
 namespace dlog::node {
 
 using access::Operation;
 using access::ResourceType;
+
+namespace {
+
+std::string_view setting_text(const metadata::TopicState& topic, std::string_view name) {
+    const auto found = topic.configs.find(name);
+    return found == topic.configs.end() ? std::string_view() : found->second;
+}
+
+/// Goes by the table's own columns, so that deleting its view does not expose it.
+bool is_state_table(const metadata::TopicState& topic) {
+    const auto columns = schema::parse_columns(setting_text(topic, schema::kSetting));
+    return columns && columns->size() > 1 && (*columns)[0].name == schema::kStateKeyColumn &&
+           (*columns)[1].name == "c0";
+}
+
+bool is_cluster_administrator(const metadata::State& state, const access::Policy& policy,
+                              const access::Caller& caller) {
+    return state.rules().may(policy, caller, Operation::kAlter, ResourceType::kCluster,
+                             access::kClusterName);
+}
+
+bool may_use_view_state(const metadata::State& state, const access::Policy& policy,
+                        const access::Caller& caller, Operation operation, std::string_view name) {
+    const bool is_limited = operation == Operation::kRead || operation == Operation::kWrite ||
+                            operation == Operation::kAlterConfigs;
+    if (!is_limited || !name.ends_with(schema::kStateEnding)) return true;
+    const metadata::TopicPtr table = state.topic(name);
+    if (table == nullptr || !is_state_table(*table)) return true;
+    const std::string& creator = table->catalog.current.owner;
+    const bool is_administrator = is_cluster_administrator(state, policy, caller);
+    const metadata::TopicPtr view =
+        state.topic(name.substr(0, name.size() - schema::kStateEnding.size()));
+    const std::string_view inputs = view ? setting_text(*view, schema::kLiveInputsSetting) : "";
+    if (!schema::has_input(inputs, name))
+        return is_administrator || acts_as(state, caller, creator);
+    const auto owner = access::parse_caller(setting_text(*view, schema::kLiveOwnerSetting));
+    // Another user has replaced the view or the table. The view must not write to it.
+    if (!owner || (creator != view->catalog.current.owner && creator != owner->principal.text()))
+        return is_administrator && (creator.empty() || operation != Operation::kWrite);
+    if (is_administrator || owner->principal == caller.principal) return true;
+    const auto is_readable = [&](const schema::LiveInput& input) {
+        return input.topic == name ||
+               (!input.topic.ends_with(schema::kStateEnding) &&
+                may_use_topic(state, policy, caller, operation, input.topic));
+    };
+    return operation == Operation::kRead &&
+           std::ranges::all_of(schema::parse_inputs(inputs), is_readable);
+}
+
+}  // namespace
 
 bool acts_as(const metadata::State& state, const access::Caller& caller,
              std::string_view principal) {
@@ -22,15 +75,15 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
                    const access::Caller& caller, Operation operation, std::string_view name) {
     const access::Rules& rules = state.rules();
     const auto id = metadata::hidden_topic_id(name);
-    if (!id) return rules.may(policy, caller, operation, ResourceType::kTopic, name);
+    if (!id) {
+        return rules.may(policy, caller, operation, ResourceType::kTopic, name) &&
+               may_use_view_state(state, policy, caller, operation, name);
+    }
     const metadata::TopicPtr topic = state.topic(*id);
     // The request then fails because the topic is unknown, which a client can retry.
     if (topic == nullptr) return true;
     const metadata::Definition& definition = topic->catalog.current;
-    if (rules.may(policy, caller, Operation::kAlter, ResourceType::kCluster,
-                  access::kClusterName)) {
-        return true;
-    }
+    if (is_cluster_administrator(state, policy, caller)) return true;
     return acts_as(state, caller, definition.owner) &&
            rules.may(policy, caller, operation, ResourceType::kTopic, definition.name);
 }

@@ -18,6 +18,10 @@ namespace dlog::node {
 /// do not apply. A hidden topic is open to cluster administrators (Alter on the cluster), and to
 /// its owner as far as the ACLs on its last name allow. Those ACLs alone are not enough, because
 /// they may have been granted for a later topic with that name.
+///
+/// A view's state table has rows that the view hides, and a prefix ACL for the view covers it. So
+/// besides an ACL, only the view's owner and administrators may change it, and others may read it
+/// only if they may read all inputs of the view.
 [[nodiscard]] bool may_use_topic(const metadata::State& state, const access::Policy& policy,
                                  const access::Caller& caller, access::Operation operation,
                                  std::string_view name);

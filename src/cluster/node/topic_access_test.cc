@@ -54,5 +54,45 @@ TEST_CASE("only its owner and administrators reach a dropped topic") {
     CHECK_FALSE(may("User:staff", Operation::kRead));
 }
 
+TEST_CASE("a prefix ACL for a view does not expose its state table") {
+    metadata::State state;
+    const auto create = [&](TopicId id, const std::string& name, const std::string& owner,
+                            const metadata::ConfigMap& settings) {
+        state.apply(metadata::TopicRecord{.name = name, .topic_id = id});
+        state.apply(metadata::CatalogEntryRecord{
+            .topic_id = id, .first_name = name, .versions = {{.name = name, .owner = owner}}});
+        for (const auto& [setting, value] : settings)
+            state.apply(
+                metadata::TopicConfigRecord{.topic_id = id, .name = setting, .value = value});
+    };
+    const auto create_view = [&](TopicId id, const std::string& owner) {
+        create(id, "v", owner, {{"live.inputs", "t,v.state"}, {"live.owner", owner}});
+    };
+    const auto may = [&](std::string_view user, Operation operation,
+                         std::string_view name = "v.state") {
+        return may_use_topic(state, {}, {.principal = *access::parse_principal(user)}, operation,
+                             name);
+    };
+    create_view({1, 1}, "User:ann");
+    create({1, 2}, "v.state", "User:ann", {{"schema", "state_key TEXT PRIMARY KEY, c0 INT"}});
+    create({1, 3}, "v2.state", "User:ann", {{"schema", "id INT PRIMARY KEY, name TEXT"}});
+    state.apply(metadata::acl_record(
+        {.pattern_type = access::PatternType::kPrefixed, .resource_name = "v"}));
+    state.apply(metadata::acl_record({.resource_name = "t", .principal = "User:bob"}));
+    CHECK(may("User:ann", Operation::kWrite));
+    CHECK(may("User:bob", Operation::kRead));
+    CHECK_FALSE(may("User:bob", Operation::kWrite));
+    CHECK_FALSE(may("User:eve", Operation::kRead));
+    CHECK_FALSE(may("User:eve", Operation::kAlterConfigs));
+    CHECK(may("User:eve", Operation::kRead, "v2.state"));
+
+    state.apply(metadata::RemoveTopicRecord{.topic_id = {1, 1}});
+    CHECK(may("User:ann", Operation::kRead));
+    CHECK_FALSE(may("User:eve", Operation::kRead));
+    create_view({1, 4}, "User:eve");
+    CHECK_FALSE(may("User:eve", Operation::kRead));
+    CHECK_FALSE(may("User:eve", Operation::kWrite));
+}
+
 }  // namespace
 }  // namespace dlog::node

@@ -9,6 +9,7 @@
 #include "iceberg/file_names.h"
 #include "kafka/authorization.h"
 #include "node/metadata_snapshot.h"
+#include "node/topic_access.h"
 #include "port/clock.h"
 #include "port/disk.h"
 #include "supervisor/column_policy.h"
@@ -50,8 +51,7 @@ Response reword(Response plain) {
 
 bool may_access_topic(const node::Core& core, const access::Caller& caller, Operation operation,
                       std::string_view topic) {
-    return core.view->state().rules().may(core.config.access, caller, operation,
-                                          access::ResourceType::kTopic, topic);
+    return node::may_use_topic(core.view->state(), core.config.access, caller, operation, topic);
 }
 
 Response list_tables(const node::Core& core, const access::Caller& caller) {
