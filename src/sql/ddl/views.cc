@@ -143,12 +143,18 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
     return {};
 }
 
+bool has_owner_of(const contract::Topic& view, const contract::Topic& table) {
+    const std::string_view caller = view.live.owner;
+    return table.owner.empty() || table.owner == view.owner ||
+           caller.substr(0, caller.find(' ')) == "User:" + table.owner;
+}
+
 Done drop_view_state(Database& database, const contract::Topic& view) {
     const std::string name = schema::state_topic_of(view.name);
     if (!schema::has_input(view.live.inputs, name)) return {};
     DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
-    const bool is_its_own =
-        table != nullptr && table->find_field(schema::kStateKeyColumn) != nullptr;
+    const bool is_its_own = table != nullptr && table->name == name && has_owner_of(view, *table) &&
+                            table->find_field(schema::kStateKeyColumn) != nullptr;
     return is_its_own ? database.purge(table) : Done();
 }
 
@@ -159,7 +165,8 @@ Done drop_view(Database& database, const contract::TopicPtr& view) {
     for (const std::string& name :
          {schema::late_topic_of(view->name), schema::errors_topic_of(view->name)}) {
         DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
-        if (table != nullptr && table->find_field("source_offset") != nullptr)
+        if (table != nullptr && table->name == name && has_owner_of(*view, *table) &&
+            table->find_field("source_offset") != nullptr)
             DLOG_TRY(database.purge(table));
     }
     return {};

@@ -17,6 +17,8 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 /// Only temporary views can be altered. The engine runs `text`, the whole statement, directly.
 [[nodiscard]] Done alter_view(Database& database, SqlReader& reader, const std::string& text);
 [[nodiscard]] Done drop_views(Database& database, SqlReader& reader, ViewKind kind);
+/// Whether the table was created with the view or by its owner, and not by another user.
+[[nodiscard]] bool has_owner_of(const contract::Topic& view, const contract::Topic& table);
 /// Drops the topic of a view of any kind, and the tables of its late and failed records.
 [[nodiscard]] Done drop_view(Database& database, const contract::TopicPtr& view);
 /// Drops the state table of a materialized view, if it has one.
