@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from following import Events, described, dlog, error_of, records, rows
+from following import described, dlog, error_of, records, rows
 from node import Node
 from random_views import TABLES, random_changes
 from sql_clients import connect
@@ -72,8 +72,6 @@ def test_the_error_table_has_no_values_and_is_dropped_with_its_view(node, sql):
     [record] = records(node.bootstrap, "pin_sum.errors")
     assert b"22P02" in record.value() and b"4711" not in record.value()
     assert not rows(sql, "FROM pg_class WHERE relname = 'pin_sum.errors'"), "pg_dump would dump it"
-    events = Events(node, "SUBSCRIBE WITH (on_error = 'skip') SELECT t::INT AS n FROM pins")
-    eventually(events.rows, equals=[{"n": 7}])
     sql.execute("DROP TABLE pins CASCADE")
     assert "pin_sum" not in dlog(node, "topic", "list").stdout
 

@@ -157,7 +157,20 @@ def test_only_its_owner_replaces_a_query(users):
         root.execute("DROP MATERIALIZED VIEW eve_shared")
         eve.execute(replace.format(3))
         eve.execute(replace.format(4))
+        unchecked = dlog(users.node, "topic", "alter", "eve_shared", "--config", "live.query=SELECT 5 AS n")
+        assert "CREATE OR REPLACE" in unchecked.stderr
         assert eve.execute("FROM eve_shared").fetchall() == [(4,)]
+
+
+def test_a_prefix_acl_does_not_expose_the_groups_that_a_view_hides(users):
+    users.rule("add", "eve", "--operation", "all", "--topic", "ann_common*")
+    with users.connect("ann") as ann, users.connect("eve") as eve:
+        ann.execute("CREATE MATERIALIZED VIEW ann_common AS SELECT n FROM salaries GROUP BY n HAVING count(*) > 9")
+        assert ann.execute('FROM "ann_common.state"').fetchall()
+        assert eve.execute("FROM ann_common").fetchall() == []
+        assert error_of(eve, 'FROM "ann_common.state"').startswith("42501")
+        assert error_of(eve, 'INSERT INTO "ann_common.state" VALUES ($$7$$, 7, 10)').startswith("42501")
+        eve.execute("DROP MATERIALIZED VIEW ann_common")
 
 
 def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals(users):

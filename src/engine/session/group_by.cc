@@ -94,6 +94,24 @@ bool expand_groups(ClientContext& context, duckdb::SelectNode& select) {
     return true;
 }
 
+std::optional<std::size_t> place_of_group(std::span<const ExpressionTree> groups,
+                                          const ParsedExpression& part) {
+    for (std::size_t i = 0; i < groups.size(); ++i)
+        if (groups[i]->Equals(part)) return i;
+    if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return std::nullopt;
+    const auto& path = part.Cast<duckdb::ColumnRefExpression>().column_names;
+    const duckdb::case_insensitive_set_t names(path.begin(), path.end());
+    std::optional<std::size_t> found;
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+        if (groups[i]->GetExpressionClass() != ExpressionClass::COLUMN_REF ||
+            !names.contains(groups[i]->Cast<duckdb::ColumnRefExpression>().GetColumnName()))
+            continue;
+        if (found || !is_same_value(*groups[i], part)) return std::nullopt;
+        found = i;
+    }
+    return found;
+}
+
 void set_groups(duckdb::SelectNode& select, ExpressionTrees groups) {
     select.aggregate_handling = duckdb::AggregateHandling::STANDARD_HANDLING;
     select.groups.grouping_sets.assign(groups.empty() ? 0 : 1, {});

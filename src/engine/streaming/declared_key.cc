@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -15,6 +16,7 @@
 #include "duck/errors.h"
 #include "session/group_by.h"
 #include "streaming/error_table.h"
+#include "streaming/live_contents.h"
 
 namespace dlog::duck {
 namespace {
@@ -51,19 +53,15 @@ std::vector<std::size_t> find_key_columns(const LivePlan& plan) {
 /// Returns which of the plan's own keys each key column equals. Empty unless they match one to one.
 std::vector<std::size_t> match_own_keys(const LivePlan& plan) {
     if (plan.rows->type != duckdb::QueryNodeType::SELECT_NODE ||
-        plan.key_count != plan.key_columns.size() ||
-        plan.select().select_list.size() < plan.names.size() + plan.key_count)
+        plan.key_count != plan.key_columns.size() || has_star(plan.select()))
         return {};
     const ExpressionTrees& list = plan.select().select_list;
     std::vector<std::size_t> order;
     for (const std::size_t column : plan.key_columns) {
-        std::size_t key = 0;
-        while (key < plan.key_count &&
-               (std::ranges::count(order, key) > 0 ||
-                !is_same_value(*list[plan.names.size() + key], *list[column])))
-            ++key;
-        if (key == plan.key_count) return {};
-        order.push_back(key);
+        const auto key = place_of_group(std::span(list).subspan(plan.names.size(), plan.key_count),
+                                        *list[column]);
+        if (!key || std::ranges::count(order, *key) > 0) return {};
+        order.push_back(*key);
     }
     return order;
 }
@@ -108,7 +106,7 @@ void declare_key(LivePlan& plan) {
     if (plan.window || plan.definition.is_final)
         reject("the key of a view with windows must be window_start and its GROUP BY columns",
                "Select them all, and name them in key.");
-    if (plan.is_grouped || plan.sources.empty())
+    if (plan.is_grouped || plan.sources.empty() || has_star(plan.select()))
         key_whole_by_columns(plan);
     else
         key_rows_by_columns(plan);

@@ -3,14 +3,17 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/json_text.h"
+#include "base/quotes.h"
 #include "base/row_key.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
+#include "ddl/views.h"
 #include "duck/errors.h"
 #include "schema/live.h"
 #include "streaming/live_originals.h"
@@ -53,7 +56,8 @@ std::string_view failure_reason(std::string_view state) {
     return "invalid value";
 }
 
-contract::TopicPtr open_error_table(contract::Log& log, const std::string& name) {
+contract::TopicPtr open_error_table(contract::Log& log, const contract::Topic& view) {
+    const std::string name = schema::errors_topic_of(view.name);
     contract::TopicPtr table = value_or_raise(log.find(name));
     if (table == nullptr) {
         auto created =
@@ -67,7 +71,7 @@ contract::TopicPtr open_error_table(contract::Log& log, const std::string& name)
         table = value_or_raise(log.find(name));
     }
     if (table == nullptr || table->name != name || table->fields != error_fields() ||
-        table->partition_count != 1)
+        table->partition_count != 1 || !ddl::has_owner_of(view, *table))
         raise(sqlstate::kObjectNotInPrerequisiteState,
               "cannot list a failed record, because " + ddl::quoted(name) + " is another table",
               "Drop or rename that table.");
@@ -105,6 +109,14 @@ std::size_t record_bytes(const contract::NewRecord& record) {
 
 }  // namespace
 
+std::set<std::string> skippable_inputs(const LivePlan& plan) {
+    const bool has_final_rows = plan.is_continuous() || plan.definition.closes_windows();
+    std::set<std::string> names;
+    for (const contract::TopicPtr& input : plan.inputs)
+        if (!has_final_rows || !input->is_keyed()) names.insert(input->name);
+    return names;
+}
+
 void check_record_sizes(const std::vector<contract::NewRecord>& records) {
     for (const contract::NewRecord& record : records)
         if (record_bytes(record) > kLiveRecordBytesMax)
@@ -123,22 +135,35 @@ ResultCheck storable_rows_check(LiveSession& session, const LivePlan& plan) {
             }};
 }
 
-std::vector<contract::NewRecord> new_error_rows(LiveSession& session, const std::string& view,
-                                                const FailedRecords& failed) {
-    if (failed.empty()) return {};
-    const contract::TopicPtr table = open_error_table(session.log(), schema::errors_topic_of(view));
+ErrorChanges error_changes(LiveSession& session, const contract::Topic& view,
+                           const FailedRecords& failed, const std::vector<std::string>& replaced) {
+    if (failed.empty() && replaced.empty()) return {};
+    const contract::TopicPtr table = open_error_table(session.log(), view);
     session.pinned().pin(table, value_or_raise(session.log().ranges({&table, 1})).at(0));
     std::vector<std::string> keys;
     for (const auto& [record, state] : failed) keys.push_back(error_key(record));
     std::vector<RowImage> listed = session.look_up(table, {&keys, 1});
     std::ranges::sort(listed, {}, &RowImage::key);
-    std::vector<contract::NewRecord> rows;
+    std::set<std::string> outdated;
+    for (const std::string& name : replaced) {
+        const Collected rows =
+            session.run(select_of("SELECT _key FROM public." + ddl::quoted(table->name) +
+                                  " WHERE source_topic = " + in_quotes(name, '\'')));
+        for (const duckdb::ColumnDataRow& row : rows->Rows())
+            outdated.insert(duckdb::StringValue::Get(row.GetValue(0)));
+    }
+    ErrorChanges changes;
     for (auto key = keys.begin(); const auto& [record, state] : failed) {
-        if (!std::ranges::binary_search(listed, *key, {}, &RowImage::key))
-            rows.push_back({.topic = table, .key = *key, .value = error_value(record, state)});
+        const bool is_new = !std::ranges::binary_search(listed, *key, {}, &RowImage::key);
+        if (outdated.erase(*key) > 0 || is_new)
+            changes.records.push_back(
+                {.topic = table, .key = *key, .value = error_value(record, state)});
+        changes.growth += is_new ? 1 : 0;
         ++key;
     }
-    return rows;
+    for (const std::string& key : outdated) changes.records.push_back({.topic = table, .key = key});
+    changes.growth -= std::ssize(outdated);
+    return changes;
 }
 
 }  // namespace dlog::duck

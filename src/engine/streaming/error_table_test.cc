@@ -91,6 +91,37 @@ TEST_CASE_FIXTURE(FailingView, "a failed record is counted once, and changes no 
     CHECK(log->find("v.errors").value() == nullptr);
 }
 
+TEST_CASE_FIXTURE(FailingView, "the failed records of a deleted input are no longer listed") {
+    create("SELECT count(*) AS n FROM t WHERE 1 / s::INT > 0");
+    CHECK(after("INSERT INTO t (s) VALUES ('0'), ('0'), ('1')") == "1\n");
+    REQUIRE(log->drop(log->find("t").value()));
+    ok("CREATE TABLE t (s TEXT)");
+    CHECK(after("INSERT INTO t VALUES ('a'), ('1'), ('1'), ('0'), ('0')") == "2\n");
+    CHECK(errors() == "t|0|22P02\nt|3|22012\nt|4|22012\n");
+    CHECK(counted() == 3);
+}
+
+TEST_CASE("below feature level 16, a view gets no options and no state table") {
+    struct EarlierLog : TestingLog {
+        Result<bool> has_live_options() override { return false; }
+    };
+    const auto log = std::make_shared<EarlierLog>();
+    TestingSession sql{log};
+    const std::string query = "SELECT n FROM t ORDER BY n LIMIT 1";
+    REQUIRE(sql("CREATE TABLE t (n INT)") == "");
+    REQUIRE(sql("CREATE MATERIALIZED VIEW v WITH (on_error = 'stop') AS " + query) == "");
+    CHECK(log->find("v").value()->live.query == query);
+    CHECK(log->find("v.state").value() == nullptr);
+}
+
+TEST_CASE_FIXTURE(FailingView, "pg_catalog shows a view's options, but not its tables") {
+    create("SELECT g, window_start AS w FROM t GROUP BY g, TUMBLE(id, INTERVAL '1 s') EMIT FINAL",
+           "WITH (on_error = 'stop', key = 'g, w')");
+    CHECK(sql("SELECT relname, array_to_string(reloptions, ';') FROM pg_class WHERE relname IN "
+              "('v', 'v.state', 'v.late')") == "v|key=g, w;on_error=stop\n");
+    CHECK(!sql("SELECT pg_get_viewdef('v')").contains("OPTIONS"));
+}
+
 TEST_CASE_FIXTURE(FailingView, "a record that the query excludes before it fails is no error") {
     SUBCASE("WHERE") {
         create("SELECT count(*) AS n, sum(s::INT) AS y FROM t WHERE g = 1");
@@ -120,6 +151,81 @@ TEST_CASE_FIXTURE(FailingView, "an error that no single record causes stops the 
     }
     CHECK(after("INSERT INTO t (id, g, x) VALUES (1, 1, 1), (2, 1, -1)").starts_with("22012"));
     CHECK(log->find("v.errors").value() == nullptr);
+}
+
+TEST_CASE_FIXTURE(FailingView, "a record is not blamed for another value of its row") {
+    ok("INSERT INTO k (id, g, x) VALUES (1, 1, 0), (2, 2, 0)");
+    const std::string rows = "INSERT INTO t VALUES (1, 3, 1, '1'), (2, 3, 1, 'a')";
+    SUBCASE("an aggregate") {
+        create("SELECT x / (SELECT sum(x) FROM k) AS y FROM t");
+        CHECK(after(rows).starts_with("22012"));
+    }
+    SUBCASE("a constant") {
+        create("SELECT CASE WHEN x = 1 THEN x + 1 / 0 END AS y FROM t");
+        CHECK(after(rows).starts_with("22012"));
+    }
+    SUBCASE("a joined row") {
+        create(
+            "SELECT t.s::INT + 6 / k.x + (SELECT count(*) FROM k) AS y FROM t JOIN k USING (id)");
+        CHECK(after(rows).empty());
+        CHECK(errors() == "k|0|22012\nt|1|22P02\n");
+        CHECK(after("UPDATE k SET x = 1") == "9\n");
+    }
+    SUBCASE("a row that a continuous query looks up") {
+        ok("CREATE CONTINUOUS QUERY v INTO o AS SELECT t.s::INT / k.x AS y FROM t JOIN k USING "
+           "(id)");
+        ok(rows);
+        CHECK(sql("REFRESH CONTINUOUS QUERY v").starts_with("22012"));
+        ok("UPDATE k SET x = 1");
+        ok("REFRESH CONTINUOUS QUERY v");
+        CHECK(sql("FROM o") == "1\n");
+        CHECK(errors() == "t|1|22P02\n");
+    }
+}
+
+TEST_CASE_FIXTURE(FailingView, "a failed record does not count in a window or LIMIT") {
+    std::string expected = "1|1\n5|2\n";
+    SUBCASE("a window function") {
+        create("SELECT s::INT AS y, rank() OVER (ORDER BY id) AS r FROM t");
+    }
+    SUBCASE("a session") {
+        create("SELECT sum(s::INT) AS y FROM t GROUP BY SESSION(id, INTERVAL '3 ms')");
+        expected = "1\n5\n";
+    }
+    SUBCASE("a row of a ranking that is too large") {
+        create("SELECT id, repeat('x', x) AS y FROM t ORDER BY id LIMIT 2");
+        expected = "1|\n5|\n";
+    }
+    CHECK(after("INSERT INTO t VALUES (1, 1, 0, '1')").starts_with("1"));
+    CHECK(after("INSERT INTO t VALUES (3, 1, 2000000, 'a'), (5, 1, 0, '5')") == expected);
+    CHECK(errors().starts_with("t|1|"));
+}
+
+TEST_CASE_FIXTURE(FailingView, "a failed record is skipped when a LEFT JOIN's table changes") {
+    create("SELECT t.id, k.x FROM t LEFT JOIN k ON t.s::INT = k.id");
+    CHECK(after("INSERT INTO t (id, s) VALUES (1, '1'), (2, 'a')").starts_with("1|NULL\n"));
+    CHECK(after("INSERT INTO k (id, x) VALUES (1, 7)") == "1|7\n");
+    CHECK(errors() == "t|1|22P02\n");
+}
+
+TEST_CASE_FIXTURE(FailingView, "a bad row that met an empty table is not counted for ever") {
+    create("SELECT k.g, count(*) AS n FROM k LEFT JOIN t ON k.s::INT = t.id GROUP BY 1");
+    CHECK(after("INSERT INTO k (id, g, s) VALUES (1, 1, 'a'), (2, 2, '2')").ends_with("2|1\n"));
+    CHECK(after("INSERT INTO t (id) VALUES (2)").ends_with("2|1\n"));
+    CHECK(after("DELETE FROM k WHERE id = 1") == "2|1\n");
+}
+
+TEST_CASE_FIXTURE(FailingView, "a view neither fills nor drops another user's error table") {
+    create("SELECT 1 / x AS y FROM t");
+    ok(R"(CREATE TABLE "v.errors" (source_topic TEXT, source_partition INT, source_offset BIGINT,
+          sqlstate TEXT, reason TEXT, PRIMARY KEY (source_topic, source_partition, source_offset)))");
+    Topic table = *log->find("v.errors").value();
+    ok(R"(DROP TABLE "v.errors")");
+    table.owner = "eve";
+    log->add_topic(table);
+    CHECK(after("INSERT INTO t (x) VALUES (0)").starts_with("55000"));
+    ok("DROP MATERIALIZED VIEW v");
+    CHECK(log->find("v.errors").value() != nullptr);
 }
 
 TEST_CASE_FIXTURE(FailingView, "a row that is too large is skipped until its record changes") {
@@ -216,6 +322,7 @@ TEST_CASE_FIXTURE(FailingView, "invalid options are rejected") {
     CHECK(with("key = 'id, id'") == "22023");
     CHECK(with("key = 'z'") == "42703");
     CHECK(with("key = 'y'") == "0A000");
+    CHECK(sql("SUBSCRIBE WITH (on_error = 'skip') t").starts_with("0A000"));
 }
 
 }  // namespace

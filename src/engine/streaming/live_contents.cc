@@ -1,6 +1,7 @@
 #include "streaming/live_contents.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <duckdb/parser/expression/subquery_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
@@ -105,6 +106,22 @@ bool has_limit(const duckdb::QueryNode& query) {
            has_modifier(query, duckdb::ResultModifierType::LIMIT_PERCENT_MODIFIER);
 }
 
+bool is_star(const duckdb::ParsedExpression& expression) {
+    return expression.GetExpressionClass() == ExpressionClass::STAR;
+}
+
+bool has_star(const duckdb::SelectNode& select) {
+    return std::ranges::any_of(select.select_list, [](const ExpressionTree& output) {
+        return has_part(*output, is_star);
+    });
+}
+
+bool binds_in(LiveSession& session, const duckdb::ParsedExpression& expression, TableTree from) {
+    const SelectTree trial = select_of("SELECT 1", std::move(from));
+    trial->select_list[0] = copy_of(expression);
+    return session.types_of(*trial).has_value();
+}
+
 bool is_subquery_test(const duckdb::ParsedExpression& expression) {
     return expression.GetExpressionClass() == ExpressionClass::SUBQUERY &&
            expression.Cast<duckdb::SubqueryExpression>().subquery_type !=
@@ -114,9 +131,7 @@ bool is_subquery_test(const duckdb::ParsedExpression& expression) {
 bool is_plain_select(LiveSession& session, const duckdb::SelectNode& select) {
     if (!select.groups.grouping_sets.empty() || select.having || select.sample ||
         select.aggregate_handling != duckdb::AggregateHandling::STANDARD_HANDLING ||
-        !select.cte_map.map.empty() || has_limit(select) ||
-        has_modifier(select, duckdb::ResultModifierType::DISTINCT_MODIFIER) ||
-        !session.types_of(select))
+        !select.cte_map.map.empty() || !select.modifiers.empty() || !session.types_of(select))
         return false;
     const QueryContents contents = query_contents(session, select);
     return contents.aggregate_count == 0 && contents.window_count == 0 && !contents.has_unnest;

@@ -30,9 +30,15 @@ QueryContents query_contents(LiveSession& session, const duckdb::QueryNode& quer
 
 bool has_modifier(const duckdb::QueryNode& query, duckdb::ResultModifierType type);
 bool has_limit(const duckdb::QueryNode& query);
+bool is_star(const duckdb::ParsedExpression& expression);
+/// Whether the SELECT's list may have other positions than its columns.
+bool has_star(const duckdb::SelectNode& select);
+/// Whether the expression is valid in a SELECT from `from`.
+bool binds_in(LiveSession& session, const duckdb::ParsedExpression& expression, TableTree from);
 /// Whether the expression is an IN, ANY or EXISTS subquery.
 bool is_subquery_test(const duckdb::ParsedExpression& expression);
-/// Whether the SELECT can be bound alone, and has one row for each row of FROM that passes WHERE.
+/// Whether the SELECT can be bound alone, and has one row for each row of FROM that passes WHERE,
+/// in no particular order: an enclosing `array_agg` or DISTINCT ON could depend on that.
 bool is_plain_select(LiveSession& session, const duckdb::SelectNode& select);
 
 }  // namespace dlog::duck

@@ -39,7 +39,9 @@ LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, InputCuts cut
     DLOG_ASSERT(cuts.size() == plan.inputs.size(), cuts.size(), plan.inputs.size());
     for (std::size_t i = 0; i < cuts.size(); ++i) {
         const contract::TopicPtr& topic = plan.inputs[i];
-        inputs_[topic->first_id()] = {.topic = topic, .ranges = std::move(cuts[i])};
+        inputs_[topic->first_id()] = {.topic = topic,
+                                      .ranges = std::move(cuts[i]),
+                                      .is_unknown = !progress.inputs.contains(topic->first_id())};
     }
     std::erase_if(progress.inputs,
                   [&](const auto& entry) { return !inputs_.contains(entry.first); });
@@ -54,21 +56,16 @@ LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, InputCuts cut
     }
 }
 
-bool LiveInputs::have_lost_start() const {
-    for (const auto& [id, input] : inputs_)
-        for (std::size_t i = 0; i < input.ranges.size(); ++i)
-            if (input.ranges[i].first != progress_.inputs.at(id)[i].first) return true;
-    return false;
+bool LiveInputs::has_lost_start(const contract::Topic& input) const {
+    return !std::ranges::equal(inputs_.at(input.first_id()).ranges,
+                               progress_.inputs.at(input.first_id()), {},
+                               &contract::OffsetRange::first, &contract::OffsetRange::first);
 }
 
-std::optional<std::string> LiveInputs::log_with_lost_start() const {
-    for (const auto& [id, input] : inputs_) {
-        const PinnedLog::Ranges& covered = progress_.inputs.at(id);
-        for (std::size_t i = 0; !input.topic->is_keyed() && i < covered.size(); ++i)
-            if (covered[i].first < std::min(input.ranges[i].first, covered[i].end))
-                return input.topic->name;
-    }
-    return std::nullopt;
+bool LiveInputs::has_backlog(std::size_t source) const {
+    const Input& input = input_of(source);
+    return !std::ranges::equal(input.ranges, progress_.inputs.at(input.topic->first_id()), {},
+                               &contract::OffsetRange::end, &contract::OffsetRange::end);
 }
 
 bool LiveInputs::may_have_lost(std::size_t source, std::int64_t time) {
@@ -91,7 +88,8 @@ bool LiveInputs::have_lost_end() const {
 
 void LiveInputs::restart_empty() {
     progress_.times.clear();
-    progress_.counts = {};
+    progress_.counts = progress_.joined_counts = {};
+    progress_.frozen = live::kNoTime;
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
             progress_.inputs.at(id)[i] = {.first = input.ranges[i].first,
@@ -139,11 +137,21 @@ bool LiveInputs::has_changed(std::size_t source) const {
     return has_new(input_of(source));
 }
 
-bool LiveInputs::is_trimmed() const {
-    return std::ranges::any_of(inputs_, [](const auto& entry) {
-        return std::ranges::any_of(entry.second.ranges,
-                                   [](const auto& range) { return range.first > 0; });
-    });
+bool LiveInputs::is_trimmed(const contract::Topic& input) const {
+    return std::ranges::any_of(inputs_.at(input.first_id()).ranges,
+                               [](const auto& range) { return range.first > 0; });
+}
+
+bool LiveInputs::has_trimmed_log() const {
+    return std::ranges::any_of(
+        plan_.inputs, [&](const auto& input) { return !input->is_keyed() && is_trimmed(*input); });
+}
+
+std::int64_t LiveInputs::offset_count(std::size_t source) const {
+    std::int64_t count = 0;
+    for (const contract::OffsetRange& range : input_of(source).ranges)
+        count += range.end - range.first;
+    return count;
 }
 
 std::vector<contract::Pause::Watched> LiveInputs::watched() const {
@@ -406,6 +414,7 @@ void LiveInputs::narrow_others(duckdb::SelectNode& select, std::size_t source,
 /// The delta of a join is the sum, over all sources, of that source's delta joined with the old
 /// state of the preceding sources and the new state of the following ones.
 std::vector<SelectTree> LiveInputs::added(const duckdb::SelectNode& select,
+                                          const duckdb::SelectNode* updated,
                                           const duckdb::SelectNode* negated) {
     std::vector<SelectTree> variants;
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
@@ -421,7 +430,7 @@ std::vector<SelectTree> LiveInputs::added(const duckdb::SelectNode& select,
             keep_new(variant, source);
             narrow_others(variant, source, true);
         } else if (negated != nullptr) {
-            redirect(vary(select), source, images_.at(source).after);
+            redirect(vary(*updated), source, images_.at(source).after);
             redirect(vary(*negated), source, images_.at(source).before);
         }
     }

@@ -32,12 +32,19 @@ class LiveInputs {
     LiveInputs& operator=(const LiveInputs&) = delete;
     ~LiveInputs() { session_.pinned().hide_parts(); }
 
-    /// Whether records that the result was computed from are gone: deleted at the start of a log,
-    /// or truncated at the end of any input.
-    [[nodiscard]] bool have_lost_start() const;
+    /// Whether records that the result was computed from are gone: deleted at the start of the
+    /// input, or truncated at the end of any input.
+    [[nodiscard]] bool has_lost_start(const contract::Topic& input) const;
     [[nodiscard]] bool have_lost_end() const;
-    /// Returns a log from whose start such records were deleted.
-    [[nodiscard]] std::optional<std::string> log_with_lost_start() const;
+    /// Whether the progress did not have the input, as after a topic was created again.
+    [[nodiscard]] bool is_unknown(const contract::Topic& input) const {
+        return inputs_.at(input.first_id()).is_unknown;
+    }
+    /// Whether the source has offsets beyond the progress.
+    [[nodiscard]] bool has_backlog(std::size_t source) const;
+    /// Whether records have ever been deleted from the input, or from any log.
+    [[nodiscard]] bool is_trimmed(const contract::Topic& input) const;
+    [[nodiscard]] bool has_trimmed_log() const;
     /// Resets the progress, so that all records count as new.
     void restart_empty();
     /// Pins the input ranges that statements see, with about `records_max` new offsets per log at
@@ -47,7 +54,7 @@ class LiveInputs {
     [[nodiscard]] bool is_behind() const { return is_behind_; }
     [[nodiscard]] bool has_changed() const;
     [[nodiscard]] bool has_changed(std::size_t source) const;
-    [[nodiscard]] bool is_trimmed() const;
+    [[nodiscard]] std::int64_t offset_count(std::size_t source) const;
     /// Returns the inputs' offsets. The next refresh is due when one of them changes.
     [[nodiscard]] std::vector<contract::Pause::Watched> watched() const;
 
@@ -76,8 +83,9 @@ class LiveInputs {
 
     /// Returns copies of the SELECT that together read each new row of its FROM exactly once. No
     /// source on the right of a LEFT JOIN may have changed. Changes of keyed sources are included
-    /// only if `negated` is given; copies of `negated` then read each removed row.
+    /// only with `updated` and `negated`, whose copies read each new and each removed row of these.
     std::vector<SelectTree> added(const duckdb::SelectNode& select,
+                                  const duckdb::SelectNode* updated = nullptr,
                                   const duckdb::SelectNode* negated = nullptr);
     /// Returns copies of the SELECT that together read a superset of the FROM rows that the changes
     /// affect, in their current state or, with `is_old`, in their previous state.
@@ -90,6 +98,7 @@ class LiveInputs {
         PinnedLog::Ranges ranges;    ///< up to where this refresh reads
         PinnedLog::Ranges old = {};  ///< the cuts of the previous refresh
         Offsets from = {};           ///< the first offset of each partition that may be new
+        bool is_unknown = false;
     };
     /// The table names under which statements read the changed rows of a keyed source.
     struct Images {

@@ -226,8 +226,7 @@ class MergePlanner {
 
     /// Returns the replacement of a subexpression, or null to keep it.
     ExpressionTree merged_value(const ParsedExpression& part) {
-        for (std::size_t i = 0; i < groups_.size(); ++i)
-            if (is_same_value(*groups_[i], part)) return merged_column("$k", i);
+        if (const auto group = place_of_group(groups_, part)) return merged_column("$k", *group);
         if (find_mergeable(part) != nullptr ||
             (merges_arguments_ && extreme_of_argument(part) != nullptr))
             return merged_state(part);

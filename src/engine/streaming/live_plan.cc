@@ -385,7 +385,8 @@ class LivePlanner {
             plan_.sources[*plan_.clock].time =
                 (!plan_.sources[*plan_.clock].path.empty() ? plan_.record_time : plan_.window->time)
                     ->Copy();
-        if (plan_.way == Strategy::kMerge) plan_.counted.reset();
+        // Only a change of a keyed input can make it recompute its windows.
+        if (plan_.way == Strategy::kMerge && !plan_.subtracts()) plan_.counted.reset();
     }
 
     void forget_sources() {

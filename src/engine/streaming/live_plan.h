@@ -93,11 +93,9 @@ struct LivePlan {
     [[nodiscard]] bool only_adds() const { return way == Strategy::kMerge && !is_grouped; }
     /// The plan that reads the inputs.
     [[nodiscard]] const LivePlan& first_stage() const { return state ? *state : *this; }
-    /// Whether a first stage would lose windows with their records. A query that reads the clock
-    /// is meant to move on.
-    [[nodiscard]] bool drops_windows() const {
-        return has_windows && !is_timed && (!window || way == Strategy::kWhole);
-    }
+    /// Whether a first stage keeps its windows after retention deletes their records. All other
+    /// results lose the rows of deleted records.
+    [[nodiscard]] bool keeps_windows() const { return window && way != Strategy::kWhole; }
     /// Whether a window ends after `from`, and by `to`.
     [[nodiscard]] bool has_window_end_in(std::int64_t from, std::int64_t to) const;
     [[nodiscard]] bool has_sessions() const {

@@ -46,11 +46,15 @@ class Refresh {
           was_closed_(progress.closed) {}
 
     void run(const RefreshOptions& options, Refreshed& refreshed) {
-        if (options.is_stored && plan_.drops_windows() && progress_.shape == plan_.shape)
-            if (const auto log = inputs_.log_with_lost_start()) reject_dropped_windows(plan_, *log);
-        // After a restart, only the stored counts show that an open window has lost records.
-        refreshed.must_store = plan_.definition.is_final && inputs_.log_with_lost_start();
-        const bool is_whole = !options.only_appends && !plan_.definition.is_final && needs_whole();
+        is_stored_ = options.is_stored;
+        if (is_stored_) retention_.check_stored_windows();
+        const bool may_recompute = !options.only_appends && !plan_.definition.is_final;
+        const bool is_whole = may_recompute && needs_whole();
+        // A merge of logs cannot tell which windows are complete, so it keeps them all.
+        const bool recomputes = may_recompute && is_outdated() &&
+                                (plan_.way != LivePlan::Strategy::kMerge || plan_.subtracts());
+        refreshed.must_store = retention_.must_store_counts();
+        const bool was_running = !is_whole && progress_.shape > 0;
         if (is_whole) inputs_.restart_empty();
         // A part of a backlog is no snapshot, so a result with a state takes all of it.
         inputs_.pin(options.only_appends && !options.skips_records ? options.records_max
@@ -63,29 +67,25 @@ class Refresh {
         refreshed.watched = inputs_.watched();
         const std::int64_t now_us = now_ms() * 1000;
         inputs_.read_times(now_us);
-        retention_.count_new_records();
+        retention_.count_new_records(was_running);
         if (plan_.definition.closes_windows()) refreshed.due_at_us = close_windows(now_us);
         refreshed.is_timed = plan_.is_timed || (plan_.definition.closes_windows() &&
                                                 inputs_.has_active_partition(now_us));
         refreshed.has_worked =
-            is_whole || plan_.is_timed || inputs_.has_changed() || has_closed_some();
+            is_whole || recomputes || plan_.is_timed || inputs_.has_changed() || has_closed_some();
         if (!refreshed.has_worked || options.skips_records) return;
         if (has_computed_window_keys()) check_stored_keys();
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
         if (plan_.definition.is_final) return write_closed();
-        if (is_whole || plan_.way == LivePlan::Strategy::kWhole || !write_changes())
+        if (is_whole || recomputes || plan_.way == LivePlan::Strategy::kWhole || !write_changes())
             write_whole(is_whole);
     }
 
   private:
-    /// Whether the result keeps its windows after retention deletes their records. All other
-    /// results lose the rows of deleted records.
-    bool keeps_windows() const { return plan_.window && plan_.way != LivePlan::Strategy::kWhole; }
-
     /// Whether a grouping key is a computed expression, for which another DLog release may have
     /// produced different values from the same records. The last grouping expression is the window.
     bool has_computed_window_keys() const {
-        if (!keeps_windows() || !plan_.clock || plan_.definition.is_final) return false;
+        if (!plan_.keeps_windows() || !plan_.clock || plan_.definition.is_final) return false;
         const ExpressionTrees& groups = plan_.select().groups.group_expressions;
         return std::any_of(groups.begin(), groups.end() - 1, [](const ExpressionTree& group) {
             return group->GetExpressionClass() != duckdb::ExpressionClass::COLUMN_REF;
@@ -96,18 +96,33 @@ class Refresh {
         return progress_.key_check.revision != live::kSemanticsRevision;
     }
 
-    bool needs_whole() const {
-        const bool can_rebuild_windows = was_closed_ == live::kNoTime && !inputs_.is_trimmed();
-        if (has_computed_window_keys() && is_of_other_revision() && can_rebuild_windows)
-            return true;
+    /// Whether the stored rows differ from the result by more than the inputs' new records.
+    bool is_outdated() const {
+        const auto has_lost_start = [&](const auto& input) {
+            return inputs_.has_lost_start(*input);
+        };
         return progress_.shape != plan_.shape || inputs_.have_lost_end() ||
-               (inputs_.have_lost_start() && !keeps_windows());
+               (!plan_.keeps_windows() && std::ranges::any_of(plan_.inputs, has_lost_start));
+    }
+
+    bool needs_whole() const {
+        if (!retention_.can_rebuild()) return false;
+        return is_outdated() || (has_computed_window_keys() && is_of_other_revision() &&
+                                 was_closed_ == live::kNoTime);
     }
 
     /// Refreshes incrementally. Returns false, with the store unchanged, if the whole query must
     /// run.
     bool write_changes() {
-        if (plan_.ranking) return write_ranks();
+        // Only the whole query can skip a ranked row that is too large, or a row that fails after
+        // the right side of an outer join has changed: while that was empty, the row passed.
+        const bool has_failed = session_.checks_results();
+        for (std::size_t i = 0; i < plan_.sources.size() && !plan_.is_continuous(); ++i) {
+            if (!plan_.sources[i].outer_condition || !inputs_.has_changed(i)) continue;
+            if (has_failed) return false;
+            session_.stop_skipping();
+        }
+        if (plan_.ranking) return !has_failed && write_ranks();
         bool only_grows = true;
         bool may_merge = plan_.merge.has_value();
         for (std::size_t i = 0; i < plan_.sources.size(); ++i) {
@@ -135,14 +150,18 @@ class Refresh {
 
     void write_whole(bool is_rebuild) {
         QueryTree query = plan_.rows->Copy();
-        if (keeps_windows()) {
-            keep_open(query->Cast<SelectNode>());
-            // A rebuild has counted only the remaining records, so it would find none missing.
-            if (!is_rebuild) keep_complete(query->Cast<SelectNode>(), was_closed_);
+        if (!plan_.keeps_windows()) return writer_.replace_all(*session_.run(std::move(query)));
+        keep_open(query->Cast<SelectNode>());
+        std::int64_t first_start = live::kNoTime;
+        // A rebuild has counted only the remaining records, so it would find none missing.
+        if (!is_rebuild) {
+            if (is_stored_) retention_.expect_losses_known();
+            first_start = keep_complete(query->Cast<SelectNode>(), was_closed_);
         }
-        const bool has_old_windows =
-            keeps_windows() && (was_closed_ != live::kNoTime || inputs_.is_trimmed());
-        writer_.replace_all(*session_.run(std::move(query)), !has_old_windows);
+        writer_.replace_all(*session_.run(std::move(query)), [&](std::string_view key) {
+            const std::int64_t start = window_start_in(key, plan_);
+            return start >= first_start && start + plan_.window->size_us > was_closed_;
+        });
     }
 
     /// Step 5 for a plan with a `ranking`.
@@ -164,9 +183,16 @@ class Refresh {
         const MergePlan& plan = *plan_.merge;
         const SelectTree open = copy_of(*plan.partials);
         keep_open(*open);
-        const SelectTree negated = plan.negated ? copy_of(*plan.negated) : nullptr;
-        if (negated) keep_open(*negated);
-        std::vector<SelectTree> variants = inputs_.added(*open, negated.get());
+        SelectTree updated;
+        SelectTree negated;
+        if (plan.negated) {
+            updated = copy_of(*open);
+            negated = copy_of(*plan.negated);
+            keep_open(*negated);
+            retention_.keep_starting_from(*updated, progress_.frozen);
+            retention_.keep_starting_from(*negated, progress_.frozen);
+        }
+        std::vector<SelectTree> variants = inputs_.added(*open, updated.get(), negated.get());
         const bool is_one = variants.size() == 1;
         QueryTree query = union_of(std::move(variants));
         if (!is_one) {
@@ -311,12 +337,16 @@ class Refresh {
     void keep_open(SelectNode& select) const { keep_ending(select, true, was_closed_); }
 
     /// Restricts a SELECT of windows that end after `time` to those that have all their records.
-    void keep_complete(SelectNode& select, std::int64_t time) {
-        if (!plan_.counted) return;
-        const std::int64_t before = retention_.incomplete_before(time - plan_.window->size_us);
-        if (before == live::kNoTime) return;
+    /// Returns the time from which these start.
+    std::int64_t keep_complete(SelectNode& select, std::int64_t time) {
+        if (!plan_.counted) return live::kNoTime;
+        std::int64_t before = retention_.incomplete_before(time - plan_.window->size_us);
+        if (before == live::kNoTime) return before;
         retention_.check_new_records(before, was_closed_);
-        retention_.keep_complete(select, before);
+        if (plan_.has_sessions()) before += plan_.window->size_us;
+        retention_.keep_starting_from(select, before);
+        if (plan_.subtracts()) progress_.frozen = std::max(progress_.frozen, before);
+        return before;
     }
 
     /// Returns the time at which the idle timeout will close further windows.
@@ -467,6 +497,7 @@ class Refresh {
     RowEncoder encoder_;
     /// The value of `Progress::closed` before this refresh.
     const std::int64_t was_closed_;
+    bool is_stored_ = false;
 };
 
 }  // namespace

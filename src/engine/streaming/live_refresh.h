@@ -6,7 +6,8 @@
 ///    refresh. The records that the cuts in `live::Progress` do not show are new
 ///    (`live/cut_delta.h`). Only an append-only result takes a large backlog in several refreshes.
 /// 3. Validate. Recompute everything if the plan's shape changed or an input lost records.
-///    Append-only and EMIT FINAL results are never recomputed, and windows survive retention.
+///    Append-only and EMIT FINAL results are never recomputed. Of windows that have outlived some
+///    of their records, only the complete ones are (`live_retention.h`).
 /// 4. Close windows (EMIT FINAL, WITHIN). Advance the watermark, and set late records aside.
 ///    EMIT FINAL then writes the windows that have just closed, and skips step 5.
 /// 5. Apply the changes with the cheapest strategy that the changed inputs allow:

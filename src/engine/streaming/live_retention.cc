@@ -14,15 +14,63 @@ namespace {
 
 using duckdb::SelectNode;
 
-std::string lost_records_message(const LivePlan& plan) {
-    return "cannot recompute a window, because records of it have been deleted from " +
-           ddl::quoted(plan.sources[*plan.counted].topic->name);
+constexpr const char* kRecreateHint =
+    "Save the rows that you need with AT (TIMESTAMP => now()). Then drop the view, and create it "
+    "again.";
+/// Marks that all records have been counted. The progress of an earlier release has no counts.
+constexpr live::RecordCounts::Span kCountedMark = {.from = live::kNoTime, .to = live::kNoTime + 1};
+
+/// Returns the other log of an interval join, if the join compares it with the windows' time.
+std::optional<std::size_t> find_joined_log(const LivePlan& plan) {
+    const LiveSource* const own = plan.counted ? &plan.sources[*plan.counted] : nullptr;
+    if (own == nullptr || !own->pair_time) return std::nullopt;
+    if (!plan.record_time->Equals(*expression_of("TRY($1)", {own->pair_time.get()})) &&
+        !(own->path.empty() && is_same_value(*plan.window->time, *own->pair_time)))
+        return std::nullopt;
+    for (std::size_t i = 0; i < plan.sources.size(); ++i)
+        if (i != plan.counted && plan.sources[i].pair_reach_us) return i;
+    return std::nullopt;
 }
 
-/// Selects the event time of each record of the counted source.
-SelectTree record_times(const LivePlan& plan) {
-    SelectTree records = select_of("SELECT 1", table_of(plan.sources[*plan.counted]));
-    records->select_list[0] = call_of("dlog_micros", plan.record_time->Copy());
+std::vector<contract::TopicPtr> uncounted_logs(const LivePlan& plan) {
+    std::vector<contract::TopicPtr> logs = plan.keeps_windows() ? decltype(logs)() : plan.inputs;
+    const auto joined = find_joined_log(plan);
+    for (std::size_t i = 0; i < plan.sources.size(); ++i)
+        if (i != plan.counted && i != joined) logs.push_back(plan.sources[i].topic);
+    std::erase_if(logs, [](const auto& topic) { return topic->is_keyed(); });
+    return logs;
+}
+
+bool has_subquery_source(const LivePlan& plan) {
+    return std::ranges::any_of(plan.sources,
+                               [](const auto& one) { return !one.path.empty() || one.test; });
+}
+
+[[noreturn]] void reject_dropped_windows(const LivePlan& plan, const contract::Topic& log) {
+    const std::string lost = "records have been deleted from " + ddl::quoted(log.name) +
+                             ", and the view cannot keep their windows because ";
+    if (plan.keeps_windows())
+        raise(sqlstate::kObjectNotInPrerequisiteState, lost + "it cannot tell which those are",
+              "Take the time of the windows from one log, and join at most one other log, within "
+              "an interval of that time. Or raise the retention.ms of the logs.");
+    raise(
+        sqlstate::kObjectNotInPrerequisiteState, lost + plan.reason,
+        "Compute the windows in a materialized view of their own, and the rest in a view over it.");
+}
+
+std::string lost_records_message(const LivePlan& plan) {
+    const auto joined = find_joined_log(plan);
+    return "cannot recompute a window, because records of about its time have been deleted from " +
+           ddl::quoted(plan.sources[*plan.counted].topic->name) +
+           (joined ? " or " + ddl::quoted(plan.sources[*joined].topic->name) : "");
+}
+
+/// Selects the event time of each record of a counted source.
+SelectTree record_times(const LivePlan& plan, std::size_t source) {
+    const LiveSource& log = plan.sources[source];
+    SelectTree records = select_of("SELECT 1", table_of(log));
+    records->select_list[0] =
+        call_of("dlog_micros", (source == plan.counted ? plan.record_time : log.pair_time)->Copy());
     return records;
 }
 
@@ -35,15 +83,76 @@ std::optional<std::int64_t> least_value(LiveSession& session, QueryTree values) 
 
 }  // namespace
 
-void WindowRetention::count_new_records() {
-    if (!plan_.counted || !inputs_.has_changed(*plan_.counted)) return;
-    SelectTree records = record_times(plan_);
-    // The progress of an earlier release has no counts. The empty span marks that all records
-    // have been counted.
-    if (progress_.counts.spans().empty())
-        progress_.counts.add({.from = live::kNoTime, .to = live::kNoTime + 1});
+std::vector<contract::TopicPtr> unchecked_logs(const LivePlan& plan) {
+    // A merge needs no old records, and a query that reads the clock is meant to move on.
+    if (!plan.has_windows || plan.is_timed ||
+        (plan.window && plan.way == LivePlan::Strategy::kMerge))
+        return {};
+    return uncounted_logs(plan);
+}
+
+void WindowRetention::check_stored_windows() const {
+    if (!plan_.has_windows || plan_.is_timed || progress_.shape == 0) return;
+    if (progress_.shape == live::kLostShape) {
+        if (plan_.definition.closes_windows() ||
+            (plan_.keeps_windows() && inputs_.has_trimmed_log()))
+            raise(sqlstate::kObjectNotInPrerequisiteState,
+                  "the view has lost its progress, as after a write to its state table, and cannot "
+                  "recompute its windows",
+                  kRecreateHint);
+        return;
+    }
+    for (const contract::TopicPtr& input : plan_.inputs)
+        if (!input->is_keyed() && inputs_.is_unknown(*input))
+            raise(sqlstate::kObjectNotInPrerequisiteState,
+                  "its input " + ddl::quoted(input->name) +
+                      " is not the topic from which its windows were computed",
+                  "UNDROP or restore that topic. Or: " + std::string(kRecreateHint));
+    for (const contract::TopicPtr& log : unchecked_logs(plan_))
+        if (inputs_.has_lost_start(*log)) reject_dropped_windows(plan_, *log);
+}
+
+bool WindowRetention::can_rebuild() const {
+    if (!plan_.keeps_windows() || !inputs_.has_trimmed_log() || progress_.shape <= 0) return true;
+    const auto is_replaced = [&](const contract::TopicPtr& input) {
+        return !input->is_keyed() && inputs_.is_unknown(*input);
+    };
+    // An earlier release has rerun such a query, and so has kept no windows.
+    return (has_subquery_source(plan_) && progress_.counts.spans().empty()) ||
+           std::ranges::any_of(plan_.inputs, is_replaced);
+}
+
+bool WindowRetention::must_store_counts() const {
+    // Otherwise each window has a row, which was stored with the counts.
+    if (!plan_.counted || !(plan_.definition.is_final || plan_.select().having)) return false;
+    const auto has_records = [](const live::RecordCounts::Span& span) { return span.count > 0; };
+    if (std::ranges::none_of(progress_.counts.spans(), has_records))
+        return inputs_.has_backlog(*plan_.counted);
+    return std::ranges::any_of(plan_.inputs,
+                               [&](const auto& input) { return inputs_.has_lost_start(*input); });
+}
+
+void WindowRetention::count_new_records(bool was_running) {
+    if (plan_.counted)
+        count(*plan_.counted, was_running);
+    else if (plan_.keeps_windows() && has_subquery_source(plan_))
+        progress_.counts.add(kCountedMark);
+    if (const auto joined = find_joined_log(plan_)) count(*joined, was_running);
+}
+
+live::RecordCounts& WindowRetention::counts_of(std::size_t source) {
+    return source == plan_.counted ? progress_.counts : progress_.joined_counts;
+}
+
+void WindowRetention::count(std::size_t source, bool was_running) {
+    live::RecordCounts& counts = counts_of(source);
+    const bool is_first = counts.spans().empty();
+    if (!is_first && !inputs_.has_changed(source)) return;
+    SelectTree records = record_times(plan_, source);
+    if (is_first)
+        counts.add(kCountedMark);
     else
-        inputs_.keep_new(*records, *plan_.counted);
+        inputs_.keep_new(*records, source);
     const Window& window = *plan_.window;
     const std::int64_t cell = plan_.has_sessions() ? window.size_us : window.slide_us;
     const std::string width = std::to_string(cell);
@@ -51,23 +160,42 @@ void WindowRetention::count_new_records() {
         session_.run(select_of("SELECT t - (t % " + width + " + " + width + ") % " + width +
                                    ", count(*) WHERE t IS NOT NULL GROUP BY 1 ORDER BY 1",
                                as_table(std::move(records), "r", {"t"})));
+    const std::int64_t retained = inputs_.offset_count(source);
+    std::int64_t oldest = now_ms() * 1000 - 2 * window.size_us;
     for (duckdb::DataChunk& chunk : cells->Chunks()) {
         session_.check_interrupt();
         chunk.Flatten();
         const auto* const starts = duckdb::FlatVector::GetData<std::int64_t>(chunk.data[0]);
-        const auto* const counts = duckdb::FlatVector::GetData<std::int64_t>(chunk.data[1]);
+        const auto* const sizes = duckdb::FlatVector::GetData<std::int64_t>(chunk.data[1]);
+        oldest = std::min(oldest, starts[0]);
         for (duckdb::idx_t i = 0; i < chunk.size(); ++i)
-            progress_.counts.add({.from = starts[i], .to = starts[i] + cell, .count = counts[i]});
+            counts.add({.from = starts[i], .to = starts[i] + cell, .count = sizes[i]}, retained);
     }
+    if (!is_first || !was_running || !inputs_.is_trimmed(*plan_.sources[source].topic)) return;
+    // Records were deleted before an upgrade. One more record is counted in their place: in the
+    // oldest cell, or just before it if its windows may still be open.
+    const bool is_over =
+        oldest + cell + window.size_us + plan_.within_us <= counts.spans().back().from;
+    const std::int64_t time = is_over ? oldest : oldest - 1;
+    counts.add({.from = time, .to = time + 1, .count = 1}, retained);
 }
 
 std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
-    if (!plan_.counted || !inputs_.may_have_lost(*plan_.counted, since)) return live::kNoTime;
+    if (!plan_.counted) return live::kNoTime;
+    const std::int64_t own = lost_before(*plan_.counted, since);
+    const auto joined = find_joined_log(plan_);
+    const std::int64_t other = joined ? lost_before(*joined, live::kNoTime) : live::kNoTime;
+    if (other == live::kNoTime) return own;
+    return std::max(own, other + *plan_.sources[*joined].pair_reach_us);
+}
+
+std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since) {
+    if (!inputs_.may_have_lost(source, since)) return live::kNoTime;
     // A deleted record from the far future must not make the present windows incomplete.
     const std::int64_t until = std::max(now_ms() * 1000, since + 2 * plan_.window->size_us);
     std::vector<live::RecordCounts::Span> spans;
     std::string counts;
-    for (const live::RecordCounts::Span& span : progress_.counts.spans()) {
+    for (const live::RecordCounts::Span& span : counts_of(source).spans()) {
         if (span.to <= since || span.from > until || span.count == 0) continue;
         spans.push_back(span);
         counts += std::string(counts.empty() ? "SELECT" : ",") +
@@ -75,9 +203,9 @@ std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
                   std::to_string(span.to) + ')';
     }
     if (spans.empty()) return live::kNoTime;
-    SelectTree records = record_times(plan_);
+    SelectTree records = record_times(plan_, source);
     if (plan_.clock && plan_.sources[*plan_.clock].time)
-        inputs_.keep_since(*records, *plan_.counted, spans.front().from, false);
+        inputs_.keep_since(*records, source, spans.front().from, false);
     const Collected found =
         session_.run(select_of(counts, as_table(std::move(records), "r", {"t"})));
     const duckdb::ColumnDataRowCollection row = found->GetRows();
@@ -86,10 +214,14 @@ std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
     return live::kNoTime;
 }
 
-void WindowRetention::keep_complete(SelectNode& select, std::int64_t before) const {
-    if (before == live::kNoTime) return;
-    if (plan_.has_sessions()) before += plan_.window->size_us;
-    add_condition(select.where_clause, expression_of("dlog_micros($1) >= " + std::to_string(before),
+void WindowRetention::expect_losses_known() const {
+    for (const contract::TopicPtr& log : uncounted_logs(plan_))
+        if (inputs_.is_trimmed(*log)) reject_dropped_windows(plan_, *log);
+}
+
+void WindowRetention::keep_starting_from(SelectNode& select, std::int64_t time) const {
+    if (time == live::kNoTime) return;
+    add_condition(select.where_clause, expression_of("dlog_micros($1) >= " + std::to_string(time),
                                                      {plan_.window->start.get()}));
 }
 
@@ -130,15 +262,6 @@ void WindowRetention::expect_complete(std::int64_t since) {
     raise(sqlstate::kObjectNotInPrerequisiteState, lost_records_message(plan_),
           "Only TUMBLE and HOP windows with count, sum, avg, min and max can be longer than the "
           "retention of their input. Raise its retention.ms, and create the view again.");
-}
-
-void reject_dropped_windows(const LivePlan& plan, const std::string& topic) {
-    raise(
-        sqlstate::kObjectNotInPrerequisiteState,
-        "records have been deleted from " + ddl::quoted(topic) +
-            ", and the view cannot keep their windows" +
-            (plan.reason.empty() ? "" : " because " + plan.reason),
-        "Compute the windows in a materialized view of their own, and the rest in a view over it.");
 }
 
 }  // namespace dlog::duck

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
+#include "live/progress.h"
 
 namespace dlog::contract {
 namespace {
@@ -26,9 +27,11 @@ struct ExpiringInput {
         return error.empty() ? sql("SELECT string_agg(n::TEXT, ' ' ORDER BY w) FROM v") : error;
     }
 
-    void expire(std::int64_t end) {
-        REQUIRE(log->delete_before({.topic = log->find("t").value(), .ends = {end}}));
+    void expire(std::int64_t end, const std::string& topic = "t") {
+        REQUIRE(log->delete_before({.topic = log->find(topic).value(), .ends = {end}}));
     }
+
+    void run(const std::string& statement) { REQUIRE_MESSAGE(sql(statement) == "", statement); }
 
     const std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
     TestingSession sql{log};
@@ -97,8 +100,6 @@ TEST_CASE_FIXTURE(ExpiringInput, "a window that has lost records fails instead o
                                     sessions, sessions + " EMIT FINAL"}) {
         ExpiringInput input;
         input.create(distinct + rest);
-        // Only a view that has written a row has stored its progress.
-        REQUIRE(input.sql("INSERT INTO t VALUES (-1000000000)") == "");
         (void)input.add_hours(0, 44);
         input.expire(30);
         const std::string first = input.add_hours(44, 46);
@@ -137,6 +138,144 @@ TEST_CASE_FIXTURE(ExpiringInput, "a view that reruns its windows stops when reco
     CHECK(add_hours(0, 30) == "24 6\n");
     expire(10);
     CHECK(add_hours(30, 31).contains("cannot keep their windows because it has a subquery"));
+    run("ALTER TABLE t ADD COLUMN rebuilds INT");
+    CHECK(sql("REFRESH MATERIALIZED VIEW v").contains("cannot keep their windows"));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput,
+                  "the windows of an interval join outlive the other log's records") {
+    run("CREATE TABLE u (at_ms BIGINT)");
+    run("INSERT INTO u SELECT range * 3600000 FROM range(100)");
+    std::string join = "JOIN";
+    SUBCASE("inner") {}
+    SUBCASE("left") {
+        join = "LEFT JOIN";
+    }
+    create("SELECT window_start AS w, count(DISTINCT at_ms) AS n FROM t " + join +
+           " u ON at_ms BETWEEN ms AND ms + 1000" + days);
+    (void)add_hours(0, 44);
+    expire(10, "u");
+    CHECK(add_hours(44, 49) == "24 24 1\n");
+    CHECK(add_hours(12, 13).contains(lost));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "a view stops if a joined log loses records of unknown windows") {
+    run("CREATE TABLE u (at_ms BIGINT)");
+    run("INSERT INTO u SELECT range * 3600000 FROM range(100)");
+    create(distinct + "JOIN u ON at_ms = ms" + days);
+    CHECK(add_hours(0, 20) == "20\n");
+    expire(10, "u");
+    CHECK(add_hours(20, 21).contains("cannot tell which those are"));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput,
+                  "a changed column does not shrink windows that have lost records") {
+    const std::string counted = "SELECT window_start AS w, count(*) AS n, max(x) AS m";
+    run("ALTER TABLE t ADD COLUMN x INT");
+    SUBCASE("merge") {
+        create(counted + " FROM t" + days);
+    }
+    SUBCASE("touched groups") {
+        create(counted + ", median(ms) AS o FROM t" + days);
+    }
+    SUBCASE("with a state") {
+        create(counted + " FROM t" + days + " HAVING count(*) > 0");
+    }
+    const auto add = [&](const std::string& range) {
+        run("INSERT INTO t (ms) SELECT range * 3600000 FROM range(" + range + ')');
+        run("REFRESH MATERIALIZED VIEW v");
+    };
+    add("0, 30");
+    expire(10);
+    const TopicPtr input = log->find("t").value();
+    std::vector<Field> fields = input->fields;
+    fields.back().set_member("other");
+    REQUIRE(log->set_fields(input, fields));
+    add("30, 31");
+    CHECK(sql("SELECT n FROM v ORDER BY w") == "24\n7\n");
+}
+
+TEST_CASE_FIXTURE(ExpiringInput,
+                  "a view stops if it cannot rebuild the windows of a changed state") {
+    create(count + 't' + days + " HAVING count(*) > 0");
+    (void)add_hours(0, 30);
+    run("TRUNCATE \"v.state\"");
+    CHECK(add_hours(30, 31) == "24 7\n");
+    expire(10);
+    run("DELETE FROM \"v.state\" WHERE c1 = 7");
+    CHECK(add_hours(31, 32).contains("has lost its progress"));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "a view with windows stops if its log is created again") {
+    create(count + 't' + days);
+    (void)add_hours(0, 30);
+    REQUIRE(log->drop(log->find("t").value()));
+    run("CREATE TABLE t (ms BIGINT)");
+    CHECK(add_hours(0, 1).contains("is not the topic from which its windows were computed"));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "a new joined table recomputes only the complete windows") {
+    run("CREATE TABLE d (id INT PRIMARY KEY, name TEXT)");
+    run("INSERT INTO d VALUES (0, 'a\",')");
+    const std::string query =
+        "SELECT name, window_start AS w, count(*) AS n FROM t JOIN d ON id = "
+        "ms % 2" +
+        days + ", name";
+    SUBCASE("merge") {
+        create(query);
+    }
+    SUBCASE("with a state") {
+        create(query + " HAVING count(*) > 0");
+    }
+    SUBCASE("with a declared key") {
+        run("CREATE MATERIALIZED VIEW v WITH (key = 'w, name') AS SELECT w, name, n FROM (" +
+            query + ')');
+    }
+    (void)add_hours(0, 54);
+    expire(30);
+    REQUIRE(log->drop(log->find("d").value()));
+    run("CREATE TABLE d (id INT PRIMARY KEY, name TEXT)");
+    for (const std::string name : {"b", "c"}) {
+        run("INSERT INTO d VALUES (0, '" + name + "') ON CONFLICT (id) DO UPDATE SET name = '" +
+            name + '\'');
+        run("REFRESH MATERIALIZED VIEW v");
+        CHECK(sql("SELECT name, n FROM v ORDER BY w") == "a\",|24\na\",|24\n" + name + "|6\n");
+    }
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "windows that lost records before an upgrade are not recomputed") {
+    create(distinct + days);
+    (void)add_hours(0, 80);
+    expire(30);
+    (void)add_hours(80, 81);
+    NewRecord last = log->records("v").back();
+    live::Progress earlier = live::parse_progress(*last.headers.back().second).value();
+    earlier.counts = {};
+    last.headers.back().second = live::progress_text(earlier);
+    log->append("v", 0, {last});
+    CHECK(add_hours(81, 82) == "24 24 24 10\n");
+    CHECK(add_hours(25, 26).contains(lost));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "an intact window near the end of the retention takes a record") {
+    create(distinct + " GROUP BY TUMBLE(ms, INTERVAL '1' HOUR)");
+    (void)add_hours(0, 10'000);
+    expire(10);
+    CHECK(!add_hours(1000, 1001).contains(lost));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "an earlier view with a star can get options") {
+    const std::string query = count + "(SELECT * FROM t)" + days;
+    create(query);
+    REQUIRE(log->alter(log->find("v").value(), {.settings = {{"live.query", query}}}));
+    run("CREATE OR REPLACE MATERIALIZED VIEW v AS " + query);
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "the progress of session windows is not on a tombstone") {
+    create(count + 't' + sessions);
+    (void)add_hours(1, 2);
+    CHECK(add_hours(0, 1) == "2\n");
+    CHECK(log->records("v").back().value);
 }
 
 TEST_CASE_FIXTURE(ExpiringInput, "the time of a record that a subquery excludes may be invalid") {

@@ -8,6 +8,7 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
+#include "live/time_index.h"
 #include "tables/row_records.h"
 #include "tables/scan_plan.h"
 #include "types/json_fields.h"
@@ -102,6 +103,29 @@ std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, con
     for (std::string& key : keys)
         if (key.starts_with('\\')) key.erase(0, 1);
     return keys;
+}
+
+std::int64_t window_start_in(std::string_view key, const LivePlan& plan) {
+    // The window is the last of the plan's own keys.
+    std::size_t position = plan.key_count - 1;
+    if (!plan.key_order.empty())
+        position = static_cast<std::size_t>(std::ranges::find(plan.key_order, position) -
+                                            plan.key_order.begin());
+    std::string text(plan.key_count == 1 ? key : "");
+    bool is_quoted = false;
+    for (std::size_t i = 1, column = 0; plan.key_count > 1 && i < key.size(); ++i) {
+        if (key[i] == '\\')
+            ++i;
+        else if (key[i] == '"')
+            is_quoted = !is_quoted;
+        else if (!is_quoted && key[i] == ',')
+            ++column;
+        else if (is_quoted && column == position)
+            text += key[i];
+    }
+    duckdb::Value start(text);
+    return start.DefaultTryCastAs(LogicalType::TIMESTAMP) ? start.GetValueUnsafe<std::int64_t>()
+                                                          : live::kNoTime;
 }
 
 void decode_rows(duckdb::ClientContext& context, const LivePlan& plan,

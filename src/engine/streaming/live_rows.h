@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "streaming/live_plan.h"
@@ -12,6 +14,8 @@
 
 namespace dlog::duck {
 
+using KeyFilter = std::function<bool(std::string_view key)>;
+
 /// A view's topic, or a subscription's memory. A refresh changes each key at most once, so it sees
 /// the rows as of its start. The functions throw on error.
 class LiveStore {
@@ -19,9 +23,9 @@ class LiveStore {
     virtual ~LiveStore() = default;
     /// The rows that have these keys, in any order. No two rows have the same `offset`.
     virtual std::vector<RowImage> find(const std::vector<std::string>& keys) = 0;
-    /// Removes all rows except the new ones and those that `find` returned with these sorted
-    /// offsets.
-    virtual void keep_only(const std::vector<std::int64_t>& offsets) = 0;
+    /// Removes the rows whose keys pass the filter, except the new ones and those that `find`
+    /// returned with these sorted offsets.
+    virtual void keep_only(const std::vector<std::int64_t>& offsets, const KeyFilter& among) = 0;
     /// The records' `topic` is unset.
     virtual void put(std::vector<contract::NewRecord> rows) = 0;
     virtual void remove(std::vector<RowImage> rows) = 0;
@@ -39,6 +43,9 @@ std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, std
 /// Returns the record keys of the plan's rows. A declared key is encoded as a table's primary key,
 /// and throws 23502 for a NULL.
 std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, const LivePlan& plan);
+
+/// Returns the start of the window in a record key of a plan that keeps windows, or kNoTime.
+std::int64_t window_start_in(std::string_view key, const LivePlan& plan);
 
 /// Fills the first columns of `chunk` with the plan's columns of at most one chunk of rows.
 void decode_rows(duckdb::ClientContext& context, const LivePlan& plan,

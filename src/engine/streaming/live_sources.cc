@@ -71,20 +71,12 @@ void for_selects_at(duckdb::SelectNode& select, std::span<const std::string> pat
     });
 }
 
-bool binds_in(LiveSession& session, const ParsedExpression& expression, TableTree from) {
-    const SelectTree trial = select_of("SELECT 1", std::move(from));
-    trial->select_list[0] = copy_of(expression);
-    return session.types_of(*trial).has_value();
-}
-
 /// Returns the expression of one of the subquery's columns, or null if it is not certain.
 ExpressionTree output_of_subquery(LiveSession& session, duckdb::TableRef& subquery,
                                   const std::string& name) {
     const duckdb::SelectNode& select = *select_in(subquery);
-    const auto is_star = [](const ExpressionTree& output) {
-        return output->GetExpressionClass() == ExpressionClass::STAR;
-    };
-    const auto star = std::ranges::find_if(select.select_list, is_star);
+    const auto star =
+        std::ranges::find_if(select.select_list, [](const auto& each) { return is_star(*each); });
     if (star == select.select_list.end()) {
         const auto names = query_contents(session, *select_of("SELECT *", subquery.Copy())).names;
         for (std::size_t i = 0; i < names.size(); ++i)
@@ -140,10 +132,12 @@ class SourceReader {
         const auto is_joined = [](const LiveSource& one) { return one.path.empty() && !one.test; };
         if (std::ranges::all_of(sources_, is_joined)) check_tied();
         if (std::ranges::count_if(sources_, &LiveSource::is_log) == 2) {
-            for (const Condition& condition : conditions_) {
-                path_ = condition.path;
-                if (condition.always_holds) read_interval(*condition.expression);
+            read_intervals(&Condition::holds_for_pairs);
+            for (LiveSource& source : sources_) {
+                source.pair_time = std::move(source.time);
+                source.pair_reach_us = std::exchange(source.reach_us, std::nullopt);
             }
+            read_intervals(&Condition::always_holds);
         }
         return std::move(sources_);
     }
@@ -153,8 +147,17 @@ class SourceReader {
     struct Condition {
         ExpressionTree expression;
         bool always_holds = false;
+        /// Whether it holds for the rows that have a record of each log.
+        bool holds_for_pairs = false;
         SubqueryPath path;
     };
+
+    void read_intervals(bool Condition::* holds) {
+        for (const Condition& condition : conditions_) {
+            path_ = condition.path;
+            if (condition.*holds) read_interval(*condition.expression);
+        }
+    }
 
     bool read_select(const duckdb::SelectNode& select) {
         duckdb::case_insensitive_set_t aliases;
@@ -214,14 +217,13 @@ class SourceReader {
                               join.ref_type == duckdb::JoinRefType::CROSS;
         if (!is_plain || !join.alias.empty() || (!is_left && join.type != duckdb::JoinType::INNER))
             return false;
-        const std::size_t first_left = sources_.size();
         if (!read_from(*join.left)) return false;
         const std::size_t first_right = sources_.size();
         if (!read_from(*join.right) || (is_left && sources_.size() > first_right + 1)) return false;
         ExpressionTree condition = join.condition ? join.condition->Copy() : nullptr;
         for (const std::string& name : join.using_columns) {
-            const auto left = column_named(owner_in(*join.left, name, first_left), name);
-            const auto right = column_named(owner_in(*join.right, name, first_right), name);
+            const auto left = column_named(owner_in(*join.left, name), name);
+            const auto right = column_named(owner_in(*join.right, name), name);
             add_condition(condition, expression_of("$1 = $2", {left.get(), right.get()}));
         }
         if (!condition) return !is_left;
@@ -235,11 +237,8 @@ class SourceReader {
         return true;
     }
 
-    /// Returns the alias of the item that has a column of USING. `first` is the side's first
-    /// source.
-    std::string owner_in(duckdb::TableRef& side, const std::string& column,
-                         std::size_t first) const {
-        if (!is_inlined_) return owner_of(column, first).alias;
+    /// Returns the alias of the item that has a column of USING.
+    std::string owner_in(duckdb::TableRef& side, const std::string& column) const {
         std::string alias;
         for_from_items(side, [&](duckdb::TableRef& item) {
             const ExpressionTree named = column_named(alias_of_item(item), column);
@@ -249,17 +248,10 @@ class SourceReader {
         return alias;
     }
 
-    /// Returns the first source from `first` on that declares the column. All sources have the
-    /// system columns.
-    const LiveSource& owner_of(const std::string& column, std::size_t first) const {
-        for (std::size_t i = first; i < sources_.size(); ++i)
-            if (sources_[i].topic->find_field(column) != nullptr) return sources_[i];
-        return sources_.at(first);
-    }
-
     void add_conditions(const ParsedExpression& condition, bool always_holds) {
         if (condition.GetExpressionType() != ExpressionType::CONJUNCTION_AND) {
-            conditions_.push_back({condition.Copy(), always_holds, path_});
+            conditions_.push_back(
+                {condition.Copy(), always_holds, always_holds || sources_.back().is_log(), path_});
             return;
         }
         for (const auto& part : condition.Cast<duckdb::ConjunctionExpression>().children)

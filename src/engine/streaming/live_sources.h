@@ -33,6 +33,9 @@ struct LiveSource {
     /// In an interval join of two streams: a record of this stream matches only records of the
     /// other that are at most this many microseconds newer.
     std::optional<std::int64_t> reach_us = {};
+    /// Like `time` and `reach_us` of an interval join, which may also be a LEFT JOIN.
+    ExpressionTree pair_time = nullptr;
+    std::optional<std::int64_t> pair_reach_us = {};
 
     [[nodiscard]] bool is_log() const { return !topic->is_keyed(); }
 };

@@ -1,7 +1,10 @@
 #include "streaming/live_stages.h"
 
 #include <algorithm>
+#include <ranges>
+#include <span>
 #include <utility>
+#include <vector>
 
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/parser/expression/list.hpp>
@@ -48,22 +51,54 @@ bool is_unnamed_row(const duckdb::LogicalType& type) {
     return type.id() == duckdb::LogicalTypeId::STRUCT && duckdb::StructType::IsUnnamed(type);
 }
 
+/// Whether the SELECTs, of which each is the FROM of the one before, certainly read the column
+/// `name` of the last one's FROM.
+bool is_read_by(std::span<SelectNode* const> selects, std::string name) {
+    const auto is_it = [&](const ParsedExpression& part) {
+        return part.GetExpressionClass() == ExpressionClass::COLUMN_REF &&
+               equal_ignoring_case(part.Cast<duckdb::ColumnRefExpression>().GetColumnName(), name);
+    };
+    for (SelectNode* const select : selects | std::views::reverse) {
+        bool is_read = select->where_clause && has_part(*select->where_clause, is_it);
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+            *select, [&](const ExpressionTree& key) { is_read |= has_part(*key, is_it); });
+        std::string passed;
+        for (const ExpressionTree& output : select->select_list) {
+            if (is_it(*output))
+                passed = output->GetName();
+            else if (!is_star(*output))
+                is_read |= has_part(*output, is_it);
+            else if (!output->Cast<duckdb::StarExpression>().exclude_list.contains(
+                         duckdb::QualifiedColumnName(name)))
+                passed = name;
+        }
+        if (is_read || passed.empty()) return is_read;
+        name = std::move(passed);
+    }
+    return true;
+}
+
 /// Splits one SELECT, which it changes into its part of the second stage.
 class StageSplitter {
   public:
-    /// `parent` is the SELECT whose FROM is `select`, if any.
-    StageSplitter(LiveSession& session, SelectNode& select, const SelectNode* parent)
+    /// `outer` are the SELECTs around `select`, from the outermost one.
+    StageSplitter(LiveSession& session, SelectNode& select, std::span<SelectNode* const> outer)
         : session_(session),
           select_(select),
-          parent_(parent),
-          contents_(query_contents(session, select)) {}
+          outer_(outer),
+          parent_(outer.empty() ? nullptr : outer.back()),
+          contents_(query_contents(session, select)),
+          outer_names_(contents_.names) {
+        if (parent_ != nullptr)
+            std::ranges::copy(
+                parent_->from_table->column_name_alias | std::views::take(outer_names_.size()),
+                outer_names_.begin());
+    }
 
     bool split(Stages& stages, const live::Definition& definition) {
-        const auto has_star = [](const ExpressionTree& output) {
-            return has_part(*output, is_of_class(ExpressionClass::STAR));
-        };
-        if (contents_.has_unnest || select_.sample ||
-            std::ranges::any_of(select_.select_list, has_star))
+        const duckdb::case_insensitive_set_t names(contents_.names.begin(), contents_.names.end());
+        if (contents_.has_unnest || select_.sample || has_star(select_) ||
+            names.size() < contents_.names.size())
             return false;
         const auto* const distinct = find_modifier<duckdb::DistinctModifier>(select_);
         const bool is_distinct = distinct != nullptr && distinct->distinct_on_targets.empty() &&
@@ -74,7 +109,7 @@ class StageSplitter {
         }
         const bool is_grouped = is_distinct || contents_.aggregate_count > 0;
         if (!(is_grouped ? split_groups(stages) : split_ranks(stages))) return false;
-        if (is_distinct && stages.key_count == 0) return false;
+        if (computes_unread_ || (is_distinct && stages.key_count == 0)) return false;
         if (definition.is_final && !stages.window) return false;
         if (definition.is_final)
             columns_.push_back(call_of("dlog_micros", stages.window->end->Copy()));
@@ -122,6 +157,10 @@ class StageSplitter {
             select_.select_list.at(i)->SetAlias(contents_.names[i]);
         const auto types = session_.types_of(*first);
         if (!types) return false;
+        // An aggregate in a macro has stayed, and would now combine the groups.
+        if (query_contents(session_, *reading_state(select_, first->Copy(), *types))
+                .aggregate_count != query_contents(session_, *first).aggregate_count)
+            return false;
         for (std::size_t i = 0; i < types->size(); ++i) {
             const duckdb::LogicalType& type = (*types)[i];
             if (duckdb::TypeVisitor::Contains(type, is_unnamed_row)) return false;
@@ -161,7 +200,16 @@ class StageSplitter {
             });
         if (select_.having) change(select_.having);
         if (select_.qualify) change(select_.qualify);
-        std::ranges::for_each(select_.select_list, change);
+        const auto is_operation = [&](const ParsedExpression& part) {
+            return part.GetExpressionClass() != ExpressionClass::COLUMN_REF &&
+                   !is_aggregate(session_.context(), part);
+        };
+        for (std::size_t i = 0; i < select_.select_list.size(); ++i) {
+            std::size_t column = columns_.size();
+            change(select_.select_list[i]);
+            for (; column < columns_.size() && !is_read_by(outer_, outer_names_.at(i)); ++column)
+                computes_unread_ |= has_part(*columns_[column], is_operation);
+        }
     }
 
     // ---- Groups
@@ -173,8 +221,7 @@ class StageSplitter {
         stages.key_count = compared_count_ = groups.size();
         for_late_expressions([&](ExpressionTree& expression) {
             replace_parts(expression, [&](const ParsedExpression& part) -> ExpressionTree {
-                for (std::size_t i = 0; i < groups.size(); ++i)
-                    if (is_same_value(*groups[i], part)) return state_column(i);
+                if (const auto group = place_of_group(groups, part)) return state_column(*group);
                 return is_aggregate(session_.context(), part) ? stored(part) : nullptr;
             });
         });
@@ -187,17 +234,17 @@ class StageSplitter {
     void expand_aliases(ExpressionTree& expression) {
         replace_parts(expression, [&](const ParsedExpression& part) -> ExpressionTree {
             const ParsedExpression* const output = output_named(part);
-            if (output == nullptr) return nullptr;
-            const SelectTree trial = select_of("SELECT 1", select_.from_table->Copy());
-            trial->select_list[0] = copy_of(part);
-            return session_.types_of(*trial) ? nullptr : copy_of(*output);
+            if (output == nullptr || binds_in(session_, part, select_.from_table->Copy()))
+                return nullptr;
+            return copy_of(*output);
         });
     }
 
     /// Returns the expression that a key of ORDER BY or DISTINCT ON stands for.
     ExpressionTree sort_expression(const ParsedExpression& key) {
         if (const ParsedExpression* const output = output_named(key)) return copy_of(*output);
-        if (const auto place = is_constant(key) ? integer_of(key) : std::nullopt)
+        const bool is_literal = key.GetExpressionClass() == ExpressionClass::CONSTANT;
+        if (const auto place = is_literal ? integer_of(key) : std::nullopt)
             return copy_of(*select_.select_list.at(static_cast<std::size_t>(*place - 1)));
         ExpressionTree expression = copy_of(key);
         expand_aliases(expression);
@@ -246,15 +293,13 @@ class StageSplitter {
         if (parent_ == nullptr || !parent_->where_clause || has_limit(select_) ||
             has_modifier(select_, ResultModifierType::DISTINCT_MODIFIER))
             return std::nullopt;
-        std::vector<std::string> names = contents_.names;
-        std::ranges::copy(parent_->from_table->column_name_alias, names.begin());
         return bound_in(*parent_->where_clause, [&](const ParsedExpression& part) {
             if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return false;
             const auto& path = part.Cast<duckdb::ColumnRefExpression>().column_names;
             if (path.size() > 1 && !equal_ignoring_case(path[0], parent_->from_table->alias))
                 return false;
-            for (std::size_t i = 0; path.size() <= 2 && i < names.size(); ++i)
-                if (equal_ignoring_case(names[i], path.back()))
+            for (std::size_t i = 0; path.size() <= 2 && i < outer_names_.size(); ++i)
+                if (equal_ignoring_case(outer_names_[i], path.back()))
                     return is_it(*select_.select_list[i]);
             return false;
         });
@@ -317,9 +362,21 @@ class StageSplitter {
         const auto skipped = limit->offset ? integer_of(*limit->offset) : 0;
         if (!count || !skipped) return std::nullopt;
         add_sort_columns(ranking, {}, order->orders, true);
-        select_.modifiers.clear();
+        // An enclosing array_agg, for example, keeps this order.
+        select_.modifiers = std::move(select_of(R"(SELECT 1 ORDER BY "$state"."$0")")->modifiers);
         skipped_ = *skipped;
         return *count + *skipped;
+    }
+
+    /// Whether QUALIFY or an enclosing WHERE has more than the bound on the rank.
+    bool has_other_conditions() const {
+        const auto count_in = [](const ExpressionTree& condition) {
+            if (!condition) return 0;
+            return condition->GetExpressionType() == ExpressionType::CONJUNCTION_AND ? 2 : 1;
+        };
+        int count = count_in(select_.qualify);
+        for (const SelectNode* const select : outer_) count += count_in(select->where_clause);
+        return count > 1;
     }
 
     bool split_ranks(Stages& stages) {
@@ -332,12 +389,18 @@ class StageSplitter {
         ranking.limit = *limit;
         stages.key_count = ranking.key_count();
         const ExpressionTree rank = state_column(ranking.partition_count);
+        // The first stage computes the outputs, so that it can skip a record for which they fail.
+        // It stores only their inputs if a condition may exclude the row before they are needed.
+        const bool is_filtered = contents_.window_count > 0 && has_other_conditions();
         for_late_expressions([&](ExpressionTree& expression) {
+            if (expression->Equals(*rank)) return;
+            const bool is_needed =
+                !is_filtered && !has_part(*expression, is_of_class(ExpressionClass::WINDOW));
             replace_parts(expression, [&](const ParsedExpression& part) -> ExpressionTree {
                 if (part.GetExpressionClass() == ExpressionClass::WINDOW) return rank->Copy();
-                const bool is_input = !has_part(part, is_of_class(ExpressionClass::WINDOW)) &&
-                                      has_part(part, is_of_class(ExpressionClass::COLUMN_REF));
-                return is_input ? stored(part) : nullptr;
+                const auto is_column = is_of_class(ExpressionClass::COLUMN_REF);
+                return (is_needed ? has_part(part, is_column) : is_column(part)) ? stored(part)
+                                                                                 : nullptr;
             });
         });
         select_.having = std::move(select_.qualify);
@@ -348,8 +411,13 @@ class StageSplitter {
 
     LiveSession& session_;
     SelectNode& select_;
+    const std::span<SelectNode* const> outer_;
     const SelectNode* const parent_;
     const QueryContents contents_;
+    /// The names of the outputs in `parent_`.
+    std::vector<std::string> outer_names_;
+    /// Whether the first stage could fail, and skip a record, for a value that the query ignores.
+    bool computes_unread_ = false;
     /// The columns of the first stage. It groups or sorts by the first `compared_count_` ones.
     ExpressionTrees columns_;
     std::size_t compared_count_ = 0;
@@ -360,17 +428,17 @@ class StageSplitter {
 
 std::optional<Stages> split_stages(LiveSession& session, QueryTree query,
                                    const live::Definition& definition) {
-    const SelectNode* parent = nullptr;
+    std::vector<SelectNode*> outer;
     QueryTree* inner = &query;
     for (;;) {
-        const SelectNode& select = (*inner)->Cast<SelectNode>();
+        SelectNode& select = (*inner)->Cast<SelectNode>();
         if (select_in(*select.from_table) == nullptr || is_plain_subquery(*select.from_table))
             break;
-        parent = &select;
+        outer.push_back(&select);
         inner = &select.from_table->Cast<duckdb::SubqueryRef>().subquery->node;
     }
     Stages stages{.first = nullptr, .window = expand_windows_in(session, *inner)};
-    if (!StageSplitter(session, (*inner)->Cast<SelectNode>(), parent).split(stages, definition))
+    if (!StageSplitter(session, (*inner)->Cast<SelectNode>(), outer).split(stages, definition))
         return std::nullopt;
     (void)expand_windows_in(session, query);
     stages.second = std::move(query);

@@ -192,6 +192,52 @@ TEST_CASE("each refresh checks the author of an inlined view") {
     CHECK(failed.error().sqlstate == "42501");
 }
 
+TEST_CASE_FIXTURE(StagedViews, "splitting a query changes neither its names nor its order") {
+    must("CREATE TABLE n (k INT, c STRUCT(k INT))");
+    create("SELECT k, c.k AS inner_k, count(*) AS n FROM n GROUP BY k, c.k");
+    create("SELECT k, c.k AS inner_k FROM n GROUP BY k, c.k HAVING count(*) > 0");
+    create("SELECT to_json(s)::TEXT AS j FROM (SELECT k, count(*) AS n FROM l GROUP BY k) s");
+    create("SELECT array_agg(id) AS a FROM (SELECT id FROM l ORDER BY x, id LIMIT 3)");
+    create("SELECT DISTINCT ON (k) k, id FROM (FROM l ORDER BY id)");
+    create("SELECT geomean(k) AS g FROM l GROUP BY k HAVING count(*) > 0");
+    for (int id = 0; id < 4; ++id) {
+        must("INSERT INTO n VALUES (1, {'k': 2})");
+        must("INSERT INTO l SELECT i, 1 + i % 2, i * 7 % 5 FROM (VALUES (" + std::to_string(id) +
+             ")) v (i)");
+        expect_equal();
+    }
+}
+
+TEST_CASE_FIXTURE(StagedViews, "a state computes no value that the query would not") {
+    create("SELECT 6 / x AS y FROM l QUALIFY row_number() OVER (ORDER BY id DESC) = 1 AND x > 0");
+    create(
+        "SELECT y FROM (SELECT x, 6 / x AS y, row_number() OVER (ORDER BY id DESC) AS r FROM l) "
+        "WHERE r = 1 AND x > 0");
+    create("SELECT n FROM (SELECT count(*) AS n, sum(6 / x) AS y FROM l GROUP BY k) WHERE n > 1");
+    must("INSERT INTO l VALUES (1, 1, 2), (2, 1, 0)");
+    expect_equal();
+}
+
+TEST_CASE_FIXTURE(StagedViews, "every form of star is fixed when a view is created") {
+    const std::vector<std::string> queries = {
+        "FROM l",
+        "TABLE l",
+        "FROM l SELECT *",
+        "SELECT * EXCLUDE (k), k FROM l",
+        "SELECT COLUMNS(c -> c NOT LIKE '%y') FROM l",
+        "WITH a AS (FROM l) FROM a UNION FROM l",
+        "SELECT id, trim(FROM ' ') AS k, x * 2 AS x FROM (FROM l) WHERE EXISTS (FROM l)"};
+    for (const std::string& query : queries) create(query);
+    must("ALTER TABLE l ADD COLUMN z INT");
+    must("INSERT INTO l VALUES (1, 2, 3, 4)");
+    for (std::size_t i = 0; i < queries.size(); ++i) {
+        must("REFRESH MATERIALIZED VIEW v" + std::to_string(i));
+        CHECK_MESSAGE(sql.run("FROM v" + std::to_string(i)).rows.at(0).size() == 3, queries[i]);
+    }
+    must("CREATE MATERIALIZED VIEW w WITH (key = 'z') AS SELECT * REPLACE (-z AS z) FROM l");
+    CHECK(sql("SELECT _key FROM w") == "-4\n");
+}
+
 TEST_CASE_FIXTURE(StagedViews, "a query cannot see the columns that its subqueries export") {
     must("INSERT INTO l VALUES (1, 2, 3)");
     create("SELECT to_json(s)::TEXT AS j FROM (SELECT k FROM l) s");

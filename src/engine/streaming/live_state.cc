@@ -115,11 +115,12 @@ void StateStore::remove(std::vector<RowImage> rows) {
     table_.remove(std::move(rows));
 }
 
-void StateStore::keep_only(const std::vector<std::int64_t>& offsets) {
+void StateStore::keep_only(const std::vector<std::int64_t>& offsets, const KeyFilter& among) {
     is_rebuilt_ = true;
     const auto is_gone = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
         return !std::ranges::binary_search(
-            offsets, duckdb::FlatVector::GetData<std::int64_t>(rows.data[1])[row]);
+                   offsets, duckdb::FlatVector::GetData<std::int64_t>(rows.data[1])[row]) &&
+               among(Texts(rows.data[0], rows.size()).at(row).value_or(""));
     };
     remove_stored(stored("_key, _offset"), is_gone, *this);
 }
@@ -190,11 +191,8 @@ bool StateStore::write_view() {
     LiveRowWriter writer(session_, plan_, view_);
     if (plan_.is_row_wise && !is_whole && changes_->Count() <= kChangedRowsMax) {
         writer.exchange(*second_stage(changed_rows()), changes_.get());
-    } else if (plan_.is_row_wise && first_.window && has_new_shape_ && !is_rebuilt_) {
-        // The view keeps the windows of its previous query that the state could not recompute.
-        writer.exchange(*second_stage(all_rows()), session_.run(all_rows()).get());
     } else {
-        writer.replace_all(*second_stage(all_rows()), true);
+        writer.replace_all(*second_stage(all_rows()));
     }
     return true;
 }

@@ -37,7 +37,7 @@ class StateStore final : public LiveStore {
                const live::Progress& progress);
 
     std::vector<RowImage> find(const std::vector<std::string>& keys) override;
-    void keep_only(const std::vector<std::int64_t>& offsets) override;
+    void keep_only(const std::vector<std::int64_t>& offsets, const KeyFilter& among) override;
     void put(std::vector<contract::NewRecord> rows) override;
     void remove(std::vector<RowImage> rows) override;
     void set_aside(std::vector<contract::NewRecord> rows) override;

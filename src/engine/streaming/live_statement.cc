@@ -20,6 +20,7 @@
 #include "schema/sql_parts.h"
 #include "session/statement.h"
 #include "streaming/live_replace.h"
+#include "streaming/live_retention.h"
 #include "streaming/live_rows.h"
 #include "streaming/live_state.h"
 #include "streaming/materialized_view.h"
@@ -211,6 +212,11 @@ bool take_data_clause(std::string_view& text) {
     return true;
 }
 
+bool has_query(const TopicPtr& view, const live::Definition& definition) {
+    return view != nullptr &&
+           schema::split_live_query(view->live.query).query == live::query_text(definition);
+}
+
 class CreateStatement final : public contract::Statement {
   public:
     /// `text` is the rest of the statement after VIEW or QUERY.
@@ -251,7 +257,8 @@ class CreateStatement final : public contract::Statement {
     }
 
   private:
-    Result<live::Definition> read_definition(ddl::Database& database, SqlReader& reader) {
+    Result<live::Definition> read_definition(ddl::Database& database, SqlReader& reader,
+                                             const TopicPtr& replaced) {
         std::string target;
         if (reader.take({"into"})) {
             DLOG_TRY_ASSIGN(target, ddl::read_relation(reader));
@@ -270,6 +277,8 @@ class CreateStatement final : public contract::Statement {
                              is_continuous_ ? "a continuous query needs INTO and a topic"
                                             : "a view cannot have INTO",
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
+        // An earlier release may have stored the stars, and the query of windows cannot change.
+        if (!is_continuous_ && has_query(replaced, definition)) return definition;
         definition.query = is_continuous_ ? with_fixed_output(database, definition.query)
                                           : ddl::with_stars_expanded(database, definition.query);
         return definition;
@@ -291,35 +300,30 @@ class CreateStatement final : public contract::Statement {
         return ddl::with_stars_expanded(database, query);
     }
 
-    /// Whether the cluster's feature level allows options and state tables.
-    bool has_options_level() const {
-        const live::Definition probe{.query = "SELECT 1", .options = {.skips_errors = true}};
-        const auto checked =
-            log_of(session_.context())
-                .check_create({.name = name_, .fields = {}, .settings = live_settings(probe, {})});
-        return checked || !checked.error().message.contains("needs feature level");
+    bool has_live_options() const {
+        return value_or_raise(session_.state().log->has_live_options());
     }
 
     /// A view whose query stays the same keeps its stages, and with them its progress.
     std::string state_table_for(const live::Definition& definition,
                                 const TopicPtr& replaced) const {
         std::string name = schema::state_topic_of(name_);
-        const bool is_same =
-            replaced != nullptr &&
-            schema::split_live_query(replaced->live.query).query == live::query_text(definition);
+        const bool is_same = has_query(replaced, definition);
         const bool is_allowed = is_same ? schema::has_input(replaced->live.inputs, name)
-                                        : !is_continuous_ && has_options_level();
+                                        : !is_continuous_ && has_live_options();
         return is_allowed ? name : std::string();
     }
 
     /// Moves the options out of `settings`. Skipping is the default if the cluster supports it.
     Result<live::Options> read_options(ddl::Database& database, ddl::Settings& settings) const {
-        if (settings.contains("on_error")) return live::take_options(settings);
-        const bool can_skip = has_options_level();
-        if (!can_skip)
+        if (has_live_options()) return live::take_options(settings, {.skips_errors = true});
+        if (!settings.contains("on_error"))
             database.notice("a record that fails the query will stop " + ddl::quoted(name_) +
                             ", because the cluster's feature level is below 16");
-        return live::take_options(settings, {.skips_errors = can_skip});
+        DLOG_TRY_ASSIGN(live::Options options, live::take_options(settings));
+        // A query without options stops too.
+        options.declares_stop = false;
+        return options;
     }
 
     /// Returns the view or query that the statement replaces, or null if the name is free.
@@ -371,7 +375,7 @@ class CreateStatement final : public contract::Statement {
         }
         has_replaced_ = *replaced != nullptr;
         if (has_replaced_) name_ = (*replaced)->name;
-        DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader));
+        DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader, *replaced));
         DLOG_TRY_ASSIGN(definition.options, read_options(database, settings));
         // Use the transaction's log, because the transaction may have created the inputs.
         contract::Log& log = log_of(session_.context());
@@ -423,10 +427,10 @@ class CreateStatement final : public contract::Statement {
                 {.name = late, .fields = late_fields(), .settings = ddl::keyed_settings()}));
         }
         DLOG_TRY(create_view_state(database, plan));
-        if (plan.first_stage().drops_windows())
-            database.notice(ddl::quoted(name_) +
-                            " will stop when records of its windows are deleted, because it cannot "
-                            "refresh them incrementally");
+        if (const auto logs = unchecked_logs(plan.first_stage()); !logs.empty())
+            database.notice(ddl::quoted(name_) + " will stop when records of " +
+                            ddl::quoted(logs.front()->name) +
+                            " are deleted, because it could not keep their windows");
         return database.create(
             {.name = name_, .fields = fields_of(plan), .settings = std::move(settings)});
     }

@@ -26,10 +26,6 @@ using SelectStatementTree = duckdb::unique_ptr<duckdb::SelectStatement>;
 /// Limits the growth of a query, because each level of views can double its size.
 constexpr std::size_t kSubqueriesMax = 32;
 
-bool is_star(const duckdb::ParsedExpression& expression) {
-    return expression.GetExpressionClass() == ExpressionClass::STAR;
-}
-
 void hide_from_stars(SelectNode& select, const std::string& alias, const std::string& column) {
     for (const ExpressionTree& output : select.select_list) {
         if (!is_star(*output)) continue;
@@ -49,6 +45,7 @@ class SubqueryInliner {
             statement->node->type != duckdb::QueryNodeType::SELECT_NODE)
             return {};
         (void)export_columns(statement->node->Cast<SelectNode>(), false);
+        if (!is_possible_) return {};
         result_.query = std::move(statement->node);
         return std::move(result_);
     }
@@ -124,7 +121,7 @@ class SubqueryInliner {
         bool is_safe = true;
         StatementWalk tables;
         tables.at_table = [&](const TableTree& table) {
-            is_safe &= !alias_of_item(*table).starts_with('$');
+            is_safe &= !alias_of_item(*table).contains('$');
             if (table->type == TableReferenceType::JOIN)
                 is_safe &= table->Cast<duckdb::JoinRef>().ref_type != duckdb::JoinRefType::NATURAL;
             if (table->type != TableReferenceType::SUBQUERY) return;
@@ -154,10 +151,8 @@ class SubqueryInliner {
 
     /// Whether a name that equals the subquery's alias means its row, and not one of its columns.
     bool is_read_as_row(duckdb::TableRef& subquery) {
-        if (!row_names_.contains(subquery.alias)) return false;
-        const SelectTree trial = select_of("SELECT 1", subquery.Copy());
-        trial->select_list[0] = column_named(subquery.alias, subquery.alias);
-        return !session_.types_of(*trial);
+        return row_names_.contains(subquery.alias) &&
+               !binds_in(session_, *column_named(subquery.alias, subquery.alias), subquery.Copy());
     }
 
     /// Returns the names of the columns that the SELECT now exports, none unless it is plain.
@@ -168,7 +163,8 @@ class SubqueryInliner {
             if (item.type == TableReferenceType::BASE_TABLE)
                 names = {"_partition", "_offset", "_timestamp", "_key"};
             if (SelectNode* const inner = select_in(item)) {
-                names = export_columns(*inner, !is_read_as_row(item));
+                is_possible_ &= !is_read_as_row(item);
+                names = export_columns(*inner, true);
                 for (const std::string& name : names) hide_from_stars(select, item.alias, name);
             }
             may_be_plain &= !names.empty();

@@ -105,7 +105,7 @@ class TopicStore final : public LiveStore {
         return is_empty() ? std::vector<RowImage>() : session_.look_up(view_, {&keys, 1});
     }
 
-    void keep_only(const std::vector<std::int64_t>& offsets) override {
+    void keep_only(const std::vector<std::int64_t>& offsets, const KeyFilter& among) override {
         if (is_empty()) return;
         // The AT clause allows reading the view even if an error has stopped it.
         const Collected all = session_.run(
@@ -117,7 +117,8 @@ class TopicStore final : public LiveStore {
             std::vector<RowImage> gone;
             for (duckdb::idx_t row = 0; row < chunk.size(); ++row)
                 if (!std::ranges::binary_search(
-                        offsets, duckdb::FlatVector::GetData<std::int64_t>(chunk.data[1])[row]))
+                        offsets, duckdb::FlatVector::GetData<std::int64_t>(chunk.data[1])[row]) &&
+                    among(keys.at(row).value_or("")))
                     gone.push_back({.key = std::string(keys.at(row).value_or("")), .value = {}});
             remove(std::move(gone));
         }
@@ -140,14 +141,10 @@ class TopicStore final : public LiveStore {
         write_to(schema::late_topic_of(view_->name), std::move(rows));
     }
 
-    /// Lists the records in the view's error table. Returns how many were not listed before.
-    std::size_t list_errors(const FailedRecords& failed) {
-        std::vector<NewRecord> rows = new_error_rows(session_, view_->name, failed);
-        const std::size_t count = rows.size();
-        if (count == 0) return 0;
+    void write_errors(std::vector<NewRecord> records) {
+        if (records.empty()) return;
         begin_in_own_topic();
-        write(std::move(rows));
-        return count;
+        write(std::move(records));
     }
 
     [[nodiscard]] bool has_records() const { return writer_ != nullptr; }
@@ -162,8 +159,9 @@ class TopicStore final : public LiveStore {
         if (needs_own && !last_) write_own({NewRecord{.topic = view_, .key = unused_key()}});
         const bool has_own = last_.has_value();
         // Every commit is conditional on the end offset, and carries the progress.
-        DLOG_ASSERT(!needs_own || (has_begun_ && has_own), view_->name);
+        DLOG_ASSERT(!needs_own || has_own, view_->name);
         if (has_own) {
+            if (!has_begun_) last_ = first_record(*std::move(last_));
             last_->headers.emplace_back(schema::kProgressHeader, progress);
             write({*std::exchange(last_, std::nullopt)});
         }
@@ -223,10 +221,14 @@ class TopicStore final : public LiveStore {
             record.topic = view_;
             record.partition = 0;
         }
-        if (!has_begun_) records.front() = first_record(std::move(records.front()));
         if (last_) records.insert(records.begin(), *std::move(last_));
+        // The tombstones of session windows expire, so a row carries the progress if possible.
+        if (plan_.has_sessions() && records.front().value && !records.back().value)
+            std::swap(records.front(), records.back());
         last_ = std::move(records.back());
         records.pop_back();
+        if (!has_begun_ && !records.empty())
+            records.front() = first_record(std::move(records.front()));
         write(std::move(records));
     }
 
@@ -239,10 +241,10 @@ class TopicStore final : public LiveStore {
     std::optional<NewRecord> last_;
 };
 
-/// Returns the progress stored in the topic's last record, or an empty string. Skips transaction
-/// markers and aborted records at the end.
-std::string read_progress(contract::Log& log, const TopicPtr& view,
-                          const contract::OffsetRange& range, bool has_deletions) {
+/// Returns the progress stored in the topic's last record: an empty string if it has none, and
+/// nullopt without a record. Skips transaction markers and aborted records at the end.
+std::optional<std::string> read_progress(contract::Log& log, const TopicPtr& view,
+                                         const contract::OffsetRange& range, bool has_deletions) {
     for (std::int64_t end = range.end, depth = 2; end > range.first; end -= depth, depth *= 16) {
         const auto cursor = log.read({.topic = view,
                                       .range = range.part(std::max(range.first, end - depth), end),
@@ -253,15 +255,16 @@ std::string read_progress(contract::Log& log, const TopicPtr& view,
         const contract::Record& last = newest->all().back();
         // If a later refresh wrote only tombstones, compaction may have removed them along with the
         // newer progress.
-        const bool may_be_outdated = has_deletions && last.offset + 1 < range.end &&
+        const std::int64_t markers = last.producer == contract::kNoTransaction ? 0 : 1;
+        const bool may_be_outdated = has_deletions && last.offset + markers + 1 < range.end &&
                                      view->deletions_ms &&
                                      now_ms() - last.timestamp_ms >= *view->deletions_ms;
         const auto header =
             std::ranges::find(last.headers, schema::kProgressHeader, &contract::Header::name);
-        if (may_be_outdated || header == last.headers.end()) return {};
+        if (may_be_outdated || header == last.headers.end()) return std::string();
         return std::string(header->value.value_or(""));
     }
-    return {};
+    return std::nullopt;
 }
 
 /// Earlier versions declared averages and quotients as DOUBLE, and all integer sums as HUGEINT.
@@ -278,8 +281,7 @@ bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::Logic
 
 /// Whether the column's text is part of the key of stored windows, which are never rebuilt.
 bool is_window_key(const LivePlan& plan, const std::string& column) {
-    if (!plan.window || plan.way == LivePlan::Strategy::kWhole || plan.definition.is_final)
-        return false;
+    if (!plan.keeps_windows() || plan.definition.is_final) return false;
     const duckdb::SelectNode& select = plan.select();
     const auto& output = select.select_list.at(
         static_cast<std::size_t>(std::ranges::find(plan.names, column) - plan.names.begin()));
@@ -398,21 +400,18 @@ void MaterializedView::follow_view(const std::vector<contract::OffsetRange>& ran
     const contract::OffsetRange& range = ranges.back();
     if (memory_->end == range.end && memory_->topic_id == topic->id) return;
     // A windowed view over append-only inputs can safely repeat a refresh that only deleted rows,
-    // whereas a rebuild would reopen its closed windows.
-    const bool can_repeat = plan_->definition.closes_windows() &&
-                            std::ranges::none_of(plan_->inputs, &contract::Topic::is_keyed);
+    // whereas a rebuild would lose those that have closed or expired.
+    const bool can_repeat =
+        plan_->keeps_windows() && std::ranges::none_of(plan_->inputs, &contract::Topic::is_keyed);
     const bool has_deletions =
         !plan_->is_continuous() && !plan_->definition.is_final && !can_repeat;
-    const std::string text = read_progress(session_.log(), topic, range, has_deletions && !state_);
-    if (text.empty() || text != memory_->written) {
-        live::Progress stored = live::parse_progress(text).value_or(live::Progress());
-        // The state is new, or something else has written to it. It is rebuilt, but the windows
-        // that the view has closed stay closed.
-        if (state_ && text.empty())
-            stored.closed =
-                live::parse_progress(read_progress(session_.log(), view_, ranges[0], false))
-                    .value_or(live::Progress())
-                    .closed;
+    const auto text = read_progress(session_.log(), topic, range, has_deletions && !state_);
+    if (text.value_or("").empty() || text != memory_->written) {
+        const bool has_run =
+            text || (state_ && read_progress(session_.log(), view_, ranges[0], false));
+        live::Progress stored =
+            live::parse_progress(text.value_or(""))
+                .value_or(live::Progress{.shape = has_run ? live::kLostShape : 0});
         stored.keep_activity_of(memory_->progress);
         memory_->progress = std::move(stored);
     }
@@ -430,6 +429,14 @@ bool MaterializedView::is_ahead_of(const InputCuts& cuts) const {
                 return true;
     }
     return false;
+}
+
+std::vector<std::string> MaterializedView::replaced_inputs() const {
+    std::vector<std::string> names;
+    for (const TopicPtr& input : plan_->inputs)
+        if (memory_->progress.errors > 0 && !memory_->progress.inputs.contains(input->first_id()))
+            names.push_back(input->name);
+    return names;
 }
 
 bool MaterializedView::refresh(std::optional<InputCuts> cuts) {
@@ -467,6 +474,7 @@ bool MaterializedView::refresh_once(std::optional<InputCuts> cuts, bool checks_r
     (void)session_.take_failed_records();
     if (plan_->definition.options.skips_errors)
         session_.skip_failed_records(
+            skippable_inputs(*plan_),
             checks_rows ? storable_rows_check(session_, plan_->first_stage()) : ResultCheck());
     Refreshed refreshed =
         duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress, store,
@@ -474,10 +482,13 @@ bool MaterializedView::refresh_once(std::optional<InputCuts> cuts, bool checks_r
                        .is_stored = true,
                        .state = state ? &*state : nullptr});
     const FailedRecords failed = session_.take_failed_records();
-    const std::size_t newly_listed = store.list_errors(failed);
+    ErrorChanges errors = error_changes(session_, *view_, failed, replaced_inputs());
+    store.write_errors(std::move(errors.records));
     // A view that has lost its progress counts again, although its table lists the records.
-    refreshed.progress.errors +=
-        static_cast<std::int64_t>(memory_->progress.shape == 0 ? failed.size() : newly_listed);
+    refreshed.progress.errors =
+        memory_->progress.shape <= 0
+            ? std::ssize(failed)
+            : std::max<std::int64_t>(refreshed.progress.errors + errors.growth, 0);
     result_ = ranges[0];
     if (store.has_records() || refreshed.must_store ||
         (refreshed.has_worked && began_ms - memory_->written_at_ms >= kQuietMaxMs)) {

@@ -70,13 +70,12 @@ void LiveRowWriter::exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnD
     }
 }
 
-void LiveRowWriter::replace_all(duckdb::ColumnDataCollection& rows, bool is_complete) {
+void LiveRowWriter::replace_all(duckdb::ColumnDataCollection& rows, const KeyFilter& among) {
     if (plan_.may_repeat_keys) check_unique_keys(session_, plan_, rows);
     std::vector<std::int64_t> offsets;
     replace(rows, [](const auto& /*records*/) {}, &offsets);
-    if (!is_complete) return;
     std::ranges::sort(offsets);
-    store_.keep_only(offsets);
+    store_.keep_only(offsets, among);
 }
 
 }  // namespace dlog::duck

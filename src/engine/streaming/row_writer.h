@@ -24,8 +24,10 @@ class LiveRowWriter {
 
     /// Writes rows that the store does not have.
     void add(duckdb::ColumnDataCollection& rows);
-    /// Writes the rows that differ from the stored ones. If `is_complete`, deletes all others.
-    void replace_all(duckdb::ColumnDataCollection& rows, bool is_complete);
+    /// Writes the rows that differ from the stored ones. Deletes the others that pass `among`.
+    void replace_all(
+        duckdb::ColumnDataCollection& rows,
+        const KeyFilter& among = [](std::string_view /*key*/) { return true; });
     /// Writes `rows`, which may have duplicate keys. Then deletes the stored rows whose keys are in
     /// `old` (starting at column `first_key`) but not in `rows`.
     void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,

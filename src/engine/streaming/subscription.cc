@@ -59,10 +59,11 @@ class MemoryStore final : public LiveStore {
         return found;
     }
 
-    void keep_only(const std::vector<std::int64_t>& offsets) override {
+    void keep_only(const std::vector<std::int64_t>& offsets, const KeyFilter& among) override {
         std::vector<RowImage> gone;
         for (const auto& [key, row] : rows_)
-            if (row.refresh != refresh_ && !std::ranges::binary_search(offsets, row.number))
+            if (row.refresh != refresh_ && !std::ranges::binary_search(offsets, row.number) &&
+                among(key))
                 gone.push_back({.key = key, .value = row.value});
         remove(std::move(gone));
     }
@@ -218,7 +219,6 @@ class SubscriptionRows final : public contract::Rows {
                       "the PRIMARY KEY of an input of the subscription has changed");
         }
         if (pace_.is_idle(session_)) return;
-        if (plan_.definition.options.skips_errors) session_.skip_failed_records();
         const bool only_adds = plan_.only_adds();
         store_.begin(++refresh_count_, !only_adds && !plan_.definition.is_final, tells);
         const RefreshOptions options{.only_appends = only_adds,
@@ -332,11 +332,14 @@ void read_options(SqlReader& reader, SubscribeCommand& asked) {
     live::NamedValues given = value_or_raise(live::parse_named_values(*text));
     live::Options& options = asked.definition.options;
     options = value_or_raise(live::take_options(given, options));
+    if (options.skips_errors)
+        reject("a subscription cannot skip records, because it has no table to list them in",
+               "Use TRY or TRY_CAST in the query, or subscribe to a materialized view.");
     const auto snapshot = given.extract("snapshot");
     const std::string value = snapshot ? lower_ascii(snapshot.mapped()) : "true";
     if (!given.empty() || !options.key.empty() || (value != "true" && value != "false"))
         raise(sqlstate::kSyntaxError,
-              "the options of SUBSCRIBE are snapshot = false, on_error and idle_timeout");
+              "the options of SUBSCRIBE are snapshot = false and idle_timeout");
     if (snapshot) asked.has_snapshot = value == "true";
     reader = ahead;
 }

@@ -18,6 +18,9 @@
 namespace dlog::duck {
 namespace {
 
+/// Each run can move further bad records into a LIMIT.
+constexpr int kGuardedRunsMax = 16;
+
 /// Collects the rows of a lookup one by one, and encodes them a chunk at a time.
 class ImageWriter {
   public:
@@ -139,25 +142,33 @@ std::optional<duckdb::vector<duckdb::LogicalType>> LiveSession::types_of(
     return types;
 }
 
-void LiveSession::skip_failed_records(ResultCheck check) {
-    guards_ = duckdb::make_shared_ptr<RecordGuards>(pinned_, std::move(check));
+void LiveSession::skip_failed_records(std::set<std::string> topics, ResultCheck check) {
+    guards_ = duckdb::make_shared_ptr<RecordGuards>(pinned_, std::move(topics), std::move(check));
+    is_skipping_ = true;
 }
 
 FailedRecords LiveSession::take_failed_records() {
+    stop_skipping();
     const auto ended = std::exchange(guards_, nullptr);
     return ended ? ended->take_failed() : FailedRecords();
 }
 
 Collected LiveSession::run(QueryTree query) {
-    if (!guards_) return execute(std::move(query));
+    if (!is_skipping_) return execute(std::move(query));
     try {
         // A query that fails for no record needs no guards, unless they must check its rows.
-        if (!guards_->check().run) return execute(query->Copy());
+        if (!checks_results()) return execute(query->Copy());
     } catch (const std::exception& thrown) {
         if (!is_data_error(sqlstate_of(thrown))) throw;
     }
     const RecordGuards::Scope scope(context(), guards_);
-    return execute(std::move(query));
+    for (int runs = 0; runs < kGuardedRunsMax; ++runs) {
+        Collected rows = execute(query->Copy());
+        if (!guards_->omit_counted()) return rows;
+    }
+    raise(sqlstate::kProgramLimitExceeded,
+          "too many successive records fail after a window function or LIMIT",
+          "Run the query to see the error, and exclude such records with WHERE or TRY.");
 }
 
 Collected LiveSession::execute(QueryTree query) {

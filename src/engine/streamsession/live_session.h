@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -42,9 +43,12 @@ class LiveSession {
     /// Returns the types of the query's columns, or nullopt if it cannot be bound.
     std::optional<duckdb::vector<duckdb::LogicalType>> types_of(const duckdb::QueryNode& query);
     Collected run(QueryTree query);
-    /// From now on, `run` leaves out the records that fail a query (`record_guards.h`).
-    void skip_failed_records(ResultCheck check = {});
-    /// Ends that, and returns the records that were left out.
+    /// From now on, `run` omits the topics' records that fail a query (`record_guards.h`).
+    void skip_failed_records(std::set<std::string> topics, ResultCheck check);
+    [[nodiscard]] bool checks_results() const { return guards_ && guards_->check().run; }
+    /// Makes a record fail the query again.
+    void stop_skipping() { is_skipping_ = false; }
+    /// Ends the skipping, and returns the records that were left out.
     FailedRecords take_failed_records();
     /// Looks up rows of a keyed topic by key; `keys` has one list per partition. Reads the pinned
     /// state, or the state at the `earlier` cuts.
@@ -59,6 +63,7 @@ class LiveSession {
     const std::shared_ptr<PinnedLog> pinned_;
     const std::shared_ptr<DuckSession> session_;
     bool has_plain_names_ = false;
+    bool is_skipping_ = false;
     duckdb::shared_ptr<RecordGuards> guards_;
 };
 

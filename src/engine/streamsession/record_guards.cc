@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <duckdb/planner/column_binding_map.hpp>
 #include <duckdb/planner/expression/bound_case_expression.hpp>
 #include <duckdb/planner/expression/bound_conjunction_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
@@ -50,13 +51,19 @@ constexpr idx_t kSliceRows = 32;
 
 /// The columns that identify a row's record in one scan.
 struct Origin {
-    /// A failed row of a join is blamed on the record with the lowest rank: that of its first log.
+    /// Of the records that an operation reads, the one with the lowest rank is at fault: that of
+    /// the first log.
     std::int64_t rank = 0;
     std::string topic;
     ColumnBinding partition;
     ColumnBinding offset;
 };
 using Origins = std::vector<Origin>;
+
+/// The ranks of the scans from whose records a value is computed.
+using Lineage = std::set<std::int64_t>;
+/// The rank of a value for which no skippable record is responsible, such as an aggregate.
+constexpr std::int64_t kNoRecord = 0;
 
 BoundPtr partition_column(ColumnBinding binding) {
     return duckdb::make_uniq<BoundColumnRefExpression>(LogicalType::INTEGER, binding);
@@ -85,16 +92,24 @@ ColumnBinding read_column(duckdb::LogicalGet& get, const LogTable& table, Source
     return {get.table_index, ids.size() - 1};
 }
 
-void mark_scans(duckdb::ClientContext& context, const PinnedLog& log, Plan& plan,
+void mark_scans(duckdb::ClientContext& context, const RecordGuards& owner, Plan& plan,
                 std::int64_t& count) {
-    for (Plan& child : plan->children) mark_scans(context, log, child, count);
+    for (Plan& child : plan->children) mark_scans(context, owner, child, count);
     if (plan->type != Operator::LOGICAL_GET) return;
     auto& get = plan->Cast<duckdb::LogicalGet>();
     const bool is_keyed_scan = get.function.name == kKeyedScanName;
     if (!is_keyed_scan && get.function.name != kScanName) return;
     const LogTable& table = is_keyed_scan ? get.bind_data->Cast<KeyedScanData>().table
                                           : get.bind_data->Cast<ScanData>().table;
-    const contract::TopicPtr topic = log.source_of(table.topic());
+    if (is_keyed_scan) {
+        // LIMIT ALL keeps the query's filters out of the row store, which has superseded rows too.
+        Plan barrier = duckdb::make_uniq<duckdb::LogicalLimit>(duckdb::BoundLimitNode(),
+                                                               duckdb::BoundLimitNode());
+        barrier->children.push_back(std::move(plan));
+        plan = std::move(barrier);
+    }
+    const contract::TopicPtr topic = owner.log().source_of(table.topic());
+    if (!owner.may_skip(topic->name)) return;
     const std::int64_t rank = ++count + (topic->is_keyed() ? INT32_MAX : 0);
     BoundArguments arguments;
     for (const duckdb::Value& value :
@@ -105,13 +120,6 @@ void mark_scans(duckdb::ClientContext& context, const PinnedLog& log, Plan& plan
     auto marker = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
         duckdb::ExpressionType::OPERATOR_IS_NOT_NULL, LogicalType::BOOLEAN);
     marker->children.push_back(bind_function(context, "hash", std::move(arguments)));
-    if (is_keyed_scan) {
-        // LIMIT ALL keeps the query's filters out of the row store, which has superseded rows too.
-        Plan barrier = duckdb::make_uniq<duckdb::LogicalLimit>(duckdb::BoundLimitNode(),
-                                                               duckdb::BoundLimitNode());
-        barrier->children.push_back(std::move(plan));
-        plan = std::move(barrier);
-    }
     add_filter_above(plan).expressions.push_back(std::move(marker));
 }
 
@@ -146,22 +154,25 @@ std::optional<Origin> parse_marker(Expression& condition) {
                   .offset = (*arguments)[4]->Cast<BoundColumnRefExpression>().binding};
 }
 
-// ---- Step 3: the guard function
+// ---- Steps 3 and 4: the guard function
 
 enum class GuardKind : std::uint8_t {
     kCondition,  ///< passes the rows for which its one expression is true
     kValues,     ///< passes the rows for which its expressions can be evaluated
     kResult,     ///< passes the rows that the `ResultCheck` accepts
+    kOmission,   ///< passes the rows of the records that step 5 does not omit
 };
 
 /// The function's arguments are the columns that `expressions` read, and then a partition and an
-/// offset for each of `topics`.
+/// offset for each of `origins`, which are in order of rank.
 struct Guard {
     RecordGuards& owner;
     GuardKind kind;
     BoundArguments expressions;
+    Origins origins;
+    bool has_counted = false;  ///< whether the rows come from a window function or LIMIT
     duckdb::vector<LogicalType> column_types = {};
-    std::vector<std::string> topics = {};
+    std::vector<Lineage> lineages = {};
 };
 
 struct GuardData : duckdb::FunctionData {
@@ -192,7 +203,7 @@ class Evaluation {
         } catch (const std::exception& thrown) {
             std::string state = error_from(duckdb::ErrorData(thrown), {}).sqlstate;
             if (!is_data_error(state)) throw;
-            if (count == 1 && !blame(first, std::move(state))) throw;
+            if (count == 1 && !blame(first, thrown.what(), std::move(state))) throw;
         }
         if (count == 1) return;
         // An exception costs as much as dozens of rows, so halving the range would be slower.
@@ -203,40 +214,82 @@ class Evaluation {
 
   private:
     void evaluate(idx_t first, idx_t count) {
-        DataChunk part;
-        part.InitializeEmpty(guard_.column_types);
+        if (guard_.kind == GuardKind::kOmission) {
+            for (idx_t row = first; row < first + count; ++row)
+                passes_[row] = !guard_.owner.omitted().contains(record_at(row, 0).value());
+            return;
+        }
+        part_.Destroy();
+        part_.InitializeEmpty(guard_.column_types);
         const duckdb::SelectionVector range(first, count);
-        for (idx_t i = 0; i < part.ColumnCount(); ++i)
-            part.data[i].Slice(rows_.data[i], range, count);
-        part.SetCardinality(count);
-        part.Flatten();
+        for (idx_t i = 0; i < part_.ColumnCount(); ++i)
+            part_.data[i].Slice(rows_.data[i], range, count);
+        part_.SetCardinality(count);
+        part_.Flatten();
+        current_ = 0;
         if (guard_.kind == GuardKind::kCondition) {
             duckdb::SelectionVector chosen(count);
-            const idx_t chosen_count = executor_.SelectExpression(part, chosen);
+            const idx_t chosen_count = executor_.SelectExpression(part_, chosen);
             for (idx_t i = 0; i < chosen_count; ++i) passes_[first + chosen.get_index(i)] = true;
             return;
         }
-        if (guard_.kind == GuardKind::kResult) guard_.owner.check().run(part);
-        executor_.SetChunk(part);
-        for (idx_t i = 0; guard_.kind == GuardKind::kValues && i < guard_.expressions.size(); ++i) {
-            duckdb::Vector values(guard_.expressions[i]->return_type);
-            executor_.ExecuteExpression(i, values);
+        if (guard_.kind == GuardKind::kResult) guard_.owner.check().run(part_);
+        executor_.SetChunk(part_);
+        for (; guard_.kind == GuardKind::kValues && current_ < guard_.expressions.size();
+             ++current_) {
+            duckdb::Vector values(guard_.expressions[current_]->return_type);
+            executor_.ExecuteExpression(current_, values);
         }
         std::fill_n(passes_ + first, count, true);
     }
 
-    /// Returns false if the row has no record, because an outer join has added it.
-    bool blame(idx_t row, std::string state) {
-        for (std::size_t i = 0; i < guard_.topics.size(); ++i) {
-            const idx_t column = guard_.column_types.size() + 2 * i;
-            const duckdb::Value partition = rows_.GetValue(column, row);
-            const duckdb::Value offset = rows_.GetValue(column + 1, row);
-            if (partition.IsNull() || offset.IsNull()) continue;
-            guard_.owner.note({.topic = guard_.topics[i],
-                               .partition = partition.GetValue<std::int32_t>(),
-                               .offset = offset.GetValue<std::int64_t>()},
-                              std::move(state));
-            return true;
+    /// Returns the innermost part of the expression that fails for `part_` with this message.
+    const Expression& cause_in(const Expression& failed, std::string_view message) {
+        const Expression* cause = &failed;
+        duckdb::ExpressionIterator::EnumerateChildren(failed, [&](const Expression& part) {
+            const ExpressionClass kind = part.GetExpressionClass();
+            // The cause of `CASE WHEN x < 0 THEN error('...') END` is its condition.
+            if (cause != &failed || kind == ExpressionClass::BOUND_REF ||
+                kind == ExpressionClass::BOUND_CONSTANT || (part.IsScalar() && part.IsVolatile()))
+                return;
+            try {
+                duckdb::Vector values(part.return_type);
+                duckdb::ExpressionExecutor(context_, part).ExecuteExpression(part_, values);
+            } catch (const std::exception& thrown) {
+                if (message == thrown.what()) cause = &cause_in(part, message);
+            }
+        });
+        return *cause;
+    }
+
+    /// Returns nullopt if an outer join has added the row without a record of that origin.
+    std::optional<SourceRecord> record_at(idx_t row, std::size_t origin) const {
+        const idx_t column = guard_.column_types.size() + 2 * origin;
+        const duckdb::Value offset = rows_.GetValue(column + 1, row);
+        if (offset.IsNull()) return std::nullopt;
+        return SourceRecord{.topic = guard_.origins[origin].topic,
+                            .partition = rows_.GetValue(column, row).GetValue<std::int32_t>(),
+                            .offset = offset.GetValue<std::int64_t>()};
+    }
+
+    /// Step 4. Returns false if no record is at fault.
+    bool blame(idx_t row, std::string_view message, std::string state) {
+        Lineage read;
+        if (guard_.kind != GuardKind::kResult) {
+            const Expression& cause = cause_in(*guard_.expressions[current_], message);
+            duckdb::ExpressionIterator::VisitExpression<duckdb::BoundReferenceExpression>(
+                cause, [&](const duckdb::BoundReferenceExpression& column) {
+                    read.merge(Lineage(guard_.lineages[column.index]));
+                });
+            if (cause.IsScalar() || read.contains(kNoRecord)) return false;
+        }
+        for (const bool is_read : {true, false}) {
+            for (std::size_t i = 0; i < guard_.origins.size(); ++i) {
+                auto record = record_at(row, i);
+                if (!record || read.contains(guard_.origins[i].rank) != is_read) continue;
+                guard_.owner.note(*std::move(record), std::move(state), guard_.has_counted);
+                return true;
+            }
         }
         return false;
     }
@@ -246,6 +299,9 @@ class Evaluation {
     DataChunk& rows_;
     bool* const passes_;
     duckdb::ExpressionExecutor executor_;
+    /// The rows and the expression that were evaluated last.
+    DataChunk part_;
+    idx_t current_ = 0;
 };
 
 void run_guard(DataChunk& rows, duckdb::ExpressionState& state, duckdb::Vector& result) {
@@ -296,10 +352,51 @@ class Placement {
         }
         std::vector<Bindings> before;
         std::vector<Origins> below;
+        bool has_counted = false;
         for (Plan& child : plan->children) {
             before.push_back(child->GetColumnBindings());
             below.push_back(visit(child));
+            has_counted |= has_counted_;
         }
+        has_counted_ = has_counted;
+        trace_columns(*plan);
+        Origins origins = guard_operator(plan, before, below);
+        has_counted_ |= plan->type == Operator::LOGICAL_WINDOW ||
+                        plan->type == Operator::LOGICAL_LIMIT ||
+                        plan->type == Operator::LOGICAL_TOP_N;
+        return origins;
+    }
+
+    /// Notes the lineage of the columns that the operator computes. Those of a lateral function
+    /// have none, so the row's first record is at fault.
+    void trace_columns(LogicalOperator& plan) {
+        const Bindings columns = plan.GetColumnBindings();
+        const bool is_lateral = plan.type == Operator::LOGICAL_DELIM_GET ||
+                                (plan.type == Operator::LOGICAL_GET && !plan.children.empty());
+        const auto own_tables = is_lateral ? duckdb::vector<idx_t>() : plan.GetTableIndex();
+        const bool is_row_wise =
+            plan.type == Operator::LOGICAL_PROJECTION || plan.type == Operator::LOGICAL_UNNEST;
+        for (const ColumnBinding column : columns) {
+            if (plan.type != Operator::LOGICAL_DISTINCT &&
+                std::ranges::count(own_tables, column.table_index) == 0)
+                continue;
+            Lineage lineage = {kNoRecord};
+            if (is_row_wise) lineage = lineage_of(*plan.expressions[column.column_index]);
+            lineages_[column] = std::move(lineage);
+        }
+    }
+
+    Lineage lineage_of(const Expression& expression) {
+        Lineage all;
+        duckdb::ExpressionIterator::VisitExpression<BoundColumnRefExpression>(
+            expression, [&](const BoundColumnRefExpression& column) {
+                all.merge(Lineage(lineages_[column.binding]));
+            });
+        return all;
+    }
+
+    Origins guard_operator(Plan& plan, const std::vector<Bindings>& before,
+                           const std::vector<Origins>& below) {
         switch (plan->type) {
             case Operator::LOGICAL_FILTER:
                 return guard_filter(plan->Cast<duckdb::LogicalFilter>(), before[0], below[0]);
@@ -336,10 +433,18 @@ class Placement {
         auto all = duckdb::make_uniq<duckdb::BoundConjunctionExpression>(
             duckdb::ExpressionType::CONJUNCTION_AND);
         for (BoundPtr& condition : std::exchange(filter.expressions, {})) {
-            if (auto origin = parse_marker(*condition))
-                origins.push_back(*std::move(origin));
-            else
+            const std::optional<Origin> origin = parse_marker(*condition);
+            if (!origin) {
                 all->children.push_back(std::move(condition));
+                continue;
+            }
+            origins.push_back(*origin);
+            for (const ColumnBinding column : before)
+                if (column.table_index == origin->offset.table_index)
+                    lineages_[column] = {origin->rank};
+            if (!owner_.omitted().empty())
+                add_filter_above(filter.children[0])
+                    .expressions.push_back(make_guard(GuardKind::kOmission, {}, {*origin}));
         }
         if (all->children.size() == 1)
             filter.expressions = std::move(all->children);
@@ -429,11 +534,17 @@ class Placement {
     BoundPtr make_guard(GuardKind kind, BoundArguments expressions, Origins origins) {
         BoundArguments arguments;
         for (BoundPtr& expression : expressions) extract_columns(expression, arguments);
-        Guard guard{.owner = owner_, .kind = kind, .expressions = std::move(expressions)};
-        for (const BoundPtr& column : arguments) guard.column_types.push_back(column->return_type);
         std::ranges::sort(origins, {}, &Origin::rank);
+        Guard guard{.owner = owner_,
+                    .kind = kind,
+                    .expressions = std::move(expressions),
+                    .origins = origins,
+                    .has_counted = has_counted_};
+        for (const BoundPtr& column : arguments) {
+            guard.column_types.push_back(column->return_type);
+            guard.lineages.push_back(lineage_of(*column));
+        }
         for (const Origin& origin : origins) {
-            guard.topics.push_back(origin.topic);
             arguments.push_back(partition_column(origin.partition));
             arguments.push_back(offset_column(origin.offset));
         }
@@ -489,6 +600,9 @@ class Placement {
     }
 
     RecordGuards& owner_;
+    duckdb::column_binding_map_t<Lineage> lineages_;
+    /// Whether the plan that was visited last has a window function or LIMIT.
+    bool has_counted_ = false;
 };
 
 }  // namespace
@@ -503,6 +617,8 @@ bool is_data_error(std::string_view state) {
 RecordGuards::Scope::Scope(duckdb::ClientContext& context,
                            const duckdb::shared_ptr<RecordGuards>& active)
     : context_(context) {
+    active->counted_.clear();
+    active->omitted_.clear();
     context.registered_state->Insert(guards::kStateName, active);
 }
 
@@ -510,8 +626,15 @@ RecordGuards::Scope::~Scope() {
     context_.registered_state->Remove(guards::kStateName);
 }
 
-void RecordGuards::note(SourceRecord record, std::string state) {
+bool RecordGuards::omit_counted() {
+    const std::size_t known_count = omitted_.size();
+    omitted_.merge(counted_);
+    return omitted_.size() > known_count;
+}
+
+void RecordGuards::note(SourceRecord record, std::string state, bool has_counted) {
     const std::lock_guard lock(mutex_);
+    if (has_counted) counted_.insert(record);
     failed_.try_emplace(std::move(record), std::move(state));
     if (failed_.size() > guards::kFailedMax)
         raise(sqlstate::kProgramLimitExceeded,
@@ -526,7 +649,7 @@ void register_record_guards(duckdb::DBConfig& config) {
         const auto active = input.context.registered_state->Get<RecordGuards>(guards::kStateName);
         std::int64_t count = 0;
         if (active && statement.plan)
-            guards::mark_scans(input.context, active->log(), statement.plan, count);
+            guards::mark_scans(input.context, *active, statement.plan, count);
     };
     duckdb::PlannerExtension::Register(config, std::move(marking));
     duckdb::OptimizerExtension placing;

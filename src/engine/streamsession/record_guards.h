@@ -8,12 +8,16 @@
 /// 2. After optimization, the markers are removed, and the two columns are passed upwards through
 ///    all operators whose rows still belong to records. Aggregates and set operations end that.
 /// 3. Below each such operator that evaluates expressions, a guard evaluates them first. If a chunk
-///    of rows fails, the guard divides it, drops the rows that fail alone, and notes their records.
+///    of rows fails, the guard divides it to find the rows that fail alone.
+/// 4. The columns of the innermost operation that fails tell whose fault it is. The guard drops the
+///    row and notes that record. If they include an aggregate, or there are none, the query fails.
+/// 5. A row that fails after a window function or LIMIT has already counted in it. The query then
+///    runs again, and its scans omit that record.
 ///
-/// The guards follow the optimized plan, so they evaluate nothing that the query would not. Whether
-/// a row is dropped depends only on that row. Nothing is remembered, and yet a recomputation drops
-/// the same rows, and an update never subtracts a row that was not added. Any other error, such as
-/// an overflowing sum or a lack of memory, fails the query as before.
+/// The guards follow the optimized plan, so they evaluate nothing that the query would not. Nothing
+/// is remembered between queries, and yet a recomputation drops the same rows, and an update never
+/// subtracts a row that was not added. Any other error, such as an overflowing sum or a lack of
+/// memory, fails the query as before.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +25,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -53,10 +58,11 @@ struct ResultCheck {
 /// The guards of one refresh, and the records that they have dropped.
 class RecordGuards final : public duckdb::ClientContextState {
   public:
-    RecordGuards(std::shared_ptr<PinnedLog> log, ResultCheck check)
-        : log_(std::move(log)), check_(std::move(check)) {}
+    /// Only records of the named `topics` are skipped.
+    RecordGuards(std::shared_ptr<PinnedLog> log, std::set<std::string> topics, ResultCheck check)
+        : log_(std::move(log)), topics_(std::move(topics)), check_(std::move(check)) {}
 
-    /// Guards the queries of the context for its own lifetime.
+    /// Guards the runs of one query for its own lifetime.
     class Scope {
       public:
         Scope(duckdb::ClientContext& context, const duckdb::shared_ptr<RecordGuards>& guards);
@@ -70,15 +76,23 @@ class RecordGuards final : public duckdb::ClientContextState {
 
     [[nodiscard]] const PinnedLog& log() const { return *log_; }
     [[nodiscard]] const ResultCheck& check() const { return check_; }
+    [[nodiscard]] bool may_skip(const std::string& topic) const { return topics_.contains(topic); }
+    [[nodiscard]] const std::set<SourceRecord>& omitted() const { return omitted_; }
     /// Thread-safe. Throws 54000 if too many records have failed.
-    void note(SourceRecord record, std::string sqlstate);
+    void note(SourceRecord record, std::string sqlstate, bool has_counted);
+    /// Step 5, after a run. Returns whether the query must run again.
+    [[nodiscard]] bool omit_counted();
     [[nodiscard]] FailedRecords take_failed() { return std::exchange(failed_, {}); }
 
   private:
     const std::shared_ptr<PinnedLog> log_;
+    const std::set<std::string> topics_;
     const ResultCheck check_;
     std::mutex mutex_;
     FailedRecords failed_;
+    /// The failed records that have counted in this run of the query, and in its earlier ones.
+    std::set<SourceRecord> counted_;
+    std::set<SourceRecord> omitted_;
 };
 
 /// Call it after all other optimizer passes are registered, and before `register_keyed_tables`.

@@ -333,6 +333,10 @@ void read_live_query(RelationSource& source) {
     read_query(plain);
     definition.query = plain.qualified_view;
     source.qualified_view = live::query_text(definition);
+    // The default is left out, so that PostgreSQL accepts the dump of an ordinary view.
+    definition.options.skips_errors = false;
+    for (const auto& [name, value] : live::option_values(definition.options))
+        source.options.push_back(name + '=' + value);
     for (const schema::LiveInput& input : schema::parse_inputs(source.topic->live.inputs))
         source.reads.push_back(input.topic);
 }

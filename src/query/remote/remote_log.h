@@ -45,6 +45,7 @@ class RemoteLog final : public contract::Log {
     contract::Result<std::vector<contract::TopicPtr>> dropped_topics() override;
     contract::Result<bool> has_column_ids() override;
     contract::Result<bool> has_catalog() override;
+    contract::Result<bool> has_live_options() override;
     contract::Result<bool> may_know(std::string_view name) override;
     contract::Result<bool> is_granted(std::string_view user, contract::Privilege privilege,
                                       std::string_view topic) override;

@@ -171,6 +171,8 @@ class Log {
     virtual void forget_topics() {}
     /// Whether the feature level allows `Field::member_clause` and `Topic::dropped`.
     [[nodiscard]] virtual Result<bool> has_column_ids() { return true; }
+    /// Whether the feature level allows the options and state tables of live queries.
+    [[nodiscard]] virtual Result<bool> has_live_options() { return true; }
     /// Replaces the topic's columns.
     [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
     /// Replaces `Topic::indexes`.

@@ -98,6 +98,7 @@ class StagedLog final : public Log {
     Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
     Result<bool> has_catalog() override { return log_->has_catalog(); }
     Result<bool> has_column_ids() override { return log_->has_column_ids(); }
+    Result<bool> has_live_options() override { return log_->has_live_options(); }
     Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
     Result<bool> is_granted(std::string_view user, Privilege privilege,
                             std::string_view topic) override {

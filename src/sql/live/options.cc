@@ -41,6 +41,7 @@ contract::Result<Options> take_options(NamedValues& given, Options defaults) {
         if (action != "skip" && action != "stop")
             return invalid_option(entry.key(), entry.mapped(), "Use 'skip' or 'stop'.");
         options.skips_errors = action == "skip";
+        options.declares_stop = action == "stop";
     }
     if (const auto entry = given.extract("key")) {
         auto names = parse_key_columns(entry.mapped());
@@ -53,13 +54,19 @@ contract::Result<Options> take_options(NamedValues& given, Options defaults) {
     return options;
 }
 
+NamedValues option_values(const Options& options) {
+    NamedValues values;
+    if (options.declares_stop) values["on_error"] = "stop";
+    if (options.skips_errors) values["on_error"] = "skip";
+    if (!options.key.empty()) values["key"] = schema::identifiers_text(options.key);
+    if (!options.idle_timeout.empty()) values["idle_timeout"] = options.idle_timeout;
+    return values;
+}
+
 std::string options_text(const Options& options) {
     std::vector<std::string> parts;
-    if (options.skips_errors) parts.emplace_back("on_error = 'skip'");
-    if (!options.key.empty())
-        parts.push_back("key = " + in_quotes(schema::identifiers_text(options.key), '\''));
-    if (!options.idle_timeout.empty())
-        parts.push_back("idle_timeout = " + in_quotes(options.idle_timeout, '\''));
+    for (const auto& [name, value] : option_values(options))
+        parts.push_back(name + " = " + in_quotes(value, '\''));
     return joined(parts);
 }
 

@@ -18,6 +18,8 @@ struct Options {
     std::vector<std::string> key = {};
     /// The text of an interval, such as `30 seconds`, which the planner validates. Empty if unset.
     std::string idle_timeout = {};
+    /// Whether the user has chosen `on_error = 'stop'`, which a dump must then repeat.
+    bool declares_stop = false;
 
     bool operator==(const Options&) const = default;
 };
@@ -27,7 +29,9 @@ using NamedValues = std::map<std::string, std::string>;
 
 /// Removes the options from `given`, and applies them to `defaults`. Fails with 22023.
 [[nodiscard]] contract::Result<Options> take_options(NamedValues& given, Options defaults = {});
-/// Returns `name = 'value', ...` for the options that differ from `Options()`.
+/// Returns the options that differ from `Options()`, as `take_options` reads them.
+[[nodiscard]] NamedValues option_values(const Options& options);
+/// Formats them as `name = 'value', ...`.
 [[nodiscard]] std::string options_text(const Options& options);
 /// Parses `name = value, ...`, where a value is a string or a word. Fails with 42601.
 [[nodiscard]] contract::Result<NamedValues> parse_named_values(std::string_view text);

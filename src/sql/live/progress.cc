@@ -20,6 +20,12 @@ void append(std::string& text, std::initializer_list<std::int64_t> numbers) {
     for (const std::int64_t number : numbers) text.append(" ").append(std::to_string(number));
 }
 
+void append_counts(std::string& text, std::string_view name, const RecordCounts& counts) {
+    if (!counts.spans().empty()) text.append(";t ").append(name);
+    for (const RecordCounts::Span& span : counts.spans())
+        append(text, {span.from, span.to, span.count, 0});
+}
+
 /// Rejects numbers outside the range that `progress_text` writes, since sums could overflow.
 std::optional<std::vector<std::int64_t>> parse_numbers(std::span<const std::string_view> words) {
     std::vector<std::int64_t> numbers;
@@ -56,10 +62,10 @@ bool parse_hold(std::span<const std::string_view> words, Progress& progress) {
     return numbers.has_value();
 }
 
-bool parse_counts(std::span<const std::int64_t> numbers, Progress& progress) {
+bool parse_counts(std::span<const std::int64_t> numbers, RecordCounts& counts) {
     for (std::size_t i = 0; i < numbers.size(); i += 4) {
         if (numbers[i] >= numbers[i + 1] || numbers[i + 2] < 0) return false;
-        progress.counts.add({.from = numbers[i], .to = numbers[i + 1], .count = numbers[i + 2]});
+        counts.add({.from = numbers[i], .to = numbers[i + 1], .count = numbers[i + 2]});
     }
     return true;
 }
@@ -88,7 +94,12 @@ bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exc
         progress.key_check = {.revision = numbers[0], .time = numbers[1]};
         return true;
     }
-    if (name == "counts") return parse_counts(numbers, progress);
+    if (name == "frozen" && !numbers.empty()) {
+        progress.frozen = numbers[0];
+        return true;
+    }
+    if (name == "counts") return parse_counts(numbers, progress.counts);
+    if (name == "joined") return parse_counts(numbers, progress.joined_counts);
     for (std::size_t i = 0; i < numbers.size(); i += 4)
         progress.times[name].push_back(
             TimeIndex({numbers[i], numbers[i + 1]}, {numbers[i + 2], numbers[i + 3]}));
@@ -131,9 +142,9 @@ std::string progress_text(const Progress& progress) {
                           index.last().newest});
     }
     if (progress.errors > 0) text += ";e " + std::to_string(progress.errors);
-    if (!progress.counts.spans().empty()) text += ";t counts";
-    for (const RecordCounts::Span& span : progress.counts.spans())
-        append(text, {span.from, span.to, span.count, 0});
+    append_counts(text, "counts", progress.counts);
+    append_counts(text, "joined", progress.joined_counts);
+    if (progress.frozen != kNoTime) append(text.append(";t frozen"), {progress.frozen, 0, 0, 0});
     if (progress.key_check.revision != 0) {
         text += ";t keys";
         append(text, {progress.key_check.revision, progress.key_check.time, 0, 0});

@@ -33,6 +33,9 @@ struct KeyCheck {
     std::int64_t time = kNoTime;
 };
 
+/// The `Progress::shape` of a view that has been refreshed, but whose progress is gone.
+inline constexpr std::int64_t kLostShape = -1;
+
 struct Progress {
     /// A hash of the query and of its inputs' columns. 0 before the first refresh.
     std::int64_t shape = 0;
@@ -57,8 +60,13 @@ struct Progress {
     /// The number of records that have failed the query, and are listed in `NAME.errors`.
     std::int64_t errors = 0;
 
-    /// Empty unless the query recomputes time windows from their records.
+    /// The records of the log from which the time of the windows comes, and of the other log of an
+    /// interval join. Empty unless the query recomputes time windows from their records.
     RecordCounts counts = {};
+    RecordCounts joined_counts = {};
+    /// The windows that start before this time have missed a change of a keyed input, because they
+    /// could not be recomputed. The old rows of later changes must not be subtracted from them.
+    std::int64_t frozen = kNoTime;
 
     /// Copies `TimeIndex::active_at`, which is not stored, for the partitions that have had no
     /// records since `earlier`.
@@ -66,8 +74,9 @@ struct Progress {
 };
 
 /// Serializes as `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest
-/// ...`, optionally followed by `;t counts from to count 0 ...` and `;t keys revision time 0 0`.
-/// Earlier versions discard these parts as the time indexes of unknown inputs.
+/// ...`, optionally followed by `;t counts from to count 0 ...`, `;t joined` in the same format,
+/// `;t frozen time 0 0 0` and `;t keys revision time 0 0`. Earlier versions discard these parts as
+/// the time indexes of unknown inputs.
 ///
 /// Open transactions add `;x ID partition first producer` and `;w partition first watermark`.
 /// Earlier versions reject these parts, but cuts exclude nothing below feature level 14. Failed

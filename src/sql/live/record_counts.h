@@ -21,14 +21,15 @@ class RecordCounts {
 
     static constexpr std::size_t kSpansMax = 48;
 
-    /// Adds one cell of a fixed grid. Beyond `kSpansMax`, two neighbours are merged, so that recent
-    /// spans stay exact and the others grow in proportion to the number of newer records.
-    void add(Span cell);
+    /// Adds one cell of a fixed grid. Beyond `kSpansMax`, two neighbours are merged. Recent spans
+    /// stay exact, and none grows beyond a small part of the `retained` records that the input
+    /// still has at most, except for the span of those that it has lost.
+    void add(Span cell, std::int64_t retained = INT64_MAX);
     /// Sorted and disjoint.
     [[nodiscard]] const std::vector<Span>& spans() const { return spans_; }
 
   private:
-    void merge_two();
+    void merge_two(double retained);
 
     std::vector<Span> spans_;
 };

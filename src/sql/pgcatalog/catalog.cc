@@ -110,10 +110,15 @@ class CatalogMaker {
 
     void make(std::span<const RelationSource> sources) {
         std::set<std::string_view> names;
-        for (const RelationSource& source : sources) names.insert(source.topic->name);
+        std::set<std::string_view> live_names;
+        for (const RelationSource& source : sources) {
+            names.insert(source.topic->name);
+            if (source.topic->is_live()) live_names.insert(source.topic->name);
+        }
         std::vector<std::pair<const RelationSource*, Relation*>> made;
         for (const RelationSource& source : sources)
-            if (!is_hidden(*source.topic, names)) made.emplace_back(&source, &add_topic(source));
+            if (!is_hidden(*source.topic, names) && !is_part_of_view(*source.topic, live_names))
+                made.emplace_back(&source, &add_topic(source));
         for (const auto& [source, relation] : made) {
             if (relation->kind == Kind::kTable || relation->kind == Kind::kMaterializedView)
                 add_rules(*relation, *source->topic);
@@ -133,13 +138,20 @@ class CatalogMaker {
     }
 
   private:
+    /// A restored dump of such a table would keep its view from being created.
+    static bool is_part_of_view(const contract::Topic& topic,
+                                const std::set<std::string_view>& views) {
+        const std::string_view name = topic.name;
+        const std::string_view view = name.substr(0, name.rfind('.'));
+        if (!views.contains(view)) return false;
+        if (name == schema::state_topic_of(view))
+            return topic.find_field(schema::kStateKeyColumn) != nullptr;
+        return (name == schema::errors_topic_of(view) || name == schema::late_topic_of(view)) &&
+               topic.find_field("source_offset") != nullptr;
+    }
+
     static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
-        // A restored dump of a view's error table would keep the view from being created.
-        const std::string_view view = name.substr(0, name.rfind('.'));
-        if (name == schema::errors_topic_of(view) && names.contains(view) &&
-            topic.find_field("source_offset") != nullptr)
-            return true;
         // A continuous query's topic holds only its progress.
         return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
                (name.ends_with(schema::kConflictTableEnding) &&
@@ -196,7 +208,10 @@ class CatalogMaker {
             relation.kind = Kind::kMaterializedView;
             relation.rule = owned_oid(relation, "rule");
             // pg_dump embeds this text in a statement that a superuser may run.
-            relation.query = schema::self_contained(topic.live.query).value_or("SELECT NULL");
+            relation.query =
+                schema::self_contained(schema::split_live_query(topic.live.query).query)
+                    .value_or("SELECT NULL");
+            relation.options = source.options;
             relation.qualified_query =
                 schema::self_contained(source.qualified_view).value_or(relation.query);
         }

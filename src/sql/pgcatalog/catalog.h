@@ -48,6 +48,7 @@ struct RelationSource {
     /// The tables that the view reads, and its query with schema-qualified table names.
     Texts reads = {};
     std::string qualified_view = {};
+    Texts options = {};  ///< see `Relation::options`
 };
 
 struct Attribute {
@@ -132,6 +133,8 @@ struct Relation {
     std::string query = {};
     std::string qualified_query = {};
     Oid rule = 0;
+    /// The options of a materialized view, each as `name=value`.
+    Texts options = {};
     Numbers reads = {};
     std::optional<schema::Sequence> sequence = {};
     std::optional<Index> index = {};

@@ -42,17 +42,22 @@ Oid method_of(const Relation& relation) {
 
 // ---- Relations and their columns
 
+bool stores_rows(const Relation& relation) {
+    return relation.kind == Kind::kTable || relation.kind == Kind::kMaterializedView;
+}
+
 Rows classes(const Catalog& catalog) {
     Rows rows(
         "oid relname relnamespace reltype relam relfilenode relhasindex relpersistence relkind "
-        "relnatts relchecks relhasrules relhastriggers relreplident relowner");
+        "relnatts relchecks relhasrules relhastriggers relreplident relowner reloptions");
     for (const Relation* each : catalog.relations())
         rows.add({each->oid, each->name, each->schema, each->row_type, method_of(*each),
                   each->kind == Kind::kView ? 0 : each->oid, each->has_index,
                   each->schema == kTemporarySchema ? 't' : 'p', std::to_underlying(each->kind),
                   each->columns.size(), each->check_count, each->rule != 0, each->has_triggers,
-                  each->kind == Kind::kTable && !each->is_system() ? 'd' : 'n',
-                  Oid{contract::role_oid(each->owner)}});
+                  stores_rows(*each) && !each->is_system() ? 'd' : 'n',
+                  Oid{contract::role_oid(each->owner)},
+                  each->options.empty() ? Cell() : Cell(each->options)});
     rows.fill("relispopulated", true);
     // PostgreSQL's value for a table that has never been analyzed.
     rows.fill("reltuples", -1);

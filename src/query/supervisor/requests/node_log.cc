@@ -252,6 +252,7 @@ ipc::TopicList NodeLog::empty_list() const {
     list.is_metered = has_fetch_quota();
     list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
     list.has_catalog = has_catalog(core_);
+    list.has_live_options = core_.view->state().feature_level() >= metadata::kLiveOptionsLevel;
     return list;
 }
 
