@@ -23,6 +23,7 @@
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "schema/authors.h"
+#include "schema/live.h"
 
 namespace dlog::kafka {
 
@@ -123,6 +124,23 @@ port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::
     co_return metadata::Rejection{};
 }
 
+/// Only the SQL engine can check that a new query fits the view's rows and progress. A mirror,
+/// which is a super user, copies a query that has passed these checks.
+bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& request,
+                         const metadata::AlteredResource& resource) {
+    if (request.author.is_super || resource.type != metadata::ConfigResource::kTopic) return false;
+    const metadata::TopicPtr topic = core.view->state().topic(resource.name);
+    if (topic == nullptr || !topic->configs.contains(schema::kLiveQuerySetting)) return false;
+    return std::ranges::any_of(resource.changes, [&](const metadata::ConfigChange& change) {
+        if (change.name != schema::kLiveQuerySetting && change.name != schema::kLiveInputsSetting)
+            return false;
+        const auto present = topic->configs.find(change.name);
+        return change.operation != metadata::ConfigOperation::kSet ||
+               change.value.value_or("") !=
+                   (present == topic->configs.end() ? "" : present->second);
+    });
+}
+
 port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
                                                         metadata::AlterConfigs alteration) {
     std::vector<metadata::AlteredResource> resources = std::exchange(alteration.resources, {});
@@ -133,6 +151,12 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
     std::vector<std::size_t> others;
     for (std::size_t i = 0; i < resources.size(); ++i) {
         co_await share_loop(request);
+        if (replaces_live_query(*request->core, alteration, resources[i])) {
+            reply[i] = {protocol::ErrorCode::kInvalidConfig,
+                        "Configurations live.query and live.inputs can only be changed by CREATE "
+                        "OR REPLACE."};
+            continue;
+        }
         auto change = find_redefinition(*request->core, alteration, resources[i]);
         if (change && times_named[{resources[i].type, resources[i].name}] == 1) {
             reply[i] =
