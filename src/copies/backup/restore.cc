@@ -17,6 +17,7 @@
 #include "base/time_text.h"
 #include "client/admin/access.h"
 #include "port/clock.h"
+#include "schema/live.h"
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
@@ -93,6 +94,18 @@ std::string restored_name(const std::string& needed, const std::string& old_name
                           const std::string& new_name) {
     const bool is_attached = std::ranges::count(transfer::attached_topics(old_name), needed) > 0;
     return is_attached ? new_name + needed.substr(old_name.size()) : needed;
+}
+
+/// A view lists its state table among its inputs, and that table is restored under a new name too.
+void rename_state_table(TopicDefinition& view, const std::string& old_name) {
+    const auto setting = view.settings.find(std::string(schema::kLiveInputsSetting));
+    if (setting == view.settings.end()) return;
+    std::vector<schema::LiveInput> inputs = schema::parse_inputs(setting->second);
+    for (schema::LiveInput& input : inputs) {
+        if (input.topic == schema::state_topic_of(old_name))
+            input.topic = schema::state_topic_of(view.name);
+    }
+    setting->second = schema::inputs_text(inputs);
 }
 
 class Restorer {
@@ -178,8 +191,10 @@ Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
     Plan plan{.saved = &saved, .copy = {.definition = saved.definition}};
     plan.copy.definition.name = std::move(name);
     // A copy under another name may coexist with its original, and so is a new log.
-    if (plan.copy.definition.name != saved.definition.name)
+    if (plan.copy.definition.name != saved.definition.name) {
         transfer::forget_origin(plan.copy.definition);
+        rename_state_table(plan.copy.definition, saved.definition.name);
+    }
     for (const auto& [key, value] : options_.settings) {
         plan.copy.definition.settings[key] = value;
         plan.copy.definition.inherited.erase(key);

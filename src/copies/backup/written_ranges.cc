@@ -70,10 +70,19 @@ Task<Result<Ranges>> read_written_ranges(client::Cluster& cluster,
     Ranges ranges;
     // A continuous query writes its rows and its progress in one transaction. Its range is
     // therefore requested together with those of its target and of the other queries that write
-    // there.
-    const auto output_of = [](const SavedTopic& topic) {
+    // there. The same holds for a view's state, and for the tables of late and failed records.
+    std::map<std::string, std::string> outputs;
+    for (const SavedTopic& topic : *topics) {
+        if (!topic.definition.is_live()) continue;
+        const std::string& name = topic.definition.name;
         const std::string target = transfer::target_of(topic.definition);
-        return target.empty() ? topic.definition.name : target;
+        outputs[name] = target.empty() ? name : target;
+        for (const std::string& attached : transfer::attached_topics(name))
+            outputs.emplace(attached, outputs[name]);
+    }
+    const auto output_of = [&outputs](const SavedTopic& topic) {
+        const auto found = outputs.find(topic.definition.name);
+        return found == outputs.end() ? topic.definition.name : found->second;
     };
     std::map<std::string, std::vector<const SavedTopic*>> unasked;
     for (const SavedTopic& topic : *topics) unasked[output_of(topic)].push_back(&topic);
