@@ -244,6 +244,7 @@ TEST_CASE("a session that is terminated during a statement loses its locks befor
         co_await begin_with_topic(engine);
         CHECK(co_await lock_key(engine, 1) == "granted");
         ipc::SignalSession terminate;
+        terminate.process = Node::kProcess;
         terminate.is_termination = true;
         (void)co_await engine->call(terminate);
         co_await engine->answer("interrupted");

@@ -228,14 +228,19 @@ struct Node {
     }
 
     /// Returns null if no session opens; the error is then in `answer`.
+    /// The process number of each session.
+    static constexpr std::int32_t kProcess = 1;
+
     std::unique_ptr<Session> open() {
         std::unique_ptr<Session> session;
         run(connect(this, &session));
         return session;
     }
     static Task<void> connect(Node* self, std::unique_ptr<Session>* session) {
+        wire::PostgresClient client;
+        client.cancel_key.process = kProcess;
         auto opened = co_await self->service->connect(
-            self->ports().spawn, {.principal = {.name = "ann"}}, wire::PostgresClient());
+            self->ports().spawn, {.principal = {.name = "ann"}}, std::move(client));
         if (opened) {
             *session = *std::move(opened);
         } else {
