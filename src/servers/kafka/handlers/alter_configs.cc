@@ -128,6 +128,8 @@ port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::
 /// which is a super user, copies a query that has passed these checks.
 bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& request,
                          const metadata::AlteredResource& resource) {
+    // OR REPLACE validates its change with this request, but commits it through the catalog.
+    if (request.validate_only) return false;
     if (request.author.is_super || resource.type != metadata::ConfigResource::kTopic) return false;
     const metadata::TopicPtr topic = core.view->state().topic(resource.name);
     if (topic == nullptr || !topic->configs.contains(schema::kLiveQuerySetting)) return false;
