@@ -227,10 +227,10 @@ struct Node {
         REQUIRE(sim::run_task(cluster.world, ports(), std::move(task), most));
     }
 
-    /// Returns null if no session opens; the error is then in `answer`.
     /// The process number of each session.
     static constexpr std::int32_t kProcess = 1;
 
+    /// Returns null if no session opens; the error is then in `answer`.
     std::unique_ptr<Session> open() {
         std::unique_ptr<Session> session;
         run(connect(this, &session));
