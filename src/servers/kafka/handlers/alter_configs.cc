@@ -130,6 +130,8 @@ bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& r
                          const metadata::AlteredResource& resource) {
     // OR REPLACE validates its change with this request, but commits it through the catalog.
     if (request.validate_only) return false;
+    // CREATE OR REPLACE validates its change with such a request, and commits it as DDL.
+    if (request.validate_only) return false;
     if (request.author.is_super || resource.type != metadata::ConfigResource::kTopic) return false;
     const metadata::TopicPtr topic = core.view->state().topic(resource.name);
     if (topic == nullptr || !topic->configs.contains(schema::kLiveQuerySetting)) return false;
