@@ -1,15 +1,19 @@
 """Every check of the shop accepts a correct history, and rejects one with its own kind of violation."""
 
+from dataclasses import replace
+
 import pytest
 from histories import ABORTED, COMMITTED, UNKNOWN
 from shop.checks import CHECKS
 from shop.history import History, Operation, Source, outcome_of_error
 from shop.workloads.accounts import ACCOUNTS, OPENING_BALANCE, TOTAL, Books, Transfer
+from shop.workloads.deliveries import PARCELS, Report
 from shop.workloads.jobs import Claim
 from shop.workloads.migrations import COUPONS, PRICES
 from shop.workloads.orders import OrderBook
 
 FIRST, SECOND, FAILED, IN_DOUBT = (Transfer(number, number, 0, 10) for number in (1, 2, 3, 4))
+DELIVERED = Report({1: PARCELS}, {1: PARCELS - 1}, failed={0}, listed={0})
 
 
 def books(*transfers: Transfer, off_by: int = 0) -> Books:
@@ -45,12 +49,14 @@ def correct_history() -> History:
         read("coupons", [1] * COUPONS), read("coupons", [3] * COUPONS),
         write("drop or restore", COUPONS), read("vouchers", COUPONS), read("vouchers", None, begin=30),
         read("stock", ({1}, {1})),
+        write("import", 1), write("import", 2, UNKNOWN), write("import", 3, ABORTED),
     ]
     for source in Source:
         operations += [
             read("books", books(FIRST, SECOND), source), read("orders", OrderBook(((1, 1),), ((1, 1, 5),)), source),
             read("sequence position", (1, 2), source), read("branches", {0: 410, 1: 390}, source),
             read("company", [TOTAL], source), read("prices", PRICES, source), read("imports", {"idle"}, source),
+            read("deliveries", DELIVERED, source),
         ]
     return History(operations, calm_periods=[(0, 20)])
 
@@ -89,6 +95,16 @@ PLANTED = {
         read("branches", {0: 400, 1: 400}, Source.FINAL), read("company", [], Source.FINAL),
     ],
     "a_view_over_views_shows_only_states_that_existed": [read("company", [TOTAL + 10]), read("company", [])],
+    "an_import_is_all_or_nothing": [
+        write("import", 4),
+        *(read("deliveries", replace(DELIVERED, parcels={1: PARCELS} | more), source)
+          for more in ({2: 1}, {3: PARCELS}) for source in (Source.FINAL, Source.FAILOVER)),
+    ],
+    "a_view_with_a_state_skips_and_lists_each_failed_record_once": [
+        read("deliveries", replace(DELIVERED, weighed={1: PARCELS})),
+        *(read("deliveries", replace(DELIVERED, **wrong), source)
+          for wrong in ({"weighed": {}}, {"listed": set()}) for source in (Source.FINAL, Source.RESTORE)),
+    ],
     "time_travel_shows_only_states_that_existed": [
         read("books", state, Source.TIME_TRAVEL) for state in (TORN, books(SECOND))
     ],

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 READ_COMMITTED, REPEATABLE_READ = "READ COMMITTED", "REPEATABLE READ"
 RETRY_PAUSE_S = 0.05
+# The target of a restore or a mirror. Only a super user may copy a materialized view.
+TARGET_SETTINGS = {"cores": "1", "super-users": "User:ANONYMOUS"}
 
 
 class CommandError(Exception):

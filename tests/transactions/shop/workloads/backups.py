@@ -6,7 +6,7 @@ from node import Node
 
 from shop.checks import check
 from shop.history import History, Source
-from shop.workload import Client, CommandError, Role, Workload, command, connect
+from shop.workload import TARGET_SETTINGS, Client, CommandError, Role, Workload, command, connect
 from shop.workloads.accounts import impossible_states, torn_reads
 from shop.workloads.orders import inconsistent_orders, violations
 from shop.workloads.time_travel import recent_time
@@ -25,10 +25,10 @@ class Backups(Workload):
         if not backup["whole_transactions"]:
             raise CommandError("the backup reports that some partitions were unavailable for its snapshot")
         for source, options in ((Source.RESTORE, ()), (Source.POINT_IN_TIME, ("--to", time))):
-            with Node(settings={"cores": "1"}) as target:
+            with Node(settings=TARGET_SETTINGS) as target:
                 try:
                     command("backup", "restore", destination, "--backup", backup["id"], *options,
-                            "--bootstrap", target.bootstrap)
+                            "--trust-view-owners", "--bootstrap", target.bootstrap)
                 except CommandError as error:
                     if "its commit timestamps were lost" in str(error):
                         continue

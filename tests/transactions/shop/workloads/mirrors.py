@@ -9,7 +9,7 @@ from waiting import eventually
 
 from shop.checks import check
 from shop.history import History, Source
-from shop.workload import Client, Role, Workload, command, connect
+from shop.workload import TARGET_SETTINGS, Client, Role, Workload, command, connect
 from shop.workloads.accounts import impossible_states, read_books, read_books_in_parts
 from shop.workloads.orders import inconsistent_orders, read_orders, violations
 
@@ -33,9 +33,9 @@ class Mirrors(Workload):
 
     def mirror_and_fail_over(self, client: Client) -> None:
         shop = client.shop
-        with Node(settings={"cores": "1"}) as target, connect(target) as sql:
+        with Node(settings=TARGET_SETTINGS) as target, connect(target) as sql:
             sites = ["--from", shop.cluster.bootstrap, "--to", target.bootstrap]
-            words = ["mirror", *sites, "--topics", shop.copied_topics]
+            words = ["mirror", *sites, "--topics", shop.copied_topics, "--trust-view-owners"]
             command(*words, "--once")
             ledgers = set()
 
