@@ -48,6 +48,15 @@ def test_a_time_includes_exactly_the_commits_before_it(sql):
     assert warnings == []
 
 
+def test_a_time_excludes_a_commit_of_the_same_millisecond(sql):
+    sql.execute("CREATE TABLE rapid (id INT PRIMARY KEY) WITH (partitions = 1)")
+    times = []
+    for number in range(100):
+        times.append(now(sql))
+        sql.execute("INSERT INTO rapid VALUES (%s)", [number], prepare=True)
+    assert [value(sql, f"SELECT count(*) FROM rapid {at}") for at in times] == list(range(100))
+
+
 def test_imported_history_needs_record_time(sql):
     sql.execute("CREATE TABLE imported (n INT)")
     sql.execute("INSERT INTO imported (n, _timestamp) VALUES (1, '2020-01-01Z'), (2, '2022-01-01Z')")

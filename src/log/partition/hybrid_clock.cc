@@ -33,10 +33,37 @@ constexpr Duration kLogicalLeaseAhead = milliseconds(1);
 /// The floor stays this far behind, because followers receive batches with a delay.
 constexpr Duration kFloorBehind = seconds(2);
 constexpr Duration kClockOffsetLifetime = milliseconds(100);
+constexpr Duration kWatchGapMax{20'000};
+constexpr Duration kWatchMax = milliseconds(20);
 constexpr Duration kPeerClockWait = seconds(10);
 constexpr Duration kWallClockErrorMax = seconds(60);
 /// Wall clocks are clamped to the year 2223, which leaves room below kHybridTimeMax.
 constexpr std::int64_t kWallMsMax = 8'000'000'000'000;
+
+/// Returns the wall clock minus the monotonic clock, up to a millisecond too small.
+Duration least_wall_offset(const port::Clock& clock) {
+    const auto wall_ms = std::clamp<std::int64_t>(clock.wall_now().ms, 0, kWallMsMax);
+    return {milliseconds(wall_ms).ns - clock.exact_now().ns};
+}
+
+/// Time travel compares timestamps with microseconds, but the wall clock has milliseconds. So this
+/// takes the greatest offset during one of them, unless the `known` offset still fits.
+Duration exact_wall_offset(const port::Clock& clock, Duration known) {
+    constexpr Duration kTick = milliseconds(1);
+    Instant previous = clock.exact_now();
+    const Instant deadline = previous + kWatchMax;
+    Duration offset = least_wall_offset(clock);
+    if (known > offset - kTick && known < offset + kTick) return std::max(known, offset);
+    for (Duration watched; watched < kTick && previous < deadline;) {
+        offset = std::max(offset, least_wall_offset(clock));
+        const Instant now = clock.exact_now();
+        if (now == previous) break;  // Simulated time does not advance here.
+        // The thread may have been descheduled during the tick, so start again.
+        const Duration step = now - std::exchange(previous, now);
+        watched = step < kWatchGapMax ? watched + step : Duration{};
+    }
+    return offset;
+}
 
 }  // namespace
 
@@ -91,8 +118,8 @@ HybridTime HybridClock::physical() {
     if (now >= offset_expiry_) {
         std::vector<Duration> offsets = peers_ ? peers_() : std::vector<Duration>();
         if (offsets.empty() && now < awaits_peers_until_) return {};
-        const auto wall_ms = std::clamp<std::int64_t>(ports_.clock.wall_now().ms, 0, kWallMsMax);
-        offsets.push_back({milliseconds(wall_ms).ns - ports_.clock.exact_now().ns});
+        offsets.push_back(offsets.empty() ? exact_wall_offset(ports_.clock, offset_)
+                                          : least_wall_offset(ports_.clock));
         offset_ = jumps_.filter(now, storage::median_clock_offset(std::move(offsets)), last_);
         offset_expiry_ = now + kClockOffsetLifetime;
     }

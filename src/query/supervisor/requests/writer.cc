@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "partition/hybrid_clock.h"
 #include "port/teardown.h"
 #include "supervisor/commits/ddl.h"
 #include "supervisor/commits/delivery.h"
@@ -16,12 +17,27 @@ TopicWriter::~TopicWriter() {
     DLOG_ASSERT(transaction_ == nullptr || port::Teardown::is_under_way());
 }
 
+namespace {
+
+/// The event loop's turn, whose time a write would get, may have begun before the statement. Time
+/// travel to a time from before the statement would then include its commit.
+void observe_arrival(Committer& committer) {
+    node::Core& core = committer.clients().core();
+    partition::HybridClock& clock = core.shard.hybrid_clock();
+    if (!clock.is_enabled() || clock.physical() == HybridTime{}) return;
+    const Duration elapsed = core.ports.clock.exact_now() - core.ports.clock.now();
+    committer.observed().observe(core.id(), clock.physical() + elapsed.ns);
+}
+
+}  // namespace
+
 port::Task<contract::Result<ipc::Appended>> TopicWriter::write(const ipc::WriteRecords* message,
                                                                const metadata::Prepare* change) {
     DLOG_ASSERT(change == nullptr || message->is_commit);
     if (change != nullptr && transaction_ != nullptr && message->records.empty()) {
         co_return contract::fail(sqlstate::kInternalError, "a streamed DDL commit needs a record");
     }
+    observe_arrival(committer_);
     if (transaction_ == nullptr) {
         if (message->is_commit && change == nullptr) {
             co_return co_await committer_.commit(user_, message);
