@@ -83,6 +83,7 @@ topic delete lost
 topic describe lost
 topic erase lost --partition 0 --before 1
 topic export lost --to exported
+topic import lost nodes.csv
 topic infer lost
 topic list
 topic repartition lost new --partitions 2

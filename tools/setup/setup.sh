@@ -2,11 +2,10 @@
 # setup.sh build|package|test|sanitize|full|bench|ml: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
-# nanoarrow.sh (into .cache/nanoarrow),
-# *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
-# unpacked.txt (packages that are not installed, into .cache/unpacked). The console lists its own, in
-# console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of those lists and of the
-# machine's id: while it is unchanged a call costs a few milliseconds.
+# nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
+# .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into .cache/unpacked). The
+# console lists its own, in console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of
+# those lists and of the machine's id: while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # package and test include build; sanitize, bench and ml include test; full includes all but bench and ml.
 set -euo pipefail
@@ -144,6 +143,7 @@ stamp=$(stamp_of)
 mkdir -p "$stamps"
 exec 8>"$stamps/lock"
 flock -n 8 || step "waiting for another setup" flock 8
+[ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 case $level in
 build) install_apt build ;;
 package | test) install_apt build "$level" ;;
