@@ -157,7 +157,7 @@ def present(model: dict) -> dict:
     return {key: value for key, value in model.items() if value is not None}
 
 
-@pytest.mark.parametrize("partitions", [1, 16])
+@pytest.mark.parametrize("partitions", [pytest.param(1, marks=pytest.mark.full), 16])
 def test_random_changes_equal_a_model_while_followers_are_killed(node, file, partitions):
     topic, chance, model, keys = f"random{partitions}", random.Random(partitions), {}, list(map(str, range(100)))
     create(node, topic, "segment.ms=200", "min.cleanable.dirty.ratio=0.01", partitions=partitions)
@@ -353,6 +353,7 @@ def test_of_a_key_in_two_partitions_the_later_record_is_taken(node, file):
             assert values(file, "a") == {"a": expected}
 
 
+@pytest.mark.full
 def test_a_value_of_100_mb_is_built_in_and_followed(tmp_path, file):
     with Node(tmp_path / "node", {"cores": "1"}) as own:
         create(own, "huge", "max.message.bytes=104000000")

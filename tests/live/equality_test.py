@@ -268,7 +268,8 @@ def test_views_on_several_nodes_share_snapshots_beside_an_open_transaction(tmp_p
 
 
 @pytest.mark.parametrize(
-    ("kind", "output"), [("MATERIALIZED VIEW big", "big"), ("CONTINUOUS QUERY big INTO out", "out")]
+    ("kind", "output"),
+    [("MATERIALIZED VIEW big", "big"), pytest.param("CONTINUOUS QUERY big INTO out", "out", marks=pytest.mark.full)],
 )
 def test_a_node_that_dies_amid_a_large_refresh_and_stays_away_holds_nobody_up(tmp_path, kind, output):
     with NodeCluster(tmp_path, steady_leaders=False) as cluster:
