@@ -20,10 +20,11 @@ def test_a_view_keeps_its_floating_point_columns_unless_they_are_keys_of_windows
     eventually(lambda: "columns have changed" in error_of(sql, "FROM fare_bands"), "it stops")
 
 
-def test_compaction_keeps_the_progress_tombstone_of_a_view_that_closes_windows(node, sql):
+def test_compaction_keeps_the_progress_tombstone_of_a_windowed_view(node, sql):
     sql.execute("CREATE TABLE ticks (t TIMESTAMP)")
     query = "SELECT count(*) AS n FROM ticks GROUP BY TUMBLE(t, INTERVAL '1' MINUTE) EMIT FINAL"
     sql.execute(f"CREATE MATERIALIZED VIEW new_ticks AS {query}")
     declare_view(sql, "old_ticks", "n BIGINT", "ticks", query)
-    for view in ("new_ticks", "old_ticks"):
+    declare_view(sql, "open_ticks", "n BIGINT", "ticks", query.removesuffix(" EMIT FINAL"))
+    for view in ("new_ticks", "old_ticks", "open_ticks"):
         eventually(lambda view=view: "3153600000000" in dlog(node, "topic", "describe", view, "--json").stdout, view)

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/quotes.h"
 #include "base/split.h"
+#include "base/sql_lexer.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
@@ -45,6 +46,15 @@ bool may_pass(const wire::Error& error) {
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     return group == "08" || group == "40" || group == "53" || group == "57" || group == "XX" ||
            error.sqlstate == sqlstate::kObjectInUse;
+}
+
+/// A tombstone may carry the progress, without which expired windows could not be rebuilt.
+bool needs_tombstones(const live::Definition& definition) {
+    SqlLexer lexer(definition.query);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.is("tumble") || token.is("hop")) return true;
+    }
+    return definition.closes_windows();
 }
 
 }  // namespace
@@ -168,7 +178,7 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
 
 port::Task<void> ViewRefresher::retain_tombstones(KeptPtr kept) {
     const auto definition = live::read_definition(setting(*kept, schema::kLiveQuerySetting));
-    if (!definition || !definition->closes_windows() ||
+    if (!definition || !needs_tombstones(*definition) ||
         !setting(*kept, live::kTombstoneRetentionSetting).empty())
         co_return;
     std::vector<client::SettingChange> changes;

@@ -128,8 +128,6 @@ port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::
 /// which is a super user, copies a query that has passed these checks.
 bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& request,
                          const metadata::AlteredResource& resource) {
-    // OR REPLACE validates its change with this request, but commits it through the catalog.
-    if (request.validate_only) return false;
     // CREATE OR REPLACE validates its change with such a request, and commits it as DDL.
     if (request.validate_only) return false;
     if (request.author.is_super || resource.type != metadata::ConfigResource::kTopic) return false;
