@@ -122,7 +122,7 @@ def test_a_transaction_cannot_commit_what_a_restore_of_its_base_version_has_remo
     for transaction in (local, shared):
         with pytest.raises(dlog.ConflictError, match="restore"):
             transaction.commit()
-    with contextlib.suppress(dlog.RequestError):  # The producer's sequence is ahead of the restored topic.
+    with contextlib.suppress(dlog.UnavailableError):  # The producer's sequence is ahead of the restored topic.
         fill(dataset, ROWS + 1)
     fill(dataset, ROWS + 1)
     assert (snapshot["a"][:] == ROWS).all() and (dataset["a"][:] == ROWS + 1).all()
@@ -160,7 +160,7 @@ def test_garbage_collection_notices_a_restore(node, tmp_path, name, monkeypatch,
         if step == "rows":
             interpose(monkeypatch, client, "execute", restore, lambda text, *_: text.startswith("DELETE"))
         else:
-            dataset._manifest.connection.uploaders.clear()  # A producer with a sequence would notice it too.
+            dataset._manifest.connection._uploaders.clear()  # A producer with a sequence would notice it too.
             interpose(monkeypatch, dataset._storage.blobs, "delete", restore)
         with pytest.raises(dlog.ConflictError, match="run it again" if step == "rows" else "restore it again"):
             dataset.collect_garbage(timedelta(0))

@@ -83,8 +83,7 @@ class TopicBlobs:
             [(f"{name}.{number}.{self._dataset_id}", piece) for number, piece in enumerate(split(data))]
             for name, data in blobs
         ]
-        with self._connection.current().uploaders.borrow() as uploader:
-            offsets = iter(uploader.upload(self._topic, list(itertools.chain(*records))))
+        offsets = iter(self._connection.current().upload(self._topic, list(itertools.chain(*records))))
         return [tuple(itertools.islice(offsets, len(pieces))) for pieces in records]
 
     def get(self, pieces: Sequence[tuple[Pointer, int]], *, uncached: bool = False) -> list[bytes | None]:
@@ -102,8 +101,7 @@ class TopicBlobs:
         return (row["entry"] for row in self._connection.current().client.query_sql(query))
 
     def delete(self, entries: Sequence[str]) -> None:
-        with self._connection.current().uploaders.borrow() as uploader:
-            uploader.upload(self._topic, [(entry, None) for entry in entries])
+        self._connection.current().upload(self._topic, [(entry, None) for entry in entries])
 
 
 class BucketBlobs:

@@ -18,12 +18,14 @@ from .._kafka import translate, translating
 from .._producer import Producer
 from .._resource import WAKE_INTERVAL_S, Pool, Poolable
 from .._sql import Session
-from ..errors import AuthenticationError, OutcomeUnknownError, UnavailableError
+from ..errors import AuthenticationError, Error, OutcomeUnknownError, UnavailableError
 from ._format import PIECE_BYTES
 
 MESSAGE_BYTES_MAX = 2 * PIECE_BYTES
 
 _SECRET = re.compile(r"password|secret|key\.pem|passphrase")
+# A restore rewinds the sequence numbers of producers. Which of these errors librdkafka reports first is a race.
+_STALE_PRODUCER_CODES = ("OUT_OF_ORDER_SEQUENCE_NUMBER", "_FATAL", "_PURGE_QUEUE", "_PURGE_INFLIGHT")
 _RECENT_RECORDS = 16
 _IDLE_S = 2.0
 # Each fetcher has threads and sockets of its own, so only the most recently read datasets keep theirs.
@@ -61,10 +63,8 @@ class Uploader(Producer):
             for error, _ in reports.values():
                 if error is not None:
                     raise translate(error, f"write to {topic!r}")
-        except BaseException as error:
+        except BaseException:
             self.close()  # Records may still be in flight.
-            if isinstance(error, OutcomeUnknownError):  # No version refers to these records yet.
-                raise UnavailableError(f"cannot write to {topic!r}: {error}") from error
             raise
         return [reports[key.encode()][1] for key, _ in records]
 
@@ -159,7 +159,7 @@ class Connection:
     def __init__(self, client: Client) -> None:
         self.client = client
         self.committers = Pool(client, self._open_committer)
-        self.uploaders = Pool(client, lambda: Uploader(client))
+        self._uploaders = Pool(client, lambda: Uploader(client))
         self._fetchers: dict[tuple[str, str], Pool[Fetcher]] = {}
         self._fetchers_lock = threading.Lock()
         public = {name: value for name, value in client._config.settings.items() if not _SECRET.search(name)}
@@ -175,6 +175,19 @@ class Connection:
     def current(self) -> "Connection":
         """Returns this connection, or its replacement after a fork."""
         return _reconnect(self.client._config) if self.client._forked else self
+
+    def upload(self, topic: str, records: Sequence[tuple[str, memoryview | None]]) -> list[int]:
+        """See `Uploader.upload`. A failure is not retried: a late duplicate would let compaction remove the record."""
+        try:
+            with self._uploaders.borrow() as uploader:
+                return uploader.upload(topic, records)
+        except Error as error:
+            if error.code in _STALE_PRODUCER_CODES:
+                self._uploaders.clear()
+                raise UnavailableError(f"cannot write to {topic!r}, which may have been restored; try again") from error
+            if isinstance(error, OutcomeUnknownError):  # No version refers to these records yet.
+                raise UnavailableError(f"cannot write to {topic!r}: {error}") from error
+            raise
 
     def fetchers(self, topic: str, dataset_id: str) -> Pool[Fetcher]:
         """The id keeps the records of a dropped dataset from a new one with the same name."""
