@@ -178,7 +178,7 @@ export function Import({ file, others, close }: { file: File; others: number; cl
       setSent(undefined);
     }
   };
-  // Another path has other columns.
+  // A new path yields different columns, so the selected key columns no longer apply.
   const changePath = (value: string) => {
     setPath(value);
     setKeys([]);

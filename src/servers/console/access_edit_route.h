@@ -8,6 +8,6 @@
 namespace dlog::console {
 
 /// `PATCH /v1/access` takes an `AccessEdit`. An edit that locks out the caller needs `force=true`.
-[[nodiscard]] port::Task<http::Response> edit_access(const Request* question);
+[[nodiscard]] port::Task<http::Response> edit_access(const Request* request);
 
 }  // namespace dlog::console

@@ -33,13 +33,12 @@ namespace {
 
 constexpr std::string_view kAudit = metadata::kAuditTopicName;
 
-bool reads_audit(const Request& question) {
-    return web::may(question.core(), question.caller, Operation::kRead, ResourceType::kTopic,
-                    kAudit);
+bool reads_audit(const Request& request) {
+    return web::may(request.core(), request.caller, Operation::kRead, ResourceType::kTopic, kAudit);
 }
 
-bool describes_cluster(const Request& question) {
-    return web::may(question.core(), question.caller, Operation::kDescribe, ResourceType::kCluster,
+bool describes_cluster(const Request& request) {
+    return web::may(request.core(), request.caller, Operation::kDescribe, ResourceType::kCluster,
                     access::kClusterName);
 }
 
@@ -53,13 +52,13 @@ struct Changes {
     std::optional<Timestamp> oldest;
 };
 
-Task<client::Result<Changes>> read_changes(const Request* question, OffsetRange range) {
+Task<client::Result<Changes>> read_changes(const Request* request, OffsetRange range) {
     Changes changes;
     const RecordSearch::Visit visit = [&](std::int32_t /*partition*/,
                                           const record::Record& record) {
         changes.oldest = std::min(record.timestamp, changes.oldest.value_or(record.timestamp));
         // Nodes write audit events in batches, so the events are not strictly in timestamp order.
-        if (record.timestamp <= *question->at) return true;
+        if (record.timestamp <= *request->at) return true;
         auto change = change_in(as_text(record.value.value_or(ByteView())));
         if (!change) {
             changes.unknown =
@@ -69,31 +68,31 @@ Task<client::Result<Changes>> read_changes(const Request* question, OffsetRange 
         if (*change != access::Change()) changes.known[record.offset] = *std::move(change);
         return true;
     };
-    RecordSearch search(question->context.turns, question->caller.principal.name,
-                        std::string(kAudit), {range});
-    while (!search.is_done()) DLOG_CO_TRY(co_await search.step(question->cluster, &visit));
+    RecordSearch search(request->context.turns, request->caller.principal.name, std::string(kAudit),
+                        {range});
+    while (!search.is_done()) DLOG_CO_TRY(co_await search.step(request->cluster, &visit));
     co_return changes;
 }
 
-Task<RouteResult<Access>> access_at(const Request* question) {
+Task<RouteResult<Access>> access_at(const Request* request) {
     // Take the snapshot first. Undoing a change that is newer than the snapshot has no effect.
-    const node::MetadataPtr view = question->core().view;
+    const node::MetadataPtr view = request->core().view;
     Access access(view->state());
-    if (!question->at || view->find(kAudit) == nullptr) co_return access;
-    if (!reads_audit(*question)) {
+    if (!request->at || view->find(kAudit) == nullptr) co_return access;
+    if (!reads_audit(*request)) {
         co_return unexpected(web::json_rejection(
             403, "Access history is derived from the audit log, which only super users can read.",
             "They are listed in the setting super.users."));
     }
-    client::Cluster& cluster = question->cluster;
-    const auto topic = co_await cluster.topic(std::string(kAudit), false, question->deadline);
+    client::Cluster& cluster = request->cluster;
+    const auto topic = co_await cluster.topic(std::string(kAudit), false, request->deadline);
     if (!topic) co_return unexpected(web::rejection_of(topic.error()));
-    const auto earlier = co_await ranges_of(cluster, *topic, question->at, question->deadline);
-    const auto all = co_await ranges_of(cluster, *topic, std::nullopt, question->deadline);
+    const auto earlier = co_await ranges_of(cluster, *topic, request->at, request->deadline);
+    const auto all = co_await ranges_of(cluster, *topic, std::nullopt, request->deadline);
     if (earlier.empty() || all.empty())
         co_return unexpected(web::json_rejection(503, "The audit log has no leader."));
     const auto changes = co_await read_changes(
-        question, {.partition = 0, .first = earlier[0].end, .end = all[0].end});
+        request, {.partition = 0, .first = earlier[0].end, .end = all[0].end});
     if (!changes) co_return unexpected(web::rejection_of(changes.error()));
     constexpr std::string_view kKnown = "Users and ACLs are available only";
     if (changes->unknown) {
@@ -102,9 +101,9 @@ Task<RouteResult<Access>> access_at(const Request* question) {
                            "The audit log lacks the details of a change made at that time."));
     }
     if (earlier[0].first > Offset{0} && earlier[0].end == earlier[0].first) {
-        co_return unexpected(web::too_early(
-            kKnown, changes->oldest.value_or(question->core().ports.clock.wall_now()),
-            "The history is limited by retention.ms of the topic __audit."));
+        co_return unexpected(
+            web::too_early(kKnown, changes->oldest.value_or(request->core().ports.clock.wall_now()),
+                           "The history is limited by retention.ms of the topic __audit."));
     }
     for (const auto& [offset, change] : changes->known) access.take_back(change);
     co_return access;
@@ -185,10 +184,10 @@ Response reject_description() {
 
 }  // namespace
 
-Task<Response> get_user(const Request* question) {
-    const node::Core& core = question->core();
+Task<Response> get_user(const Request* request) {
+    const node::Core& core = request->core();
     const metadata::State& state = core.view->state();
-    const access::Principal& principal = question->caller.principal;
+    const access::Principal& principal = request->caller.principal;
     const node::AuthConfig& sign_in = core.config.sign_in;
     const bool has_passwords = !state.scram_users().is_empty() || sign_in.directory != nullptr;
     std::vector<std::string> ways;
@@ -198,23 +197,23 @@ Task<Response> get_user(const Request* question) {
         json_object({{"user", principal.is_anonymous() ? "null" : json_string(principal.name)},
                      {"ways", json_array(ways, json_string)},
                      {"has_audit", json_bool(core.view->find(kAudit) != nullptr)},
-                     {"reads_audit", json_bool(reads_audit(*question))}}));
+                     {"reads_audit", json_bool(reads_audit(*request))}}));
 }
 
-Task<Response> get_access(const Request* question) {
-    if (!describes_cluster(*question)) co_return reject_description();
-    auto access = co_await access_at(question);
+Task<Response> get_access(const Request* request) {
+    if (!describes_cluster(*request)) co_return reject_description();
+    auto access = co_await access_at(request);
     if (!access) co_return std::move(access).error();
-    node::Core& core = question->core();
+    node::Core& core = request->core();
     std::string json;
     const ReadTurns::Turn turn =
-        co_await question->context.turns.take(question->caller.principal.name);
+        co_await request->context.turns.take(request->caller.principal.name);
     co_await core.ports.spawn.offload([&] { json = access_json(*access, core.config.access); });
     co_return web::json_response(std::move(json));
 }
 
-Task<Response> test_access(const Request* question) {
-    const http::RequestHead& head = question->request.head;
+Task<Response> test_access(const Request* request) {
+    const http::RequestHead& head = request->message.head;
     const std::string* const user = head.parameter("user");
     const std::string* const topic = head.parameter("topic");
     const std::string* const word = head.parameter("operation");
@@ -226,14 +225,14 @@ Task<Response> test_access(const Request* question) {
             400, "Specify a user, an operation and a topic.",
             "Example: /v1/access/test?user=ann&operation=read&topic=orders");
     }
-    if (!describes_cluster(*question)) co_return reject_description();
-    auto access = co_await access_at(question);
+    if (!describes_cluster(*request)) co_return reject_description();
+    auto access = co_await access_at(request);
     if (!access) co_return std::move(access).error();
     const std::string* const host = head.parameter("host");
     const access::Caller tested{
         .principal = {.name = *user},
-        .host = host == nullptr ? question->caller.host : access::normal_host(*host)};
-    const access::Policy& policy = question->core().config.access;
+        .host = host == nullptr ? request->caller.host : access::normal_host(*host)};
+    const access::Policy& policy = request->core().config.access;
     const access::Verdict verdict =
         access->rules.verdict(policy, tested, *operation, ResourceType::kTopic, *topic);
     // ACLs do not apply to these internal topics.

@@ -8,10 +8,10 @@
 namespace dlog::console {
 
 /// `GET /v1/sign-in`: the current user, and the features that the console can offer that user.
-[[nodiscard]] port::Task<http::Response> get_user(const Request* question);
+[[nodiscard]] port::Task<http::Response> get_user(const Request* request);
 /// `GET /v1/access`: users, roles and ACLs. Requires the Describe privilege on the cluster.
-[[nodiscard]] port::Task<http::Response> get_access(const Request* question);
+[[nodiscard]] port::Task<http::Response> get_access(const Request* request);
 /// `GET /v1/access/test?user=&operation=&topic=`: the same check as `dlog acl test`.
-[[nodiscard]] port::Task<http::Response> test_access(const Request* question);
+[[nodiscard]] port::Task<http::Response> test_access(const Request* request);
 
 }  // namespace dlog::console

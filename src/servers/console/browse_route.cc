@@ -60,7 +60,7 @@ RouteResult<PageStart> start_at_cursor(const std::string& text, Direction direct
 /// Returns the offset of the first committed record of `range` at or after `time`, or its end.
 /// ListOffsets also matches aborted records and transaction markers, and older records can follow
 /// those, such as imported ones.
-Task<RouteResult<Offset>> first_committed_from(const Request* question, std::string topic,
+Task<RouteResult<Offset>> first_committed_from(const Request* request, std::string topic,
                                                OffsetRange range, Timestamp time) {
     Offset found = range.end;
     const RecordSearch::Visit visit = [&](std::int32_t /*partition*/,
@@ -70,23 +70,23 @@ Task<RouteResult<Offset>> first_committed_from(const Request* question, std::str
     };
     // The first offset usually matches, and takes only a small fetch.
     for (const Offset end : {std::min(range.first + 1, range.end), range.end}) {
-        RecordSearch search(question->context.turns, question->caller.principal.name, topic,
+        RecordSearch search(request->context.turns, request->caller.principal.name, topic,
                             {{range.partition, range.first, end}}, Direction::kForward);
         while (found == range.end && !search.is_done()) {
-            if (question->core().ports.clock.now() > question->deadline) {
+            if (request->core().ports.clock.now() > request->deadline) {
                 co_return unexpected(web::json_rejection(
                     503, "The search for the first record at that time timed out.",
                     "Start from an offset, or filter by _timestamp in SQL."));
             }
-            DLOG_CO_TRY(as_route_result(co_await search.step(question->cluster, &visit)));
+            DLOG_CO_TRY(as_route_result(co_await search.step(request->cluster, &visit)));
         }
     }
     co_return found;
 }
 
-Task<RouteResult<PageStart>> page_start(const Request* question, client::TopicInfoPtr topic,
+Task<RouteResult<PageStart>> page_start(const Request* request, client::TopicInfoPtr topic,
                                         std::vector<OffsetRange> ranges) {
-    const http::RequestHead& head = question->request.head;
+    const http::RequestHead& head = request->message.head;
     const std::string* const from = head.parameter("from");
     const std::string* const after = head.parameter("after");
     const std::string* const before = head.parameter("before");
@@ -95,14 +95,14 @@ Task<RouteResult<PageStart>> page_start(const Request* question, client::TopicIn
     if (after != nullptr) co_return start_at_cursor(*after, Direction::kForward, ranges);
     if (before != nullptr) co_return start_at_cursor(*before, Direction::kBackward, ranges);
     const auto point = client::parse_start_point(from == nullptr ? "beginning" : *from,
-                                                 question->core().ports.clock.wall_now());
+                                                 request->core().ports.clock.wall_now());
     if (!point) co_return unexpected(web::json_rejection(400, point.error()));
     using Kind = client::StartPoint::Kind;
     std::map<client::PartitionName, Offset> at_time;
     if (point->kind == Kind::kTime) {
-        at_time = co_await client::list_cluster_offsets(
-            question->cluster, {&topic, 1}, Timestamp{point->number}, question->deadline,
-            client::Isolation::kReadCommitted);
+        at_time = co_await client::list_cluster_offsets(request->cluster, {&topic, 1},
+                                                        Timestamp{point->number}, request->deadline,
+                                                        client::Isolation::kReadCommitted);
     }
     // No record follows the end, so that position selects the last page.
     PageStart start{{}, point->kind == Kind::kEnd ? Direction::kBackward : Direction::kForward};
@@ -113,7 +113,7 @@ Task<RouteResult<PageStart>> page_start(const Request* question, client::TopicIn
         Offset offset = point->within(first, end, at_time[place]);
         if (point->kind == Kind::kTime) {
             const OffsetRange rest{partition, offset, end};
-            DLOG_CO_TRY_ASSIGN(offset, co_await first_committed_from(question, topic->name, rest,
+            DLOG_CO_TRY_ASSIGN(offset, co_await first_committed_from(request, topic->name, rest,
                                                                      Timestamp{point->number}));
         }
         start.cursor.push_back(offset);
@@ -122,27 +122,27 @@ Task<RouteResult<PageStart>> page_start(const Request* question, client::TopicIn
 }
 
 /// Reads `range` until `part` is full. Continues after `until` only if that is needed for progress.
-Task<RouteResult<void>> fill_part(const Request* question, const RecordQuery* query,
+Task<RouteResult<void>> fill_part(const Request* request, const RecordQuery* query,
                                   OffsetRange range, Direction direction, PagePart* part,
                                   Instant until) {
     const RecordSearch::Visit visit = [&](std::int32_t /*partition*/,
                                           const record::Record& record) {
         return !query->filter.takes(record) || part->add(record);
     };
-    RecordSearch search(question->context.turns, question->caller.principal.name,
-                        query->topic->name, {range}, direction);
+    RecordSearch search(request->context.turns, request->caller.principal.name, query->topic->name,
+                        {range}, direction);
     const Offset start = search.boundary();
     while (!search.is_done() &&
-           (search.boundary() == start || question->core().ports.clock.now() < until)) {
-        DLOG_CO_TRY(as_route_result(co_await search.step(question->cluster, &visit)));
+           (search.boundary() == start || request->core().ports.clock.now() < until)) {
+        DLOG_CO_TRY(as_route_result(co_await search.step(request->cluster, &visit)));
     }
     part->finish(search.boundary());
     co_return RouteResult<void>();
 }
 
-Task<RouteResult<Page>> read_page(const Request* question, const RecordQuery* query,
+Task<RouteResult<Page>> read_page(const Request* request, const RecordQuery* query,
                                   const std::vector<OffsetRange>* ranges, const PageStart* start) {
-    port::Clock& clock = question->core().ports.clock;
+    port::Clock& clock = request->core().ports.clock;
     const Instant until = clock.now() + kPageSearchTime;
     std::vector<PagePart> parts;
     std::size_t size_bytes = 0;
@@ -153,14 +153,14 @@ Task<RouteResult<Page>> read_page(const Request* question, const RecordQuery* qu
             parts.emplace_back(range.partition, start->direction, query->limit,
                                std::min(kPartsBytesMax / ranges->size(), Page::kBytesMax));
         // A part can exceed its share by one record. Later pages read the remaining partitions.
-        if (size_bytes > 2 * kPartsBytesMax || clock.now() > question->deadline) {
+        if (size_bytes > 2 * kPartsBytesMax || clock.now() > request->deadline) {
             part.finish(start->cursor[i]);
             continue;
         }
         const Instant now = clock.now();
         const Duration share{(until - now).ns / static_cast<std::int64_t>(ranges->size() - i)};
         DLOG_CO_TRY(
-            co_await fill_part(question, query, range, start->direction, &part, now + share));
+            co_await fill_part(request, query, range, start->direction, &part, now + share));
         size_bytes += part.size_bytes();
     }
     co_return Page(std::move(parts), query->limit);
@@ -168,9 +168,8 @@ Task<RouteResult<Page>> read_page(const Request* question, const RecordQuery* qu
 
 }  // namespace
 
-Task<RouteResult<Response>> browse_topic(const Request* question, std::string name) {
-    DLOG_CO_TRY_ASSIGN(const RecordQuery query,
-                       co_await record_query(question, name, kPageRecords));
+Task<RouteResult<Response>> browse_topic(const Request* request, std::string name) {
+    DLOG_CO_TRY_ASSIGN(const RecordQuery query, co_await record_query(request, name, kPageRecords));
     const std::size_t partition_count = query.partition ? 1 : query.topic->partitions.size();
     if (partition_count > kBrowsedPartitionsMax) {
         co_return web::json_rejection(
@@ -179,10 +178,10 @@ Task<RouteResult<Response>> browse_topic(const Request* question, std::string na
             "Select one partition.");
     }
     const std::vector<OffsetRange> ranges = query.selected(
-        co_await ranges_of(question->cluster, query.topic, question->at, question->deadline));
+        co_await ranges_of(request->cluster, query.topic, request->at, request->deadline));
     if (ranges.size() < partition_count) co_return reject_leaderless();
-    DLOG_CO_TRY_ASSIGN(const PageStart start, co_await page_start(question, query.topic, ranges));
-    DLOG_CO_TRY_ASSIGN(const Page page, co_await read_page(question, &query, &ranges, &start));
+    DLOG_CO_TRY_ASSIGN(const PageStart start, co_await page_start(request, query.topic, ranges));
+    DLOG_CO_TRY_ASSIGN(const Page page, co_await read_page(request, &query, &ranges, &start));
     const bool is_forward = start.direction == Direction::kForward;
     const PageCursor& lower = is_forward ? start.cursor : page.next;
     const PageCursor& upper = is_forward ? page.next : start.cursor;

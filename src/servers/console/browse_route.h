@@ -11,7 +11,7 @@ namespace dlog::console {
 
 /// `GET /v1/topics/NAME/records`: one page of committed records, which starts at `from=POSITION`
 /// or `after=CURSOR`, or ends at `before=CURSOR`.
-[[nodiscard]] port::Task<RouteResult<http::Response>> browse_topic(const Request* question,
+[[nodiscard]] port::Task<RouteResult<http::Response>> browse_topic(const Request* request,
                                                                    std::string name);
 
 }  // namespace dlog::console

@@ -9,23 +9,23 @@
 
 namespace dlog::console {
 
-RouteResult<bool> is_dry_run(const Request& question, std::string_view other) {
-    if (question.at)
+RouteResult<bool> is_dry_run(const Request& request, std::string_view other) {
+    if (request.at)
         return unexpected(web::json_rejection(400, "The parameter at= is allowed only for reads."));
-    for (const auto& [name, value] : question.request.head.query) {
+    for (const auto& [name, value] : request.message.head.query) {
         if ((name == other && !other.empty()) ||
             (name == "dry_run" && (value == "true" || value == "false")))
             continue;
         return unexpected(web::json_rejection(400, "The parameter " + name + " is not valid.",
                                               "Use dry_run=true to only validate a change."));
     }
-    const std::string* const value = question.request.head.parameter("dry_run");
+    const std::string* const value = request.message.head.parameter("dry_run");
     return value != nullptr && *value == "true";
 }
 
-RouteResult<Change> requested_change(const Request& question, std::string_view other) {
-    DLOG_TRY_ASSIGN(const bool is_dry, is_dry_run(question, other));
-    auto body = sasl::Json::parse(question.request.body);
+RouteResult<Change> requested_change(const Request& request, std::string_view other) {
+    DLOG_TRY_ASSIGN(const bool is_dry, is_dry_run(request, other));
+    auto body = sasl::Json::parse(request.message.body);
     if (!body) return unexpected(web::json_rejection(400, "The body is not a JSON object."));
     return Change{*std::move(body), is_dry};
 }

@@ -17,8 +17,8 @@ struct Change {
 
 /// Rejects unknown parameters, so that a typo cannot turn a dry run into a real change. `other`
 /// names the route's own parameter, if it has one.
-[[nodiscard]] RouteResult<bool> is_dry_run(const Request& question, std::string_view other = {});
-[[nodiscard]] RouteResult<Change> requested_change(const Request& question,
+[[nodiscard]] RouteResult<bool> is_dry_run(const Request& request, std::string_view other = {});
+[[nodiscard]] RouteResult<Change> requested_change(const Request& request,
                                                    std::string_view other = {});
 
 /// Returns nothing if the member is missing or null. An integer beyond 2^53 must be a string.

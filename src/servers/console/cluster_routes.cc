@@ -27,10 +27,10 @@ constexpr Shape kShapes[] = {{"text/event-stream", true}, {"application/json", f
 /// Streams cluster snapshots. An event omits the topic and group lists if they are unchanged.
 class ClusterStream final : public EventStream {
   public:
-    ClusterStream(const Request& question, OpenStreams::Place place)
-        : EventStream(question.core(), std::move(place), question.request.gone),
-          watcher_(question.context.watcher),
-          viewer_(question.context.viewers.find(question.caller)) {}
+    ClusterStream(const Request& request, OpenStreams::Place place)
+        : EventStream(request.core(), std::move(place), request.message.gone),
+          watcher_(request.context.watcher),
+          viewer_(request.context.viewers.find(request.caller)) {}
 
   private:
     Task<std::optional<Instant>> produce() override {
@@ -58,22 +58,21 @@ class ClusterStream final : public EventStream {
 
 }  // namespace
 
-Task<Response> get_cluster(const Request* question) {
-    const std::string* const accept = question->request.head.header("accept");
+Task<Response> get_cluster(const Request* request) {
+    const std::string* const accept = request->message.head.header("accept");
     const Shape* const shape = http::most_preferred(kShapes, accept == nullptr ? "" : *accept);
     if (shape == nullptr)
         co_return web::json_rejection(406, "Accept must be text/event-stream or application/json.");
-    if (shape->is_stream && !question->at) {
-        OpenStreams::Place place = question->context.streams.enter(question->caller.principal.name);
+    if (shape->is_stream && !request->at) {
+        OpenStreams::Place place = request->context.streams.enter(request->caller.principal.name);
         if (place == nullptr) co_return OpenStreams::rejection();
-        co_return EventStream::respond(
-            std::make_unique<ClusterStream>(*question, std::move(place)));
+        co_return EventStream::respond(std::make_unique<ClusterStream>(*request, std::move(place)));
     }
-    auto looks = co_await looks_asked(question);
+    auto looks = co_await looks_asked(request);
     if (!looks) co_return std::move(looks).error();
     // Use a separate `Viewer`, because the user's shared one may have cached topic and group lists
     // from another point in time.
-    Viewer viewer(question->core(), question->caller);
+    Viewer viewer(request->core(), request->caller);
     const ClusterText& text = viewer.text_of(*looks);
     std::string json = text.head;
     json.append(as_text(text.topics.view())).append(as_text(text.groups.view())) += '}';
@@ -84,25 +83,25 @@ Task<Response> get_cluster(const Request* question) {
     co_return response;
 }
 
-Task<Response> get_history(const Request* question) {
-    auto minutes = int_parameter(*question, "minutes", 30, monitor::History::kSpan.ms() / 60'000);
+Task<Response> get_history(const Request* request) {
+    auto minutes = int_parameter(*request, "minutes", 30, monitor::History::kSpan.ms() / 60'000);
     if (!minutes) co_return std::move(minutes).error();
-    auto looks = co_await looks_asked(question);
+    auto looks = co_await looks_asked(request);
     if (!looks) co_return std::move(looks).error();
-    const SnapshotPoller& watcher = question->context.watcher;
+    const SnapshotPoller& watcher = request->context.watcher;
     const Duration step = watcher.history_pace();
     monitor::SeriesQuery wanted{
         .until = looks->now->wall,
         .step = step,
         .step_count = static_cast<std::size_t>(*minutes * 60'000 / step.ms() + 1)};
-    if (const std::string* const group = question->request.head.parameter("group"))
+    if (const std::string* const group = request->message.head.parameter("group"))
         wanted.group = *group;
     const monitor::History history = watcher.history();
-    monitor::VisibleScope scope = scope_of(question->core(), question->caller);
+    monitor::VisibleScope scope = scope_of(request->core(), request->caller);
     std::string json;
     const ReadTurns::Turn turn =
-        co_await question->context.turns.take(question->caller.principal.name);
-    co_await question->core().ports.spawn.offload(
+        co_await request->context.turns.take(request->caller.principal.name);
+    co_await request->core().ports.spawn.offload(
         [&] { json = monitor::series_json(monitor::make_series(history, wanted, scope)); });
     co_return web::json_response(std::move(json));
 }

@@ -9,8 +9,8 @@ namespace dlog::console {
 
 /// `GET /v1/cluster`: streams one event per snapshot, or returns one object if the client requests
 /// JSON.
-[[nodiscard]] port::Task<http::Response> get_cluster(const Request* question);
+[[nodiscard]] port::Task<http::Response> get_cluster(const Request* request);
 /// `GET /v1/cluster/past?minutes=30&group=ID`: time series of record counts and consumer lag.
-[[nodiscard]] port::Task<http::Response> get_history(const Request* question);
+[[nodiscard]] port::Task<http::Response> get_history(const Request* request);
 
 }  // namespace dlog::console

@@ -53,21 +53,21 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/access/test", test_access},
 };
 
-Task<Response> serve_route(Context* context, const Entry* entry, http::Request request,
+Task<Response> serve_route(Context* context, const Entry* entry, http::Request message,
                            access::Caller caller) {
     node::Core& core = context->core;
-    auto at = web::time_asked(request.head, core.ports.clock.wall_now());
+    auto at = web::time_asked(message.head, core.ports.clock.wall_now());
     if (!at) co_return std::move(at).error();
     // The client connects lazily, only if the handler uses it.
-    web::UserClient client(core, caller, *request.gone);
-    const Request question{.context = *context,
-                           .request = request,
-                           .caller = caller,
-                           .cluster = client.cluster(),
-                           .rest = request.head.path.substr(entry->path.size()),
-                           .at = *at,
-                           .deadline = core.ports.clock.now() + kRequestTimeout};
-    Response response = co_await entry->answer(&question);
+    web::UserClient client(core, caller, *message.gone);
+    const Request request{.context = *context,
+                          .message = message,
+                          .caller = caller,
+                          .cluster = client.cluster(),
+                          .rest = message.head.path.substr(entry->path.size()),
+                          .at = *at,
+                          .deadline = core.ports.clock.now() + kRequestTimeout};
+    Response response = co_await entry->answer(&request);
     co_await client.close();
     co_return response;
 }

@@ -10,9 +10,9 @@ port::Task<http::Response> either(port::Task<RouteResult<http::Response>> handle
     co_return result ? *std::move(result) : std::move(result).error();
 }
 
-client::Result<void> authorize(const Request& question, access::Operation operation,
+client::Result<void> authorize(const Request& request, access::Operation operation,
                                access::ResourceType type, std::string_view name) {
-    if (web::may(question.core(), question.caller, operation, type, name)) return {};
+    if (web::may(request.core(), request.caller, operation, type, name)) return {};
     using protocol::ErrorCode;
     ErrorCode code = ErrorCode::kClusterAuthorizationFailed;
     if (type == access::ResourceType::kTopic) code = ErrorCode::kTopicAuthorizationFailed;
@@ -21,9 +21,9 @@ client::Result<void> authorize(const Request& question, access::Operation operat
         client::broker_error(code, std::string(name_of(type)) + ' ' + std::string(name)));
 }
 
-RouteResult<std::int64_t> int_parameter(const Request& question, std::string_view name,
+RouteResult<std::int64_t> int_parameter(const Request& request, std::string_view name,
                                         std::int64_t otherwise, std::int64_t most) {
-    const std::string* const text = question.request.head.parameter(name);
+    const std::string* const text = request.message.head.parameter(name);
     if (text == nullptr) return otherwise;
     std::int64_t number = 0;
     if (parse_into(*text, number) && number >= 1 && number <= most) return number;
@@ -31,12 +31,12 @@ RouteResult<std::int64_t> int_parameter(const Request& question, std::string_vie
         400, std::string(name) + " must be an integer from 1 to " + std::to_string(most) + '.'));
 }
 
-port::Task<RouteResult<monitor::Snapshots>> looks_asked(const Request* question) {
-    SnapshotPoller& watcher = question->context.watcher;
+port::Task<RouteResult<monitor::Snapshots>> looks_asked(const Request* request) {
+    SnapshotPoller& watcher = request->context.watcher;
     const monitor::Snapshots newest = co_await watcher.look();
-    if (!question->at || *question->at >= newest.now->wall) co_return newest;
+    if (!request->at || *request->at >= newest.now->wall) co_return newest;
     const monitor::History history = watcher.history();
-    if (auto looks = history.snapshots_at(*question->at)) co_return *std::move(looks);
+    if (auto looks = history.snapshots_at(*request->at)) co_return *std::move(looks);
     co_return std::unexpected(
         web::too_early("Cluster history is available only", history.looks().front()->wall,
                        "A node keeps one hour of history, and loses it on restart. Records, SQL "

@@ -39,7 +39,7 @@ struct Context {
 /// A request being handled. Everything it references outlives it.
 struct Request {
     Context& context;
-    const http::Request& request;
+    const http::Request& message;
     const access::Caller& caller;
     /// The user's Kafka client.
     client::Cluster& cluster;
@@ -71,15 +71,14 @@ template <class T>
 [[nodiscard]] port::Task<http::Response> either(port::Task<RouteResult<http::Response>> handled);
 
 /// Fails as a Kafka request would if the ACLs deny the operation on a topic, group or the cluster.
-[[nodiscard]] client::Result<void> authorize(const Request& question, access::Operation operation,
+[[nodiscard]] client::Result<void> authorize(const Request& request, access::Operation operation,
                                              access::ResourceType type, std::string_view name);
 
 /// Parses an integer parameter between 1 and `most`. Returns `otherwise` if it is absent.
-[[nodiscard]] RouteResult<std::int64_t> int_parameter(const Request& question,
-                                                      std::string_view name, std::int64_t otherwise,
-                                                      std::int64_t most);
+[[nodiscard]] RouteResult<std::int64_t> int_parameter(const Request& request, std::string_view name,
+                                                      std::int64_t otherwise, std::int64_t most);
 
 /// Returns the snapshots for the requested time, or HTTP 410 if it predates the history.
-[[nodiscard]] port::Task<RouteResult<monitor::Snapshots>> looks_asked(const Request* question);
+[[nodiscard]] port::Task<RouteResult<monitor::Snapshots>> looks_asked(const Request* request);
 
 }  // namespace dlog::console

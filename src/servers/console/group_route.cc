@@ -24,12 +24,12 @@ using port::Task;
 
 namespace {
 
-Task<Response> group_from_history(const Request* question) {
-    const std::string& id = question->rest;
-    auto looks = co_await looks_asked(question);
+Task<Response> group_from_history(const Request* request) {
+    const std::string& id = request->rest;
+    auto looks = co_await looks_asked(request);
     if (!looks) co_return std::move(looks).error();
     const monitor::Snapshot& look = *looks->now;
-    monitor::VisibleScope scope = scope_of(question->core(), question->caller);
+    monitor::VisibleScope scope = scope_of(request->core(), request->caller);
     if (!scope.sees_group(id))
         co_return web::rejection_of(
             client::broker_error(protocol::ErrorCode::kGroupAuthorizationFailed, "group " + id));
@@ -93,11 +93,11 @@ RouteResult<OffsetResets> resets_in(const sasl::Json& body) {
 }
 
 /// The coordinator checks each topic by itself, and would commit only some of the offsets.
-client::Result<void> authorize_reset(const Request& question, const OffsetResets& resets) {
+client::Result<void> authorize_reset(const Request& request, const OffsetResets& resets) {
     constexpr access::Operation kRead = access::Operation::kRead;
-    DLOG_TRY(authorize(question, kRead, access::ResourceType::kGroup, question.rest));
+    DLOG_TRY(authorize(request, kRead, access::ResourceType::kGroup, request.rest));
     for (const client::OffsetReset& reset : resets)
-        DLOG_TRY(authorize(question, kRead, access::ResourceType::kTopic, reset.place.first));
+        DLOG_TRY(authorize(request, kRead, access::ResourceType::kTopic, reset.place.first));
     return {};
 }
 
@@ -112,36 +112,34 @@ Response reset_response(const OffsetResets& resets, bool is_dry) {
                      {"offsets", json_array(resets, client::offset_reset_json)}}));
 }
 
-Task<RouteResult<Response>> preview_reset(const Request* question, sasl::Json body) {
+Task<RouteResult<Response>> preview_reset(const Request* request, sasl::Json body) {
     DLOG_CO_TRY_ASSIGN(client::ResetTarget target,
-                       target_in(body, question->core().ports.clock.wall_now()));
-    const auto resets = co_await client::plan_offset_reset(question->cluster, question->rest,
-                                                           std::move(target), question->deadline);
+                       target_in(body, request->core().ports.clock.wall_now()));
+    const auto resets = co_await client::plan_offset_reset(request->cluster, request->rest,
+                                                           std::move(target), request->deadline);
     if (!resets) co_return reject_reset(resets.error());
-    DLOG_CO_TRY(as_route_result(authorize_reset(*question, *resets)));
+    DLOG_CO_TRY(as_route_result(authorize_reset(*request, *resets)));
     if (!resets->empty()) co_return reset_response(*resets, true);
     co_return web::json_rejection(409, "The group has no committed offsets to reset.",
                                   "To set initial offsets, specify a topic and a position.");
 }
 
-Task<RouteResult<Response>> preview_or_reset(const Request* question) {
-    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
-    if (change.is_dry_run) co_return co_await preview_reset(question, change.body);
+Task<RouteResult<Response>> preview_or_reset(const Request* request) {
+    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*request));
+    if (change.is_dry_run) co_return co_await preview_reset(request, change.body);
     DLOG_CO_TRY_ASSIGN(const OffsetResets resets, resets_in(change.body));
-    client::Cluster& cluster = question->cluster;
-    const std::string& group = question->rest;
-    client::Result<void> done = authorize_reset(*question, resets);
-    if (done)
-        done = co_await client::check_offset_reset(cluster, group, resets, question->deadline);
+    client::Cluster& cluster = request->cluster;
+    const std::string& group = request->rest;
+    client::Result<void> done = authorize_reset(*request, resets);
+    if (done) done = co_await client::check_offset_reset(cluster, group, resets, request->deadline);
     const bool is_sent = done.has_value();
     if (is_sent)
-        done = co_await client::commit_offset_reset(cluster, group, resets, question->deadline);
+        done = co_await client::commit_offset_reset(cluster, group, resets, request->deadline);
     std::set<std::string> resources{"group:" + group};
     for (const client::OffsetReset& reset : resets) {
         if (resources.size() < kAuditedResourcesMax) resources.insert("topic:" + reset.place.first);
     }
-    co_await web::audit_change(&question->core(), question->caller, "OffsetCommit",
-                               joined(resources),
+    co_await web::audit_change(&request->core(), request->caller, "OffsetCommit", joined(resources),
                                done ? std::nullopt : std::optional(done.error()));
     if (done) co_return reset_response(resets, false);
     if (!is_sent || !done.error().is_retriable()) co_return reject_reset(done.error());
@@ -151,16 +149,16 @@ Task<RouteResult<Response>> preview_or_reset(const Request* question) {
 
 }  // namespace
 
-Task<Response> reset_group(const Request* question) {
-    return either(preview_or_reset(question));
+Task<Response> reset_group(const Request* request) {
+    return either(preview_or_reset(request));
 }
 
-Task<RouteResult<Response>> get_topic_groups(const Request* question, std::string name) {
+Task<RouteResult<Response>> get_topic_groups(const Request* request, std::string name) {
     DLOG_CO_TRY(as_route_result(
-        authorize(*question, access::Operation::kDescribe, access::ResourceType::kTopic, name)));
-    DLOG_CO_TRY_ASSIGN(const monitor::Snapshots looks, co_await looks_asked(question));
+        authorize(*request, access::Operation::kDescribe, access::ResourceType::kTopic, name)));
+    DLOG_CO_TRY_ASSIGN(const monitor::Snapshots looks, co_await looks_asked(request));
     const monitor::Snapshot& look = *looks.now;
-    monitor::VisibleScope scope = scope_of(question->core(), question->caller);
+    monitor::VisibleScope scope = scope_of(request->core(), request->caller);
     const auto place = look.topics->find(name);
     // A privilege on a name does not extend to an earlier topic of that name.
     if (!place || !scope.topics_of(look)[*place]) co_return web::json_response("[]");
@@ -186,12 +184,12 @@ Task<RouteResult<Response>> get_topic_groups(const Request* question, std::strin
     co_return web::json_response(json_array(groups));
 }
 
-Task<Response> get_group(const Request* question) {
-    if (question->at) co_return co_await group_from_history(question);
-    client::Cluster& cluster = question->cluster;
-    const auto group = co_await client::describe_group(cluster, question->rest, question->deadline);
+Task<Response> get_group(const Request* request) {
+    if (request->at) co_return co_await group_from_history(request);
+    client::Cluster& cluster = request->cluster;
+    const auto group = co_await client::describe_group(cluster, request->rest, request->deadline);
     if (!group) co_return web::rejection_of(group.error());
-    const auto progress = co_await client::progress_of(cluster, &*group, question->deadline);
+    const auto progress = co_await client::progress_of(cluster, &*group, request->deadline);
     if (!progress) co_return web::rejection_of(progress.error());
     co_return web::json_response(client::group_json(*group, *progress));
 }

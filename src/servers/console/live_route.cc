@@ -74,13 +74,13 @@ class Finding {
 /// Searches backward for the newest records, then polls for new ones.
 class LiveStream final : public EventStream {
   public:
-    LiveStream(const Request& question, OpenStreams::Place place, RecordQuery query,
+    LiveStream(const Request& request, OpenStreams::Place place, RecordQuery query,
                const std::vector<OffsetRange>& ranges)
-        : EventStream(question.core(), std::move(place), question.request.gone),
-          turns_(question.context.turns),
-          caller_(question.caller),
+        : EventStream(request.core(), std::move(place), request.message.gone),
+          turns_(request.context.turns),
+          caller_(request.caller),
           query_(std::move(query)),
-          is_past_(question.at.has_value()),
+          is_past_(request.at.has_value()),
           silent_count_(count_silent(*query_.topic, ranges)) {
         for (const OffsetRange& range : ranges) ends_[range.partition] = range.end;
         first_.emplace(search_in(ranges), query_.filter, query_.limit);
@@ -186,14 +186,14 @@ bool has_lost_all(const std::vector<OffsetRange>& ranges) {
                                [](const OffsetRange& range) { return range.first > Offset{0}; });
 }
 
-Task<Response> reject_too_early(const Request* question, std::string name,
+Task<Response> reject_too_early(const Request* request, std::string name,
                                 std::vector<OffsetRange> ranges) {
     std::vector<std::int32_t> partitions;
     for (const OffsetRange& range : ranges) partitions.push_back(range.partition);
-    const auto oldest = co_await client::list_offsets(
-        question->cluster, name, std::move(partitions), Timestamp{0}, question->deadline);
+    const auto oldest = co_await client::list_offsets(request->cluster, name, std::move(partitions),
+                                                      Timestamp{0}, request->deadline);
     if (!oldest) co_return web::rejection_of(oldest.error());
-    Timestamp earliest = question->core().ports.clock.wall_now();
+    Timestamp earliest = request->core().ports.clock.wall_now();
     for (const client::ListedOffset& one : *oldest) {
         if (one.offset != kNoOffset) earliest = std::min(earliest, one.timestamp);
     }
@@ -204,16 +204,16 @@ Task<Response> reject_too_early(const Request* question, std::string name,
 
 }  // namespace
 
-Task<RouteResult<Response>> follow_topic(const Request* question, std::string name) {
-    DLOG_CO_TRY_ASSIGN(RecordQuery query, co_await record_query(question, name, kRecordLimitMax));
-    OpenStreams::Place place = question->context.streams.enter(question->caller.principal.name);
+Task<RouteResult<Response>> follow_topic(const Request* request, std::string name) {
+    DLOG_CO_TRY_ASSIGN(RecordQuery query, co_await record_query(request, name, kRecordLimitMax));
+    OpenStreams::Place place = request->context.streams.enter(request->caller.principal.name);
     if (place == nullptr) co_return OpenStreams::rejection();
     const std::vector<OffsetRange> ranges = query.selected(
-        co_await ranges_of(question->cluster, query.topic, question->at, question->deadline));
-    if (question->at && has_lost_all(ranges))
-        co_return co_await reject_too_early(question, name, ranges);
+        co_await ranges_of(request->cluster, query.topic, request->at, request->deadline));
+    if (request->at && has_lost_all(ranges))
+        co_return co_await reject_too_early(request, name, ranges);
     co_return EventStream::respond(
-        std::make_unique<LiveStream>(*question, std::move(place), std::move(query), ranges));
+        std::make_unique<LiveStream>(*request, std::move(place), std::move(query), ranges));
 }
 
 }  // namespace dlog::console

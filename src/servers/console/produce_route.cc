@@ -90,7 +90,7 @@ RecordContent content_of(record::Record record) {
     return content;
 }
 
-Task<RouteResult<RecordContent>> read_source(const Request* question, sasl::Json body) {
+Task<RouteResult<RecordContent>> read_source(const Request* request, sasl::Json body) {
     const std::optional<std::string> topic = body.text("source.topic");
     DLOG_CO_TRY_ASSIGN(const auto partition, integer_in(body, "source.partition", 0, INT32_MAX));
     DLOG_CO_TRY_ASSIGN(const auto offset, integer_in(body, "source.offset", 0, INT64_MAX - 1));
@@ -121,9 +121,9 @@ Task<RouteResult<RecordContent>> read_source(const Request* question, sasl::Json
         return false;
     };
     RecordSearch search(
-        question->context.turns, question->caller.principal.name, *topic,
+        request->context.turns, request->caller.principal.name, *topic,
         {{static_cast<std::int32_t>(*partition), Offset{*offset}, Offset{*offset + 1}}});
-    const auto read = co_await search.step(question->cluster, &visit);
+    const auto read = co_await search.step(request->cluster, &visit);
     if (read || read.error().code == protocol::ErrorCode::kOffsetOutOfRange ||
         read.error().code == protocol::ErrorCode::kOffsetNotAvailable)
         co_return content;
@@ -131,10 +131,10 @@ Task<RouteResult<RecordContent>> read_source(const Request* question, sasl::Json
 }
 
 /// A plaintext copy of an encrypted value would outlive `dlog forget`.
-RouteResult<void> check_encryption(const Request& question, const std::string& source,
+RouteResult<void> check_encryption(const Request& request, const std::string& source,
                                    const std::string& target) {
     const auto is_encrypted = [&](const std::string& name) {
-        const node::TopicView* const topic = question.core().view->find(name);
+        const node::TopicView* const topic = request.core().view->find(name);
         return topic != nullptr && topic->config.encrypts_values;
     };
     if (!is_encrypted(source) || is_encrypted(target)) return {};
@@ -143,18 +143,18 @@ RouteResult<void> check_encryption(const Request& question, const std::string& s
         "Select a topic with encryption=per-key."));
 }
 
-Task<client::Result<client::RecordLocation>> write_content(const Request* question,
+Task<client::Result<client::RecordLocation>> write_content(const Request* request,
                                                            std::string topic,
                                                            std::int32_t partition,
                                                            RecordContent content) {
     DLOG_CO_TRY(
-        authorize(*question, access::Operation::kWrite, access::ResourceType::kTopic, topic));
-    DLOG_CO_TRY(co_await question->cluster.shape_of(topic, question->deadline));
+        authorize(*request, access::Operation::kWrite, access::ResourceType::kTopic, topic));
+    DLOG_CO_TRY(co_await request->cluster.shape_of(topic, request->deadline));
     std::vector<record::RecordHeader> headers;
     for (const auto& [name, value] : content.headers)
         headers.push_back({as_bytes(name), view_of(value)});
     co_return co_await client::write_single(
-        question->cluster,
+        request->cluster,
         {.linger = {}, .delivery_timeout = kDeliveryTimeout, .may_create_topics = false},
         {.topic = topic,
          .partition = partition,
@@ -165,25 +165,25 @@ Task<client::Result<client::RecordLocation>> write_content(const Request* questi
 
 }  // namespace
 
-Task<RouteResult<Response>> produce_record(const Request* question, std::string name) {
-    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
+Task<RouteResult<Response>> produce_record(const Request* request, std::string name) {
+    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*request));
     if (change.is_dry_run) co_return web::json_rejection(400, "A record has no dry run.");
     DLOG_CO_TRY_ASSIGN(const auto partition, integer_in(change.body, "partition", 0, INT32_MAX));
     RecordContent content;
     if (change.body.has("source")) {
-        DLOG_CO_TRY_ASSIGN(content, co_await read_source(question, change.body));
-        DLOG_CO_TRY(check_encryption(*question, *change.body.text("source.topic"), name));
+        DLOG_CO_TRY_ASSIGN(content, co_await read_source(request, change.body));
+        DLOG_CO_TRY(check_encryption(*request, *change.body.text("source.topic"), name));
     } else {
         DLOG_CO_TRY_ASSIGN(content, content_in(change.body));
     }
     const auto written = co_await write_content(
-        question, name, static_cast<std::int32_t>(partition.value_or(-1)), std::move(content));
+        request, name, static_cast<std::int32_t>(partition.value_or(-1)), std::move(content));
     std::string resources = "topic:" + name;
     if (written) {
         resources += ", record:" + std::to_string(written->partition) + '@' +
                      std::to_string(written->offset.value);
     }
-    co_await web::audit_change(&question->core(), question->caller, "Produce", resources,
+    co_await web::audit_change(&request->core(), request->caller, "Produce", resources,
                                written ? std::nullopt : std::optional(written.error()));
     if (written) {
         co_return web::json_response(

@@ -16,24 +16,24 @@ std::vector<OffsetRange> RecordQuery::selected(std::vector<OffsetRange> ranges) 
     return ranges;
 }
 
-port::Task<RouteResult<RecordQuery>> record_query(const Request* question, std::string topic,
+port::Task<RouteResult<RecordQuery>> record_query(const Request* request, std::string topic,
                                                   std::int64_t default_limit) {
-    const std::string* const find = question->request.head.parameter("find");
+    const std::string* const find = request->message.head.parameter("find");
     if (find != nullptr && find->size() > Filter::kBytesMax) {
         co_return unexpected(web::json_rejection(
             400, "find is limited to " + std::to_string(Filter::kBytesMax) + " bytes."));
     }
     DLOG_CO_TRY_ASSIGN(const std::int64_t limit,
-                       int_parameter(*question, "limit", default_limit, kRecordLimitMax));
+                       int_parameter(*request, "limit", default_limit, kRecordLimitMax));
     DLOG_CO_TRY(as_route_result(
-        authorize(*question, access::Operation::kRead, access::ResourceType::kTopic, topic)));
+        authorize(*request, access::Operation::kRead, access::ResourceType::kTopic, topic)));
     DLOG_CO_TRY_ASSIGN(
         const client::TopicInfoPtr shape,
-        as_route_result(co_await question->cluster.shape_of(topic, question->deadline)));
+        as_route_result(co_await request->cluster.shape_of(topic, request->deadline)));
     RecordQuery query{.topic = shape,
                       .filter = Filter(find == nullptr ? "" : *find),
                       .limit = static_cast<std::size_t>(limit)};
-    const std::string* const partition = question->request.head.parameter("partition");
+    const std::string* const partition = request->message.head.parameter("partition");
     if (partition == nullptr) co_return query;
     std::int32_t& number = query.partition.emplace();
     if (parse_into(*partition, number) && number >= 0 &&

@@ -29,7 +29,7 @@ struct RecordQuery {
 inline constexpr std::int64_t kRecordLimitMax = 300;
 
 /// Parses `find`, `limit` and `partition`, and checks that the user may read the topic.
-[[nodiscard]] port::Task<RouteResult<RecordQuery>> record_query(const Request* question,
+[[nodiscard]] port::Task<RouteResult<RecordQuery>> record_query(const Request* request,
                                                                 std::string topic,
                                                                 std::int64_t default_limit);
 

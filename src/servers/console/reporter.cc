@@ -101,7 +101,7 @@ port::Task<NodeReport> Reporter::report() {
 }
 
 std::vector<node::Call> Reporter::calls() {
-    return {{replicas::kLookCall, [this](node::Core& /*core*/, const Buffer& /*question*/) {
+    return {{replicas::kLookCall, [this](node::Core& /*core*/, const Buffer& /*request*/) {
                  return encoded_report(this);
              }}};
 }

@@ -44,11 +44,11 @@ constexpr std::int64_t kStepsMax = 200;
 // ---- Describing topics
 
 /// The history records neither replicas nor the settings that the topic inherited from its node.
-Task<Response> topic_from_history(const Request* question, std::string name) {
-    auto looks = co_await looks_asked(question);
+Task<Response> topic_from_history(const Request* request, std::string name) {
+    auto looks = co_await looks_asked(request);
     if (!looks) co_return std::move(looks).error();
     const auto may_do = [&](Operation operation) {
-        return web::may(question->core(), question->caller, operation, access::ResourceType::kTopic,
+        return web::may(request->core(), request->caller, operation, access::ResourceType::kTopic,
                         name);
     };
     if (!may_do(Operation::kDescribe)) {
@@ -57,7 +57,7 @@ Task<Response> topic_from_history(const Request* question, std::string name) {
     }
     const monitor::Snapshot& look = *looks->now;
     const auto place = look.topics->find(name);
-    monitor::VisibleScope scope = scope_of(question->core(), question->caller);
+    monitor::VisibleScope scope = scope_of(request->core(), request->caller);
     if (!place || !scope.topics_of(look)[*place])
         co_return web::json_rejection(404, "The topic did not exist at that time.");
     const monitor::Topic& topic = look.topics->all()[*place];
@@ -80,8 +80,8 @@ Task<Response> topic_from_history(const Request* question, std::string name) {
 /// Counts the records written before each given time, using each partition's time index.
 class TimeCounts {
   public:
-    TimeCounts(const Request& question, client::TopicInfoPtr topic, std::vector<Timestamp> times)
-        : question_(question),
+    TimeCounts(const Request& request, client::TopicInfoPtr topic, std::vector<Timestamp> times)
+        : request_(request),
           topic_(std::move(topic)),
           times_(std::move(times)),
           counts_(times_.size()) {}
@@ -99,8 +99,8 @@ class TimeCounts {
     using Offsets = std::map<client::PartitionName, Offset>;
 
     Task<Offsets> offsets_at(Timestamp time) {
-        co_return co_await client::list_cluster_offsets(question_.cluster, {&topic_, 1}, time,
-                                                        question_.deadline);
+        co_return co_await client::list_cluster_offsets(request_.cluster, {&topic_, 1}, time,
+                                                        request_.deadline);
     }
 
     Task<client::Result<void>> count_at(std::size_t i) {
@@ -129,27 +129,27 @@ class TimeCounts {
         co_return client::Result<void>();
     }
 
-    const Request& question_;
+    const Request& request_;
     const client::TopicInfoPtr topic_;
     const std::vector<Timestamp> times_;
     Offsets ends_;
     std::vector<std::int64_t> counts_;
 };
 
-Task<RouteResult<Response>> get_times(const Request* question, std::string name) {
-    DLOG_CO_TRY_ASSIGN(const std::int64_t hours, int_parameter(*question, "hours", 24, kHoursMax));
-    DLOG_CO_TRY_ASSIGN(const std::int64_t steps, int_parameter(*question, "steps", 96, kStepsMax));
-    const auto topic = co_await question->cluster.shape_of(name, question->deadline);
+Task<RouteResult<Response>> get_times(const Request* request, std::string name) {
+    DLOG_CO_TRY_ASSIGN(const std::int64_t hours, int_parameter(*request, "hours", 24, kHoursMax));
+    DLOG_CO_TRY_ASSIGN(const std::int64_t steps, int_parameter(*request, "steps", 96, kStepsMax));
+    const auto topic = co_await request->cluster.shape_of(name, request->deadline);
     if (!topic) co_return web::rejection_of(topic.error());
     // The chart's time buckets are aligned to multiples of their length, and the last one contains
     // the requested time.
     const std::int64_t step_ms = hours * kHourMs / steps;
-    const Timestamp until = question->at.value_or(question->core().ports.clock.wall_now());
+    const Timestamp until = request->at.value_or(request->core().ports.clock.wall_now());
     const std::int64_t from_ms = (until.ms / step_ms + 1 - steps) * step_ms;
     std::vector<Timestamp> times;
     for (std::int64_t i = 0; i <= steps; ++i)
         times.push_back({std::clamp<std::int64_t>(from_ms + i * step_ms, 0, until.ms + 1)});
-    TimeCounts counter(*question, *topic, std::move(times));
+    TimeCounts counter(*request, *topic, std::move(times));
     const auto counts = co_await counter.count();
     if (!counts) co_return web::rejection_of(counts.error());
     std::vector<std::string> records;
@@ -202,24 +202,24 @@ client::Result<void> only_one(client::Result<std::vector<client::TopicOutcome>> 
     return unexpected(client::Error{.kind = client::ErrorKind::kBadResponse, .detail = "topics"});
 }
 
-Task<RouteResult<Response>> create(const Request* question) {
-    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
+Task<RouteResult<Response>> create(const Request* request) {
+    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*request));
     client::NewTopic topic{.name = change.body.text("name").value_or("")};
     DLOG_CO_TRY_ASSIGN(topic.partition_count, count_in(change.body, "partitions", 10'000));
     DLOG_CO_TRY_ASSIGN(topic.replication_factor, count_in(change.body, "replication_factor", 16));
     DLOG_CO_TRY_ASSIGN(topic.configs, settings_in(change.body));
-    client::Cluster& cluster = question->cluster;
+    client::Cluster& cluster = request->cluster;
     if (change.is_dry_run)
-        co_return outcome_of(co_await client::check_new_topic(cluster, topic, question->deadline),
+        co_return outcome_of(co_await client::check_new_topic(cluster, topic, request->deadline),
                              topic.name, true);
     std::vector<client::NewTopic> topics(1, topic);
     co_return outcome_of(
-        only_one(co_await client::create_topics(cluster, std::move(topics), question->deadline)),
+        only_one(co_await client::create_topics(cluster, std::move(topics), request->deadline)),
         topic.name, false);
 }
 
-Task<RouteResult<Response>> alter(const Request* question) {
-    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
+Task<RouteResult<Response>> alter(const Request* request) {
+    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*request));
     DLOG_CO_TRY_ASSIGN(const auto settings, settings_in(change.body));
     DLOG_CO_TRY_ASSIGN(const auto deleted, texts_in(change.body, "delete_config"));
     std::vector<client::SettingChange> changes;
@@ -227,17 +227,17 @@ Task<RouteResult<Response>> alter(const Request* question) {
     for (const std::string& name : deleted) changes.push_back({name, std::nullopt});
     if (changes.empty())
         co_return web::json_rejection(400, "Nothing to alter: specify config or delete_config.");
-    const std::string& name = question->rest;
+    const std::string& name = request->rest;
     co_return outcome_of(co_await client::alter_settings(
-                             question->cluster, {client::ConfigTarget::Kind::kTopic, name},
-                             std::move(changes), change.is_dry_run, question->deadline),
+                             request->cluster, {client::ConfigTarget::Kind::kTopic, name},
+                             std::move(changes), change.is_dry_run, request->deadline),
                          name, change.is_dry_run);
 }
 
 /// Returns the consumer groups visible to the user that have committed offsets for the topic.
-Task<std::vector<std::string>> readers_of(const Request* question, std::string name) {
-    const monitor::SnapshotPtr look = (co_await question->context.watcher.look()).now;
-    const monitor::VisibleScope scope = scope_of(question->core(), question->caller);
+Task<std::vector<std::string>> readers_of(const Request* request, std::string name) {
+    const monitor::SnapshotPtr look = (co_await request->context.watcher.look()).now;
+    const monitor::VisibleScope scope = scope_of(request->core(), request->caller);
     const auto place = look->topics->find(name);
     std::vector<std::string> readers;
     for (const monitor::GroupSnapshot& group : *look->groups) {
@@ -248,36 +248,36 @@ Task<std::vector<std::string>> readers_of(const Request* question, std::string n
     co_return readers;
 }
 
-Task<RouteResult<std::string>> id_of(const Request* question) {
-    const auto topic = co_await question->cluster.shape_of(question->rest, question->deadline);
+Task<RouteResult<std::string>> id_of(const Request* request) {
+    const auto topic = co_await request->cluster.shape_of(request->rest, request->deadline);
     if (!topic) co_return unexpected(web::rejection_of(topic.error()));
     co_return client::topic_id_text((*topic)->id);
 }
 
-Task<RouteResult<Response>> remove_topic(const Request* question) {
-    DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*question, "id"));
-    client::Cluster& cluster = question->cluster;
-    const std::string& name = question->rest;
+Task<RouteResult<Response>> remove_topic(const Request* request) {
+    DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*request, "id"));
+    client::Cluster& cluster = request->cluster;
+    const std::string& name = request->rest;
     if (metadata::is_internal_topic(name))
         co_return web::json_rejection(400, kafka::kInternalTopicText);
-    if (!question->core().config.delete_topic_enable)
+    if (!request->core().config.delete_topic_enable)
         co_return web::json_rejection(
             400, "Cannot delete topics: delete.topic.enable is false on this node.");
-    if (const std::string* const wanted = question->request.head.parameter("id")) {
-        DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(question));
+    if (const std::string* const wanted = request->message.head.parameter("id")) {
+        DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(request));
         if (*wanted != id)
             co_return web::json_rejection(409, "The topic was deleted and recreated.",
                                           "Review the new topic first.");
     }
     if (!is_dry) {
         co_return outcome_of(only_one(co_await client::delete_topics(cluster, std::vector(1, name),
-                                                                     question->deadline)),
+                                                                     request->deadline)),
                              name, false);
     }
-    const auto checked = co_await client::check_topic_deletion(cluster, name, question->deadline);
+    const auto checked = co_await client::check_topic_deletion(cluster, name, request->deadline);
     if (!checked) co_return web::rejection_of(checked.error());
-    DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(question));
-    const std::vector<std::string> groups = co_await readers_of(question, name);
+    DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(request));
+    const std::vector<std::string> groups = co_await readers_of(request, name);
     co_return web::json_response(json_object({{"name", json_string(name)},
                                               {"is_dry_run", "true"},
                                               {"id", json_string(id)},
@@ -285,52 +285,52 @@ Task<RouteResult<Response>> remove_topic(const Request* question) {
 }
 
 /// Splits the path into the topic's name and the subpath, which begins with a slash.
-std::pair<std::string, std::string_view> topic_and_subpath(const Request& question) {
-    const std::size_t slash = std::min(question.rest.find('/'), question.rest.size());
-    return {question.rest.substr(0, slash), std::string_view(question.rest).substr(slash)};
+std::pair<std::string, std::string_view> topic_and_subpath(const Request& request) {
+    const std::size_t slash = std::min(request.rest.find('/'), request.rest.size());
+    return {request.rest.substr(0, slash), std::string_view(request.rest).substr(slash)};
 }
 
 }  // namespace
 
-Task<Response> get_topic(const Request* question) {
-    const auto [name, below] = topic_and_subpath(*question);
-    if (below == "/times") co_return co_await either(get_times(question, name));
-    if (below == "/live") co_return co_await either(follow_topic(question, name));
-    if (below == "/records") co_return co_await either(browse_topic(question, name));
-    if (below == "/groups") co_return co_await either(get_topic_groups(question, name));
+Task<Response> get_topic(const Request* request) {
+    const auto [name, below] = topic_and_subpath(*request);
+    if (below == "/times") co_return co_await either(get_times(request, name));
+    if (below == "/live") co_return co_await either(follow_topic(request, name));
+    if (below == "/records") co_return co_await either(browse_topic(request, name));
+    if (below == "/groups") co_return co_await either(get_topic_groups(request, name));
     if (!below.empty() || name.empty())
         co_return web::json_rejection(
             404, "There is no such path.",
             "Use /v1/topics/NAME, or add /times, /live, /records or /groups.");
-    if (question->at) co_return co_await topic_from_history(question, name);
+    if (request->at) co_return co_await topic_from_history(request, name);
     const auto described =
-        co_await client::describe_topic(question->cluster, name, question->deadline);
+        co_await client::describe_topic(request->cluster, name, request->deadline);
     co_return described ? web::json_response(client::topic_json(*described))
                         : web::rejection_of(described.error());
 }
 
-Task<Response> get_dropped_topics(const Request* question) {
-    const auto topics = co_await client::list_dropped_topics(question->cluster, question->deadline);
+Task<Response> get_dropped_topics(const Request* request) {
+    const auto topics = co_await client::list_dropped_topics(request->cluster, request->deadline);
     if (!topics) co_return web::rejection_of(topics.error());
     co_return web::json_response(client::dropped_topics_json(*topics));
 }
 
-Task<Response> create_topic(const Request* question) {
-    return either(create(question));
+Task<Response> create_topic(const Request* request) {
+    return either(create(request));
 }
 
-Task<Response> post_to_topic(const Request* question) {
-    const auto [name, below] = topic_and_subpath(*question);
-    if (below == "/records") co_return co_await either(produce_record(question, name));
+Task<Response> post_to_topic(const Request* request) {
+    const auto [name, below] = topic_and_subpath(*request);
+    if (below == "/records") co_return co_await either(produce_record(request, name));
     co_return web::json_rejection(404, "There is no such path.", "Use /v1/topics/NAME/records.");
 }
 
-Task<Response> alter_topic(const Request* question) {
-    return either(alter(question));
+Task<Response> alter_topic(const Request* request) {
+    return either(alter(request));
 }
 
-Task<Response> delete_topic(const Request* question) {
-    return either(remove_topic(question));
+Task<Response> delete_topic(const Request* request) {
+    return either(remove_topic(request));
 }
 
 }  // namespace dlog::console
