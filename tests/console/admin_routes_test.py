@@ -150,6 +150,14 @@ def test_a_reset_commits_exactly_its_preview_or_nothing(node):
     assert ("User:bob", "group:billing, topic:orders", "done") in audited(node, "OffsetCommit")
 
 
+def test_a_user_name_with_a_zero_byte_is_rejected(node):
+    local = Visitor(node)
+    edit = {"action": "create-user", "user": "a\0b", "password": "open sesame"}
+    response = local.ask("PATCH", "/v1/access?force=true", edit)
+    assert response.status >= 400 and "zero byte" in str(response.json)
+    assert [user["name"] for user in local.get("/v1/access")["users"]] == ["ann"]
+
+
 def test_access_is_changed_only_by_an_administrator_and_never_from_another_site(node):
     dlog(node, "topic", "create", "t")
     for method, route in (("PATCH", "access"), ("PATCH", "groups/g"), ("POST", "topics/t/records")):

@@ -68,6 +68,8 @@ Rejection check_upsertion(const ScramUpsertion& upsertion) {
     const auto reject = [](std::string message) {
         return Rejection{ErrorCode::kUnacceptableCredential, std::move(message)};
     };
+    // No SASL mechanism can carry such a name. An existing one can still be deleted.
+    if (upsertion.user.contains('\0')) return reject("A username must not contain a zero byte.");
     if (upsertion.iterations < static_cast<std::int32_t>(sasl::kScramIterationsMin)) {
         return reject("Too few iterations");
     }

@@ -83,6 +83,7 @@ TEST_CASE_FIXTURE(UsersFixture, "a user has a password for each mechanism, and l
 TEST_CASE_FIXTURE(UsersFixture,
                   "errors are those of Kafka's AlterUserScramCredentialsRequestTest") {
     CHECK(add(upsertion("")) == ErrorCode::kUnacceptableCredential);
+    CHECK(add(upsertion(std::string("a\0b", 3))) == ErrorCode::kUnacceptableCredential);
     CHECK(add(upsertion(std::string(kUserNameBytesMax + 1, 'a'))) ==
           ErrorCode::kUnacceptableCredential);
     for (const std::int8_t mechanism : {-1, 0, 3, 10}) {
