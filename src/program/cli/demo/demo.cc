@@ -138,8 +138,11 @@ port::Task<client::Result<void>> ShopRun::run(Duration duration) {
         static_cast<void>(write_out(
             "The shop has an hour of orders. In the console, start with the topic demo_revenue.\n"
             "Ctrl-C stops the orders, and `dlog demo --remove` removes the shop.\n"));
-        shipping_.start();
-        billing_.start();
+        // A member that stops while it joins stays in its group until the session timeout.
+        if (duration.ns > 0) {
+            shipping_.start();
+            billing_.start();
+        }
         outcome = co_await trade(clock().now() + duration);
         co_await shipping_.leave();
         co_await billing_.leave();
