@@ -26,6 +26,14 @@ def test_inference_keeps_declared_renamed_and_dropped_columns(node):
     assert rows(node, "SELECT * FROM sales") == ["price,price_1,Note,_key_1", "3.00,high,1,k"]
 
 
+def test_every_inferred_column_reads_its_member(node):
+    dlog(node, "produce", "odd", text=r'{"":1,"column0":2,"_key":"_key_1","\u0061_1":3}')
+    command = [BINARY, "topic", "infer", "odd", "--apply", "-b", node.bootstrap]
+    ran = subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S)
+    assert "the field with an empty name gets no column" in ran.stderr
+    assert rows(node, "SELECT * FROM odd") == ["column0,_key_1,a_1", "2,_key_1,3"]
+
+
 def test_inference_finds_nested_numbers_and_times_and_warns_of_other_records(node):
     values = ['{"at":"2026-03-01T10:00:00Z","r":{"level":4.4}}', '{"r":{"level":10},"day":"01/02/2026"}', "[1],"]
     dlog(node, "produce", "gauges", text="\n".join(values))

@@ -1,7 +1,6 @@
 #include "commands/copied_rows.h"
 
 #include <algorithm>
-#include <cmath>
 #include <optional>
 #include <span>
 #include <utility>
@@ -12,10 +11,11 @@
 #include "contract/copied_rows.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
+#include "duck/vectors.h"
+#include "import/import_functions.h"
 #include "session/constraint_checks.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "tables/plan_copies.h"
 #include "translate/type_modifiers.h"
 #include "types/postgres_casts.h"
 #include "types/values.h"
@@ -28,45 +28,14 @@ using duckdb::idx_t;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 
-constexpr const char* kCopiedRowsFunction = "copied_rows";
-
-/// The input of the table function. It is session state while the INSERT is bound or runs.
-struct CopiedValues : duckdb::ClientContextState {
+/// The input of the INSERT.
+struct CopiedValues {
     duckdb::vector<LogicalType> types;
     /// Row by row.
     std::span<const std::optional<std::string>> values;
     /// The index of the value that could not be parsed.
     std::optional<std::size_t> invalid;
 };
-
-class CopiedValuesScope {
-  public:
-    CopiedValuesScope(DuckSession& session, duckdb::shared_ptr<CopiedValues> copied)
-        : session_(session) {
-        session_.context().registered_state->Insert(kCopiedRowsFunction, std::move(copied));
-        set_partial_write(session_, true);
-    }
-    CopiedValuesScope(const CopiedValuesScope&) = delete;
-    CopiedValuesScope& operator=(const CopiedValuesScope&) = delete;
-    ~CopiedValuesScope() {
-        set_partial_write(session_, false);
-        session_.context().registered_state->Remove(kCopiedRowsFunction);
-    }
-
-  private:
-    DuckSession& session_;
-};
-
-struct CopiedScan : duckdb::GlobalTableFunctionState {
-    std::size_t next_value = 0;
-};
-
-CopiedValues& copied_values_of(ClientContext& context) {
-    if (auto copied = context.registered_state->Get<CopiedValues>(kCopiedRowsFunction))
-        return *copied;
-    raise(sqlstate::kUndefinedFunction,
-          std::string("function ") + kCopiedRowsFunction + "() does not exist");
-}
 
 /// Returns the type as which a column's values are parsed. The INSERT casts them if it differs.
 LogicalType copied_type(const contract::Column& column, const LogicalType& type) {
@@ -96,10 +65,13 @@ duckdb::Value parse_copied(ClientContext& context, const std::optional<std::stri
 }
 
 template <class Float>
-bool has_infinity(duckdb::Vector& numbers, idx_t count) {
+bool has_lost_float(duckdb::Vector& numbers, duckdb::Vector& source, idx_t count) {
     const Float* const cells = duckdb::FlatVector::GetData<Float>(numbers);
+    const Texts texts(source, count);
     for (idx_t row = 0; row < count; ++row)
-        if (!duckdb::FlatVector::IsNull(numbers, row) && std::isinf(cells[row])) return true;
+        if (const auto text = texts.at(row);
+            text && is_float_out_of_range(static_cast<double>(cells[row]), *text))
+            return true;
     return false;
 }
 
@@ -131,19 +103,17 @@ bool cast_copied(ClientContext& context, const CopiedValues& copied, std::size_t
     if (duckdb::FlatVector::Validity(cast).CountValid(count) !=
         duckdb::FlatVector::Validity(texts).CountValid(count))
         return false;
-    // The cast reads a number that is too large as Infinity.
-    if ((cast.GetType() == LogicalType::FLOAT && has_infinity<float>(cast, count)) ||
-        (cast.GetType() == LogicalType::DOUBLE && has_infinity<double>(cast, count)))
+    if ((cast.GetType() == LogicalType::FLOAT && has_lost_float<float>(cast, texts, count)) ||
+        (cast.GetType() == LogicalType::DOUBLE && has_lost_float<double>(cast, texts, count)))
         return false;
     out.Reference(cast);
     return true;
 }
 
-void scan_copied(ClientContext& context, duckdb::TableFunctionInput& input,
+/// `next` is the index of the first value, and is advanced.
+void scan_copied(ClientContext& context, CopiedValues& copied, std::size_t& next,
                  duckdb::DataChunk& out) {
-    CopiedValues& copied = copied_values_of(context);
     const std::size_t width = copied.types.size();
-    std::size_t& next = input.global_state->Cast<CopiedScan>().next_value;
     const idx_t count =
         std::min<idx_t>((copied.values.size() - next) / width, STANDARD_VECTOR_SIZE);
     if (count == 0) return;
@@ -164,31 +134,37 @@ void scan_copied(ClientContext& context, duckdb::TableFunctionInput& input,
     out.SetCardinality(count);
 }
 
-duckdb::unique_ptr<duckdb::FunctionData> bind_copied(ClientContext& context,
-                                                     duckdb::TableFunctionBindInput& /*input*/,
-                                                     duckdb::vector<LogicalType>& types,
-                                                     duckdb::vector<std::string>& names) {
-    types = copied_values_of(context).types;
-    for (std::size_t i = 0; i < types.size(); ++i) names.push_back("c" + std::to_string(i));
-    return duckdb::make_uniq<duckdb::TableFunctionData>();
-}
+/// Supplies the values while the INSERT is bound or runs.
+class CopiedValuesScope {
+  public:
+    CopiedValuesScope(DuckSession& session, CopiedValues& copied)
+        : session_(session), rows_(session.context(), copied.types, [&]() -> ImportedRows::Read {
+              return [&, next = 0UZ](duckdb::DataChunk& out) mutable {
+                  scan_copied(session.context(), copied, next, out);
+              };
+          }) {
+        set_partial_write(session_, true);
+    }
+    CopiedValuesScope(const CopiedValuesScope&) = delete;
+    CopiedValuesScope& operator=(const CopiedValuesScope&) = delete;
+    ~CopiedValuesScope() { set_partial_write(session_, false); }
 
-duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_copied(
-    ClientContext& /*context*/, duckdb::TableFunctionInitInput& /*input*/) {
-    return duckdb::make_uniq<CopiedScan>();
-}
+  private:
+    DuckSession& session_;
+    const ImportedRows rows_;
+};
 
 class CopiedRowsStatement final : public contract::Statement {
   public:
     /// `select` returns the target's columns. `topic` is null for a temporary table.
     CopiedRowsStatement(DuckSession& session, const std::string& text, const DuckStatement& select,
                         const contract::Topic* topic)
-        : session_(session), copied_(duckdb::make_shared_ptr<CopiedValues>()) {
+        : session_(session) {
         for (const contract::Column& column : select.columns()) {
             const LogicalType& type = select.column_types().at(targets_.size());
             const contract::Field* const field = topic ? topic->find_field(column.name) : nullptr;
             targets_.push_back({type, field ? *field : contract::Field()});
-            copied_->types.push_back(copied_type(column, type));
+            copied_.types.push_back(copied_type(column, type));
         }
         const CopiedValuesScope scope(session_, copied_);
         insert_ = DuckStatement::prepare(session_, text);
@@ -202,11 +178,11 @@ class CopiedRowsStatement final : public contract::Statement {
         std::span<const std::optional<std::string>> values) override {
         if (values.empty()) return finish();
         const CopiedValuesScope scope(session_, copied_);
-        copied_->values = values;
-        copied_->invalid.reset();
+        copied_.values = values;
+        copied_.invalid.reset();
         auto rows = insert_->run({});
         if (rows) return rows;
-        const auto at = copied_->invalid ? copied_->invalid : find_cause(rows.error().sqlstate);
+        const auto at = copied_.invalid ? copied_.invalid : find_cause(rows.error().sqlstate);
         rows.error().position = at ? static_cast<std::uint32_t>(*at + 1) : 0;
         return rows;
     }
@@ -232,10 +208,10 @@ class CopiedRowsStatement final : public contract::Statement {
     std::optional<std::size_t> find_cause(const std::string& state) const {
         const bool is_null = state == sqlstate::kNotNullViolation;
         if (!is_null && !state.starts_with("22")) return std::nullopt;
-        for (std::size_t at = 0; at < copied_->values.size(); ++at) {
-            const std::optional<std::string>& text = copied_->values[at];
+        for (std::size_t at = 0; at < copied_.values.size(); ++at) {
+            const std::optional<std::string>& text = copied_.values[at];
             const Target& target = targets_[at % targets_.size()];
-            const bool is_late = target.type != copied_->types[at % targets_.size()] ||
+            const bool is_late = target.type != copied_.types[at % targets_.size()] ||
                                  ddl::has_modifier(target.field.type);
             if (is_null ? !text && (target.field.is_required || target.field.is_key)
                         : text && is_late && !is_assignable(*text, target))
@@ -257,7 +233,7 @@ class CopiedRowsStatement final : public contract::Statement {
     }
 
     DuckSession& session_;
-    const duckdb::shared_ptr<CopiedValues> copied_;
+    CopiedValues copied_;
     std::vector<Target> targets_;
     std::unique_ptr<DuckStatement> insert_;
 };
@@ -271,6 +247,7 @@ std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
     target.remove_prefix(contract::kCopiedRowsStart.size());
     if (!target.ends_with(contract::kCopiedRowsEnd)) return nullptr;
     target.remove_suffix(contract::kCopiedRowsEnd.size());
+    const std::string insert = ImportedRows::insert_text(target);
     SqlLexer lexer(target);
     SqlToken name;
     SqlToken token = lexer.next();
@@ -286,11 +263,7 @@ std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
         DuckStatement::prepare(session, "SELECT " + columns + " FROM " + std::string(target));
     if (select->columns().empty()) return nullptr;
     const contract::TopicPtr topic = value_or_raise(log_of(session.context()).find(name.value()));
-    return std::make_unique<CopiedRowsStatement>(session, text, *select, topic.get());
-}
-
-void add_copied_rows_function(duckdb::DatabaseInstance& database) {
-    add_table_function(database, {kCopiedRowsFunction, {}, scan_copied, bind_copied, start_copied});
+    return std::make_unique<CopiedRowsStatement>(session, insert, *select, topic.get());
 }
 
 }  // namespace dlog::duck

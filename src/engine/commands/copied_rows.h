@@ -15,6 +15,5 @@ class DuckSession;
 /// Returns null unless `text` is a `contract::copied_rows_text`.
 std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
                                                          const std::string& text);
-void add_copied_rows_function(duckdb::DatabaseInstance& database);
 
 }  // namespace dlog::duck

@@ -38,7 +38,7 @@ TEST_CASE("COPY names the first value that its column rejects") {
     CHECK(copy(1, std::nullopt) == "2100");
     CHECK(sql("SELECT count(*), count(d), min(s), min(m), min(l), min(j::text) FROM t") ==
           "2100|2098|abc|1.3|{1,NULL}|[1]\n");
-    CHECK(sql("FROM copied_rows()").starts_with("42883"));
+    CHECK(sql("FROM imported_rows()").starts_with("42883"));
 }
 
 TEST_CASE("COPY reads numbers as PostgreSQL does") {
@@ -51,6 +51,15 @@ TEST_CASE("COPY reads numbers as PostgreSQL does") {
     CHECK(copy({"1", "1e999", "1"}) == "22003");
     CHECK(copy({"1", "1", "-1e39"}) == "22003");
     CHECK(sql("SELECT $1::float8[]", {"{1e999}"}).starts_with("22003"));
+    CHECK(copy({"1", "1e-999", "1"}) == "22003");
+    CHECK(copy({"1", "0", "-1e-50"}) == "22003");
+    CHECK(sql("SELECT $1::float8", {"1e-999"}).starts_with("22003"));
+    CHECK(sql("SELECT $1::float8[]", {"{NULL,0,1e-999}"}).starts_with("22003"));
+    CHECK(sql("SELECT $1::float8 = 0, $2::float8 > 0", {"0.0e-999", "5e-324"}) == "true|true\n");
+    sql("CREATE TABLE lists (l DOUBLE PRECISION[])");
+    for (const std::string list : {"{1e-999}", "{1e999}"})
+        CHECK(sql.run(copied_rows_text("lists", ""), {list}).error.value_or(Error()).sqlstate ==
+              "22003");
     CHECK(copy({"+-1", "1", "1"}) == "22P02");
     CHECK(copy({"+01", " -007.5 ", "-Infinity", "00", "+0.5", "00e1"}) == "");
     CHECK(sql("SELECT n, d, isinf(r) FROM t") == "1|-7.5|true\n0|0.5|false\n");

@@ -1,6 +1,7 @@
 #include "import/conversion.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <limits>
 #include <numeric>
@@ -18,6 +19,7 @@
 #include "types/json_fields.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
+#include "types/postgres_casts.h"
 #include "types/sort_key.h"
 #include "types/type_names.h"
 
@@ -151,11 +153,12 @@ class ExactConverter {
             std::ignore = convert_list(source, type, cells);
         } else if (type.id() == LogicalTypeId::VARCHAR) {
             const Texts texts(source, cells.size());
+            const bool is_json = holds_json(type);
             for (std::size_t at = 0; at < cells.size(); ++at) {
                 const auto text = texts.at(at);
                 if (!text || cells.rows[at] == NestedCells::kUnused) continue;
                 auto fault = encoding_fault(*text);
-                if (!fault && holds_json(type) && !is_valid_json(*text))
+                if (!fault && is_json && !is_valid_json(*text))
                     fault = misfit_fault(*text, column_type_text(type));
                 if (!fault) continue;
                 add_fault(cells, at, [&] { return *fault; });
@@ -178,7 +181,33 @@ class ExactConverter {
         for (std::size_t at = 0; at < cells.size() && !validity.AllValid(); ++at)
             if (!validity.RowIsValid(at) && !FlatVector::IsNull(source, at))
                 add_misfit(source, type, cells, at);
+        if (type.id() == LogicalTypeId::FLOAT) check_float_range<float>(source, result, cells);
+        if (type.id() == LogicalTypeId::DOUBLE) check_float_range<double>(source, result, cells);
         return result;
+    }
+
+    /// Even where rounding is allowed, a number must not become Infinity or 0.
+    template <class Float>
+    void check_float_range(Vector& source, Vector& result, const NestedCells& cells) {
+        const bool is_text = source.GetType().id() == LogicalTypeId::VARCHAR;
+        if (!is_text && source.GetType().id() != LogicalTypeId::DOUBLE) return;
+        const Float* const numbers = FlatVector::GetData<Float>(result);
+        for (std::size_t at = 0; at < cells.size(); ++at) {
+            if (FlatVector::IsNull(result, at) || std::isnormal(numbers[at])) continue;
+            const auto number = static_cast<double>(numbers[at]);
+            const bool is_lost =
+                is_text ? is_float_out_of_range(
+                              number, FlatVector::GetData<duckdb::string_t>(source)[at].GetString())
+                        : number == 0 && FlatVector::GetData<double>(source)[at] != 0;
+            if (!is_lost) continue;
+            add_fault(cells, at, [&] {
+                return RowFault{
+                    .column = {},
+                    .reason = in_quotes(shortened(source.GetValue(at).ToString()), '"') +
+                              " is out of range for the type " + column_type_text(result.GetType()),
+                    .sqlstate = sqlstate::kNumericValueOutOfRange};
+            });
+        }
     }
 
     Vector convert_struct(Vector& source, const LogicalType& type, const NestedCells& cells) {
@@ -235,12 +264,18 @@ class ExactConverter {
         // dictionaries.
         Vector checked(LogicalType::VARCHAR, cells.size());
         const Texts texts(source, cells.size());
+        const bool is_json = holds_json(type);
+        const bool is_number = type.IsNumeric();
+        auto* const kept = FlatVector::GetData<duckdb::string_t>(checked);
+        const auto* const given = FlatVector::GetData<duckdb::string_t>(source);
         for (std::size_t at = 0; at < cells.size(); ++at) {
             const auto text = texts.at(at);
-            const bool is_kept = text && fits(*text, type);
+            const bool is_kept = text && (is_json ? is_valid_json(*text) : fits(*text, type));
             if (text && !is_kept) add_misfit(source, type, cells, at);
             if (!is_kept)
                 FlatVector::SetNull(checked, at, true);
+            else if (is_number)
+                kept[at] = given[at];  // The result will not point into the source.
             else if (is_date_or_timestamp(type))
                 set_text(checked, at, with_year_first(*text));
             else
@@ -250,7 +285,6 @@ class ExactConverter {
     }
 
     bool fits(std::string_view text, const LogicalType& type) const {
-        if (holds_json(type)) return is_valid_json(text);
         if (is_cast_) return true;
         if (type.IsNumeric()) return number_fits(without_spaces(text), type);
         const LogicalTypeId id = type.id();

@@ -35,7 +35,7 @@ const char* report_function(ReportKind kind) {
 
 duckdb::vector<LogicalType> report_types(ReportKind kind) {
     const LogicalType text = LogicalType::VARCHAR;
-    if (kind == ReportKind::kColumns) return {text, text, text, LogicalType::BOOLEAN};
+    if (kind == ReportKind::kColumns) return {text, text, text, LogicalType::BOOLEAN, text};
     return {text, LogicalType::BIGINT, text, text, text};
 }
 
@@ -69,7 +69,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_report_scan(ClientContext& /*conte
                                                           duckdb::vector<std::string>& names) {
     types = report_types(kKind);
     if (kKind == ReportKind::kColumns)
-        names = {"name", "type", "example", "is_new"};
+        names = {"name", "type", "example", "is_new", "name_in_file"};
     else
         names = {"file", "line", "column_name", "reason", "record"};
     return duckdb::make_uniq<duckdb::TableFunctionData>();
@@ -130,6 +130,11 @@ ImportedRows::ImportedRows(ClientContext& context, duckdb::vector<LogicalType> t
 
 ImportedRows::~ImportedRows() {
     context_.registered_state->Remove(kFunction);
+}
+
+std::string ImportedRows::insert_text(std::string_view target) {
+    return "INSERT INTO " + std::string(target) + " OVERRIDING SYSTEM VALUE FROM " + kFunction +
+           "()";
 }
 
 void add_import_functions(duckdb::DatabaseInstance& database) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <duckdb/common/types/column/column_data_collection.hpp>
@@ -46,6 +47,9 @@ class ImportedRows {
     ImportedRows(const ImportedRows&) = delete;
     ImportedRows& operator=(const ImportedRows&) = delete;
     ~ImportedRows();
+
+    /// Returns the statement that inserts the rows. `target` is a table, and any list of columns.
+    static std::string insert_text(std::string_view target);
 
   private:
     duckdb::ClientContext& context_;

@@ -116,6 +116,8 @@ class ImportRun {
         bool is_required = false;
         bool has_default = false;
         duckdb::Value example = duckdb::Value();
+        /// In the last file that has the column.
+        duckdb::Value name_in_file = duckdb::Value();
     };
 
     TableColumn& add_column(const std::string& name) {
@@ -306,8 +308,7 @@ class ImportRun {
             return imported_name_text(column.name);
         });
         const std::uint64_t count = naming_file(*plan.file, [&] {
-            return execute("INSERT INTO " + table_ + " (" + names +
-                           ") OVERRIDING SYSTEM VALUE FROM " + ImportedRows::kFunction + "()");
+            return execute(ImportedRows::insert_text(table_ + " (" + names + ")"));
         });
         if (rows) keep_outcome(plan, *rows);
         return count;
@@ -329,17 +330,19 @@ class ImportRun {
 
     void keep_outcome(const FilePlan& plan, ConvertedRows& rows) {
         rejects_.add(rows.rejects());
-        for (std::size_t i = 0; i < plan.columns.size(); ++i)
-            if (auto* const column = find_column(plan.columns[i].name);
-                column != nullptr && column->example.IsNull())
-                column->example = rows.examples()[i];
+        for (std::size_t i = 0; i < plan.columns.size(); ++i) {
+            TableColumn* const column = find_column(plan.columns[i].name);
+            if (column == nullptr) continue;
+            column->name_in_file = plan.columns[i].name_in_file;
+            if (column->example.IsNull()) column->example = rows.examples()[i];
+        }
     }
 
     void publish() {
         ImportReport report(*session_.context().db, ImportReport::Kind::kColumns);
         for (const TableColumn& column : columns_)
-            report.add(
-                {column.name, column.type_text, column.example, duckdb::Value::BOOLEAN(is_new_)});
+            report.add({column.name, column.type_text, column.example,
+                        duckdb::Value::BOOLEAN(is_new_), column.name_in_file});
         report.publish(session_.context());
         rejects_.publish(session_.context());
     }

@@ -328,6 +328,23 @@ TEST_CASE("a value that does not fit the sampled type fails with its place and l
     CHECK(in.create("late", "n\n0.12345678901234567890123\n", ", TYPES ('n', 'DOUBLE')") == "1");
 }
 
+TEST_CASE("an import turns no number into 0 or Infinity") {
+    Importer in;
+    in.sql("CREATE TABLE f (r REAL, d DOUBLE PRECISION, l REAL[])");
+    CHECK(in.create("f", "r\n1e-999\n", ", HEADER true") ==
+          R"(22003 line 2, column r: "1e-999" is out of range for the type REAL)");
+    CHECK(in.create("f", R"({"r": -1e39})").starts_with("22003"));
+    CHECK(in.create("f", R"({"l": [0, 1e-50]})").starts_with("22003 line 1, column l[]"));
+    CHECK(in.create("f", R"({"d": 1e-999})").starts_with("22P02"));
+    for (const std::string row : {R"({"d": 1e-999})", R"({"d": 1e999})"})
+        CHECK(in.create("f", row, ", TYPES ('d', 'DOUBLE')").starts_with("22003"));
+    for (const std::string number : {"1e-300", "1e300"})
+        CHECK(in.copy("f", "SELECT '" + number + "'::DOUBLE AS r").starts_with("22"));
+    CHECK(in.create("f", "r,d\n0e-999,-0.0\n1e-40,5e-324\n-Infinity,NaN\n") == "3");
+    CHECK(in.copy("f", "SELECT 0::DOUBLE AS r") == "1");
+    CHECK(in.infer("a,b\n1e-999,1\n") == "a TEXT;b BIGINT;");
+}
+
 TEST_CASE("an append rounds and drops nothing, at any depth and in any format") {
     Importer in;
     in.sql("CREATE TABLE deep (o STRUCT(p DECIMAL(9,2), q INT[]), d DATE, m MAP(TEXT, INT))");

@@ -110,6 +110,17 @@ class JsonTextFiller {
     }
 };
 
+/// A file's only object is probably a document around the rows, if it has an array of objects.
+std::optional<contract::Error> path_doubt(const std::vector<std::string>& names,
+                                          const std::vector<ValueShape*>& shapes) {
+    for (std::size_t i = 0; i < names.size(); ++i)
+        if (shapes[i]->element && shapes[i]->element->kinds == ValueShape::kObject)
+            return {{.message = "the whole document is one row",
+                     .hint = "For a row for each element of its array, use --path " +
+                             printable(names[i]) + "."}};
+    return std::nullopt;
+}
+
 class JsonFileReader final : public FileReader {
   public:
     JsonFileReader(const UploadedFile& file, const contract::ImportCommand& command)
@@ -121,6 +132,15 @@ class JsonFileReader final : public FileReader {
         std::vector<ValueShape*> shapes;
         std::map<std::string, std::size_t, std::less<>> positions;
         std::vector<std::uint64_t> counts;
+        const auto position_of = [&](std::string_view name) {
+            const auto [entry, is_new] = positions.emplace(name, names.size());
+            if (is_new) {
+                shapes.push_back(&inference.column(name));
+                names.emplace_back(name);
+                counts.push_back(0);
+            }
+            return entry->second;
+        };
         std::uint64_t object_count = 0;
         for (std::uint64_t rows = 0; const auto text = records_.next(); ++rows) {
             std::optional<RowFault> fault;
@@ -131,29 +151,16 @@ class JsonFileReader final : public FileReader {
             std::size_t at = 0;
             for_each_child(document->root, [&](yyjson_val* value) {
                 const std::string_view name = text_of(value - 1);
-                if (at >= names.size() || names[at] != name) {
-                    ValueShape& shape = inference.column(name);
-                    at = positions.emplace(name, names.size()).first->second;
-                    if (at == names.size()) {
-                        names.emplace_back(name);
-                        shapes.push_back(&shape);
-                        counts.push_back(0);
-                    }
-                }
+                if (at >= names.size() || names[at] != name) at = position_of(name);
                 ++counts[at];
                 inference.observe_json(value, *shapes[at++], is_in_sample);
                 return true;
             });
         }
         FileColumns columns{.names = names};
-        for (std::size_t i = 0; i < names.size(); ++i) {
+        for (std::size_t i = 0; i < names.size(); ++i)
             if (counts[i] < object_count) columns.sparse_names.push_back(names[i]);
-            if (object_count == 1 && command_.path.empty() && !columns.doubt &&
-                shapes[i]->element && shapes[i]->element->kinds == ValueShape::kObject)
-                columns.doubt = {.message = "the whole document is one row",
-                                 .hint = "For a row for each element of its array, use --path " +
-                                         printable(names[i]) + "."};
-        }
+        if (object_count == 1 && command_.path.empty()) columns.doubt = path_doubt(names, shapes);
         return columns;
     }
 

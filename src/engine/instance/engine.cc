@@ -270,7 +270,6 @@ class DuckEngine : public contract::Engine {
         add_tail_function(database);
         add_index_scan_function(database);
         add_import_functions(database);
-        add_copied_rows_function(database);
         add_offered_function(database);
         add_sequence_functions(database);
         add_row_function(database);

@@ -1,6 +1,7 @@
 #include "types/postgres_casts.h"
 
 #include <algorithm>
+#include <cmath>
 #include <expected>
 #include <utility>
 
@@ -279,6 +280,12 @@ void add_postgres_casts(duckdb::DatabaseInstance& database) {
 
 bool has_postgres_input(const LogicalType& type) {
     return find_session_cast(LogicalTypeId::VARCHAR, type.id()) != nullptr;
+}
+
+bool is_float_out_of_range(double number, std::string_view text) {
+    if (number != 0 && !std::isinf(number)) return false;
+    // "Infinity" has no digit, and a zero has none but 0 before its exponent.
+    return text.find_first_of("123456789") < text.find_first_of("eE");
 }
 
 void correct_text_casts(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {

@@ -2,6 +2,8 @@
 /// Records keep DuckDB's formats: its default casts, which take no session, are unchanged.
 #pragma once
 
+#include <string_view>
+
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
@@ -12,6 +14,9 @@ void add_postgres_casts(duckdb::DatabaseInstance& database);
 
 /// Whether `add_postgres_casts` replaces the cast from text to this type.
 bool has_postgres_input(const duckdb::LogicalType& type);
+
+/// Whether `number`, which DuckDB has cast from `text`, overflowed to Infinity or underflowed to 0.
+bool is_float_out_of_range(double number, std::string_view text);
 
 /// Replaces the casts to text in a plan. They are not registered, because DuckDB also uses the
 /// registered ones for the members of nested values that go into records. Also makes casts from

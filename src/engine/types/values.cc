@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
+#include <ranges>
 #include <system_error>
 
 #include "base/ascii.h"
@@ -16,6 +16,7 @@
 #include "types/json_values.h"
 #include "types/literals.h"
 #include "types/numeric.h"
+#include "types/postgres_casts.h"
 #include "types/postgres_text.h"
 #include "types/type_names.h"
 
@@ -162,9 +163,9 @@ bool cast_together(duckdb::ClientContext& context,
     return true;
 }
 
-/// DuckDB also reads a number that is too large as Infinity.
-bool is_infinite_float(const duckdb::Value& value) {
-    return value.type().IsFloating() && !value.IsNull() && std::isinf(value.GetValue<double>());
+bool is_lost_float(const duckdb::Value& value, std::string_view text) {
+    return value.type().IsFloating() && !value.IsNull() &&
+           is_float_out_of_range(value.GetValue<double>(), text);
 }
 
 duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text,
@@ -186,10 +187,13 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
         element = levels.emplace_back(&duckdb::ListType::GetChildType(*element));
     }
     duckdb::vector<duckdb::Value> values;
+    const auto is_lost = [&](std::size_t at) {
+        return array->elements[at] && is_lost_float(values[at], *array->elements[at]);
+    };
     // The strict cast to BLOB expects the record format, and the one to JSON accepts NaN.
     if (element->id() == LogicalTypeId::BLOB || element->IsJSONType() || array->elements.empty() ||
         !cast_together(context, array->elements, *element, values) ||
-        std::ranges::any_of(values, is_infinite_float)) {
+        std::ranges::any_of(std::views::iota(0UZ, values.size()), is_lost)) {
         // Casting one value at a time identifies the invalid one.
         values.clear();
         for (const auto& each : array->elements)
@@ -280,7 +284,7 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
         type.IsIntegral() || type.IsFloating() ? strict_number_text(*text) : *text;
     const bool fits = literal_of(context, duckdb::Value(input), type)
                           .TryCastAs(context, type, value, &reason, true) &&
-                      (!is_infinite_float(value) || input.find_first_of("iI") != input.npos);
+                      !is_lost_float(value, input);
     if (fits && (!value.IsNull() || type.id() == LogicalTypeId::SQLNULL)) return value;
     const std::string shown = '"' + text->substr(0, 100) + '"';
     if (is_number(input, type))

@@ -1,6 +1,7 @@
 /// Runs a command's own SQL, whose result is not shown to the user.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -9,6 +10,13 @@
 #include "port/task.h"
 
 namespace dlog::cli {
+
+using RowWatcher = std::function<void(const client::SqlRow&)>;
+
+/// Reads the whole response to `session->ask` without printing it, and passes each row to
+/// `watcher`. Returns the last SQL error, if any. Fails only if the connection is lost.
+[[nodiscard]] port::Task<client::Result<std::optional<client::SqlFailure>>> read_rows(
+    client::SqlSession* session, RowWatcher watcher);
 
 /// Runs the statements, and returns the first value of the first row. Returns nothing if that is
 /// NULL or there is no row. A failed statement is an error of the kind `kRefused`.

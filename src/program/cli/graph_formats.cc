@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/trim.h"
 #include "cli/text_files.h"
+#include "codec/stream_decompressor.h"
 
 namespace dlog::cli {
 
@@ -44,8 +45,11 @@ bool starts_as_json(std::string_view text) {
 }
 
 std::optional<ForeignFormat> binary_format(std::string_view path, std::string_view head) {
-    if (head.starts_with("\x1F\x8B")) return {{"compressed with gzip", kDecompressAdvice}};
-    if (head.starts_with("\x28\xB5\x2F\xFD")) return {{"compressed with zstd", kDecompressAdvice}};
+    const codec::Compression compression = codec::file_compression(as_bytes(head));
+    if (compression == codec::Compression::kGzip)
+        return {{"compressed with gzip", kDecompressAdvice}};
+    if (compression == codec::Compression::kZstd)
+        return {{"compressed with zstd", kDecompressAdvice}};
     if (head.starts_with("\xFD\x37zXZ")) return {{"compressed with xz", kDecompressAdvice}};
     if (head.starts_with("BZh9")) return {{"compressed with bzip2", kDecompressAdvice}};
     if (head.starts_with("PK\x03\x04")) return {{"a zip archive", kDecompressAdvice}};

@@ -198,20 +198,6 @@ port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::strin
     }
 }
 
-port::Task<client::Result<std::optional<client::SqlFailure>>> read_rows(client::SqlSession* session,
-                                                                        RowWatcher watcher) {
-    std::optional<client::SqlFailure> last_failure;
-    for (;;) {
-        DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
-        if (std::holds_alternative<client::SqlReady>(message)) co_return last_failure;
-        if (const auto* const failure = std::get_if<client::SqlFailure>(&message)) {
-            last_failure = *failure;
-        } else if (const auto* const row = std::get_if<client::SqlRow>(&message)) {
-            watcher(*row);
-        }
-    }
-}
-
 std::string failure_text(const client::SqlFailure& failure, std::string_view text) {
     std::string shown = "ERROR:  " + printable(failure.message) + "\n";
     if (failure.position > 0) {

@@ -1,11 +1,11 @@
 /// Runs SQL statements and prints their results.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "cli/first_value.h"
 #include "client/error.h"
 #include "client/sql_session.h"
 #include "port/task.h"
@@ -23,19 +23,12 @@ struct ResultStyle {
     bool is_quiet = false;
 };
 
-using RowWatcher = std::function<void(const client::SqlRow&)>;
-
 /// Runs `text` and waits until the broker is ready for the next query. Returns whether all
 /// statements succeeded, or an error if the connection is lost. Prints SQL errors to standard
 /// error, and passes each row to the optional `watcher`.
 [[nodiscard]] port::Task<client::Result<bool>> run_sql(client::SqlSession* session,
                                                        std::string text, ResultStyle style,
                                                        RowWatcher watcher = {});
-
-/// Reads the whole response to `session->ask` without printing it, and passes each row to
-/// `watcher`. Returns the last SQL error, if any. Fails only if the connection is lost.
-[[nodiscard]] port::Task<client::Result<std::optional<client::SqlFailure>>> read_rows(
-    client::SqlSession* session, RowWatcher watcher);
 
 /// Formats an error as psql does: the message, the SQL line with a caret at the error position, the
 /// detail and the hint.

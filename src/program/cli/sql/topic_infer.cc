@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "base/json.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -16,10 +15,10 @@
 #include "cli/first_value.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "cli/sql/results.h"
 #include "client/admin/admin.h"
 #include "client/key_reader.h"
 #include "client/sql_session.h"
+#include "contract/import_command.h"
 #include "schema/columns.h"
 
 namespace dlog::cli {
@@ -74,14 +73,19 @@ port::Task<client::Result<ValueSample>> sample_values(client::SqlSession* sql, s
     co_return sample;
 }
 
-/// Returns the columns that `dlog topic import` would create for the lines. A record's date must be
-/// in ISO 8601 to be read as one.
+/// Returns the columns that `dlog topic import` would create for the lines, each with its JSON
+/// member in `member_clause`. A record's date must be in ISO 8601 to be read as one.
 port::Task<client::Result<std::vector<schema::Column>>> infer_columns(client::SqlSession* sql,
                                                                       std::string topic,
                                                                       std::string_view lines) {
-    DLOG_CO_TRY(co_await sql->ask(
-        "COPY " + in_quotes(topic, '"') +
-        " FROM STDIN (FORMAT json, CREATE always, DRY_RUN, SAMPLE 0, REJECTS, DATE_ORDER iso)"));
+    const contract::ImportCommand command{.table = in_quotes(topic, '"'),
+                                          .format = contract::ImportFormat::kJson,
+                                          .create = contract::ImportCommand::Create::kAlways,
+                                          .is_dry_run = true,
+                                          .keeps_rejects = true,
+                                          .sample_rows = 0,
+                                          .date_order = contract::DateOrder::kIso};
+    DLOG_CO_TRY(co_await sql->ask(command.text()));
     DLOG_CO_TRY_ASSIGN(const client::SqlMessage first, co_await sql->next());
     if (const auto* const failure = std::get_if<client::SqlFailure>(&first))
         co_return unexpected(client::error_of(*failure));
@@ -91,25 +95,23 @@ port::Task<client::Result<std::vector<schema::Column>>> infer_columns(client::Sq
     std::vector<schema::Column> columns;
     const auto add = [&](const client::SqlRow& row) {
         columns.push_back({.name = std::string(row.values.at(0).value_or("")),
-                           .type = std::string(row.values.at(1).value_or(""))});
+                           .type = std::string(row.values.at(1).value_or("")),
+                           .member_clause = std::string(row.values.at(2).value_or(""))});
     };
     DLOG_CO_TRY(co_await watch_rows(sql, add));
-    DLOG_CO_TRY(co_await sql->ask("SELECT name, type FROM import_columns()"));
+    DLOG_CO_TRY(co_await sql->ask("SELECT name, type, name_in_file FROM import_columns()"));
     DLOG_CO_TRY(co_await watch_rows(sql, add));
     co_return columns;
 }
 
-/// The import appends `_1` to a name that is reserved, or differs from another only in case.
-std::string member_of(const std::string& name, std::string_view lines) {
-    const std::size_t end = name.find_last_not_of("0123456789");
-    const bool has_suffix = end != std::string::npos && end + 1 < name.size() && name[end] == '_';
-    if (!has_suffix || lines.contains(json_string(name))) return name;
-    return name.substr(0, end);
-}
-
-/// Adds a column for the JSON member, unless one reads it or was dropped.
-void add_member(schema::Schema& declared, const std::string& member,
-                const schema::Column& inferred) {
+/// Adds the column, unless another reads its JSON member or was dropped.
+void add_member(schema::Schema& declared, const schema::Column& inferred) {
+    const std::string& member = inferred.member_clause;
+    if (member.empty()) {
+        static_cast<void>(
+            tell(kOk, "the field with an empty name gets no column: read it from _value"));
+        return;
+    }
     if (std::ranges::any_of(declared.dropped, [&](const auto& id) { return id.second == member; }))
         return;
     for (const schema::Column& column : declared.columns) {
@@ -186,8 +188,7 @@ port::Task<client::Result<void>> infer_schema(Session* session, std::string topi
     DLOG_CO_TRY_ASSIGN(const auto columns, co_await infer_columns(sql.get(), topic, sample.lines));
     // Read it again, so that a change during the inference is not undone.
     DLOG_CO_TRY_ASSIGN(declared, co_await declared_schema(session, topic));
-    for (const schema::Column& column : columns)
-        add_member(declared, member_of(column.name, sample.lines), column);
+    for (const schema::Column& column : columns) add_member(declared, column);
     const std::string text = schema::schema_text(declared);
     static_cast<void>(write_out(text + "\n"));
     if (is_applied) co_return co_await apply_schema(session, sql.get(), topic, text);
