@@ -1,5 +1,6 @@
 /// The table function that scans a topic (FROM events), and its planner callbacks.
 #include <algorithm>
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,8 @@ struct GlobalState : duckdb::GlobalTableFunctionState {
     idx_t MaxThreads() const override { return std::max<idx_t>(parts.threads_max(), 1); }
 
     ScanParts parts;
+    /// The threads that have not yet reported to EXPLAIN ANALYZE.
+    std::atomic<int> unreported_threads = 0;
 };
 
 struct LocalState : duckdb::LocalTableFunctionState {
@@ -46,6 +49,7 @@ duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_topic_scan(
 duckdb::unique_ptr<duckdb::LocalTableFunctionState> start_thread(
     duckdb::ExecutionContext& context, duckdb::TableFunctionInitInput& input,
     duckdb::GlobalTableFunctionState* global) {
+    ++global->Cast<GlobalState>().unreported_threads;
     auto state = duckdb::make_uniq<LocalState>(context.client, global->Cast<GlobalState>().parts);
     if (input.filters)
         for (const auto& [column, filter] : input.filters->filters)
@@ -130,7 +134,10 @@ duckdb::TableFunction make_scan_function() {
         return duckdb::OperatorPartitionData(input.local_state->Cast<LocalState>().worker.order());
     };
     function.dynamic_to_string = [](duckdb::TableFunctionDynamicToStringInput& input) {
-        return input.global_state->Cast<GlobalState>().parts.describe();
+        // DuckDB keeps any one thread's report, but only the last thread sees the totals.
+        auto& global = input.global_state->Cast<GlobalState>();
+        return --global.unreported_threads > 0 ? decltype(global.parts.describe())()
+                                               : global.parts.describe();
     };
     function.serialize = write_scan;
     function.deserialize = read_scan;
