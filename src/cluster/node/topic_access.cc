@@ -49,7 +49,8 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
     if (!schema::has_input(inputs, name))
         return is_administrator || acts_as(state, caller, creator);
     const auto owner = access::parse_caller(setting_text(*view, schema::kLiveOwnerSetting));
-    // Another user has replaced the view or the table. The view must not write to it.
+    // If the view and the table have different creators, one of them was created again. The view
+    // must not write its rows to another user's table.
     if (!owner || (creator != view->catalog.current.owner && creator != owner->principal.text()))
         return is_administrator && (creator.empty() || operation != Operation::kWrite);
     if (is_administrator || owner->principal == caller.principal) return true;

@@ -1,12 +1,11 @@
 #include "streaming/error_table.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <set>
-#include <string_view>
 #include <utility>
 
+#include "base/joined.h"
 #include "base/json_text.h"
 #include "base/quotes.h"
 #include "base/row_key.h"
@@ -31,29 +30,6 @@ std::vector<contract::Field> error_fields() {
             {.name = "source_offset", .type = "BIGINT", .is_key = true},
             {.name = "sqlstate", .type = "VARCHAR"},
             {.name = "reason", .type = "VARCHAR"}};
-}
-
-/// The condition names of PostgreSQL's appendix A, where they are clear enough.
-std::string_view failure_reason(std::string_view state) {
-    static constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kReasons = {{
-        {sqlstate::kStringDataRightTruncation, "value too long for its type"},
-        {sqlstate::kNumericValueOutOfRange, "numeric value out of range"},
-        {sqlstate::kNullValueNotAllowed, "null value not allowed"},
-        {sqlstate::kInvalidDatetimeFormat, "invalid date or time format"},
-        {sqlstate::kDatetimeFieldOverflow, "date or time out of range"},
-        {sqlstate::kDivisionByZero, "division by zero"},
-        {sqlstate::kInvalidRegularExpression, "invalid regular expression"},
-        {sqlstate::kInvalidArgumentForLog, "invalid argument for logarithm"},
-        {sqlstate::kInvalidArgumentForPowerFunction, "invalid argument for power function"},
-        {sqlstate::kCharacterNotInRepertoire, "invalid byte sequence"},
-        {sqlstate::kInvalidParameterValue, "invalid argument of a function"},
-        {sqlstate::kInvalidTextRepresentation, "invalid input syntax for a type"},
-        {sqlstate::kNotNullViolation, "null value in a key column"},
-        {sqlstate::kProgramLimitExceeded, "row or value too large"},
-    }};
-    for (const auto& [known, reason] : kReasons)
-        if (known == state) return reason;
-    return "invalid value";
 }
 
 contract::TopicPtr open_error_table(contract::Log& log, const contract::Topic& view) {
@@ -107,6 +83,29 @@ std::size_t record_bytes(const contract::NewRecord& record) {
     return bytes;
 }
 
+/// Returns a query for each input that has lost records. It selects the keys of their rows, and
+/// whether the input has been replaced.
+std::vector<std::string> outdated_error_queries(const std::string& table, const LivePlan& plan,
+                                                const live::Progress& before,
+                                                const live::Progress& after) {
+    const auto starts = [](const std::vector<contract::OffsetRange>& cuts) {
+        return joined(cuts, ",", [](const auto& cut) { return std::to_string(cut.first); });
+    };
+    std::vector<std::string> queries;
+    for (const contract::TopicPtr& input : plan.inputs) {
+        const std::string rows = " FROM public." + ddl::quoted(table) +
+                                 " WHERE source_topic = " + in_quotes(input->name, '\'');
+        const std::string start = starts(after.inputs.at(input->first_id()));
+        if (!before.inputs.contains(input->first_id()))
+            queries.push_back("SELECT _key, true" + rows);
+        else if (starts(before.inputs.at(input->first_id())) != start)
+            // The limit bounds the memory. The next deletion removes the rest.
+            queries.push_back("SELECT _key, false" + rows + " AND source_offset < ([" + start +
+                              "])[source_partition + 1] LIMIT 1000000");
+    }
+    return queries;
+}
+
 }  // namespace
 
 std::set<std::string> skippable_inputs(const LivePlan& plan) {
@@ -135,9 +134,13 @@ ResultCheck storable_rows_check(LiveSession& session, const LivePlan& plan) {
             }};
 }
 
-ErrorChanges error_changes(LiveSession& session, const contract::Topic& view,
-                           const FailedRecords& failed, const std::vector<std::string>& replaced) {
-    if (failed.empty() && replaced.empty()) return {};
+ErrorChanges error_changes(LiveSession& session, const contract::Topic& view, const LivePlan& plan,
+                           const FailedRecords& failed, const live::Progress& before,
+                           const live::Progress& after) {
+    const std::string name = schema::errors_topic_of(view.name);
+    std::vector<std::string> queries;
+    if (before.errors > 0) queries = outdated_error_queries(name, plan, before, after);
+    if (failed.empty() && (queries.empty() || !value_or_raise(session.log().find(name)))) return {};
     const contract::TopicPtr table = open_error_table(session.log(), view);
     session.pinned().pin(table, value_or_raise(session.log().ranges({&table, 1})).at(0));
     std::vector<std::string> keys;
@@ -145,24 +148,24 @@ ErrorChanges error_changes(LiveSession& session, const contract::Topic& view,
     std::vector<RowImage> listed = session.look_up(table, {&keys, 1});
     std::ranges::sort(listed, {}, &RowImage::key);
     std::set<std::string> outdated;
-    for (const std::string& name : replaced) {
-        const Collected rows =
-            session.run(select_of("SELECT _key FROM public." + ddl::quoted(table->name) +
-                                  " WHERE source_topic = " + in_quotes(name, '\'')));
-        for (const duckdb::ColumnDataRow& row : rows->Rows())
-            outdated.insert(duckdb::StringValue::Get(row.GetValue(0)));
-    }
     ErrorChanges changes;
+    for (const std::string& query : queries) {
+        const Collected rows = session.run(select_of(query));
+        for (const duckdb::ColumnDataRow& row : rows->Rows()) {
+            outdated.insert(duckdb::StringValue::Get(row.GetValue(0)));
+            changes.growth -= row.GetValue(1).GetValue<bool>() ? 1 : 0;
+        }
+    }
     for (auto key = keys.begin(); const auto& [record, state] : failed) {
-        const bool is_new = !std::ranges::binary_search(listed, *key, {}, &RowImage::key);
-        if (outdated.erase(*key) > 0 || is_new)
+        if (outdated.erase(*key) > 0 ||
+            !std::ranges::binary_search(listed, *key, {}, &RowImage::key)) {
             changes.records.push_back(
                 {.topic = table, .key = *key, .value = error_value(record, state)});
-        changes.growth += is_new ? 1 : 0;
+            ++changes.growth;
+        }
         ++key;
     }
     for (const std::string& key : outdated) changes.records.push_back({.topic = table, .key = key});
-    changes.growth -= std::ssize(outdated);
     return changes;
 }
 

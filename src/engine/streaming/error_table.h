@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "live/progress.h"
 #include "streaming/live_plan.h"
 #include "streamsession/live_session.h"
 #include "streamsession/record_guards.h"
@@ -23,17 +24,18 @@ ResultCheck storable_rows_check(LiveSession& session, const LivePlan& plan);
 
 struct ErrorChanges {
     std::vector<contract::NewRecord> records;
-    std::int64_t growth = 0;  ///< of the number of rows
+    std::int64_t growth = 0;  ///< of `Progress::errors`, which still counts deleted records
 };
 
-/// Adds the failed records that the view's table does not list yet, and removes those of the topics
-/// that had the names `replaced` before. Creates the table if it is missing. Call it after the
-/// refresh has read its view's end offset, and commit the rows with the refresh: each record is
+/// Adds the failed records that the view's table does not list yet, and removes those that the
+/// inputs have lost between `before` and `after`. Creates the table if it is missing. Call it after
+/// the refresh has read its view's end offset, and commit the rows with the refresh: each record is
 /// then listed once. Throws on error.
 ///
 /// A row holds no value of its record, and no error message, which could quote one. A prefix ACL
 /// may grant read access to the table without access to the input.
-ErrorChanges error_changes(LiveSession& session, const contract::Topic& view,
-                           const FailedRecords& failed, const std::vector<std::string>& replaced);
+ErrorChanges error_changes(LiveSession& session, const contract::Topic& view, const LivePlan& plan,
+                           const FailedRecords& failed, const live::Progress& before,
+                           const live::Progress& after);
 
 }  // namespace dlog::duck

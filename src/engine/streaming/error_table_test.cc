@@ -101,6 +101,15 @@ TEST_CASE_FIXTURE(FailingView, "the failed records of a deleted input are no lon
     CHECK(counted() == 3);
 }
 
+TEST_CASE_FIXTURE(FailingView, "a failed record is listed for as long as its topic retains it") {
+    create("SELECT count(*) AS n FROM t WHERE 1 / x > 0");
+    CHECK(after("INSERT INTO t (x) VALUES (0), (0), (1), (0)") == "1\n");
+    REQUIRE(log->delete_before({.topic = log->find("t").value(), .ends = {1}}));
+    CHECK(after("INSERT INTO t (x) VALUES (1)") == "2\n");
+    CHECK(errors() == "t|1|22012\nt|3|22012\n");
+    CHECK(counted() == 3);
+}
+
 TEST_CASE("below feature level 16, a view gets no options and no state table") {
     struct EarlierLog : TestingLog {
         Result<bool> has_live_options() override { return false; }

@@ -10,8 +10,8 @@
 
 namespace dlog::duck {
 
-/// What a query contains, after macros and views are expanded. The first four fields leave out the
-/// IN and EXISTS subqueries of WHERE, which DuckDB plans with aggregates of its own.
+/// The constructs of a query, after macros and views are expanded. The first four fields exclude
+/// the IN and EXISTS subqueries of WHERE, which DuckDB plans with aggregates of its own.
 struct QueryContents {
     std::size_t scan_count = 0;
     std::size_t aggregate_count = 0;

@@ -22,9 +22,15 @@ constexpr std::int64_t kClockSkewMaxUs = 60'000'000;
 
 void keep_newest(std::map<std::size_t, std::int64_t>& times, std::int64_t partition,
                  std::int64_t time) {
-    std::int64_t& newest =
-        times.try_emplace(static_cast<std::size_t>(partition), time).first->second;
+    auto& newest = times.try_emplace(static_cast<std::size_t>(partition), time).first->second;
     newest = std::max(newest, time);
+}
+
+/// The number of deleted offsets, in the form of a time index, which every release can store.
+live::TimeIndex::Mark deleted_offsets(const PinnedLog::Ranges& ranges) {
+    live::TimeIndex::Mark deleted;
+    for (const contract::OffsetRange& range : ranges) deleted.offset += range.first;
+    return deleted;
 }
 
 }  // namespace
@@ -90,10 +96,13 @@ void LiveInputs::restart_empty() {
     progress_.times.clear();
     progress_.counts = progress_.joined_counts = {};
     progress_.frozen = live::kNoTime;
-    for (const auto& [id, input] : inputs_)
+    for (const auto& [id, input] : inputs_) {
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
             progress_.inputs.at(id)[i] = {.first = input.ranges[i].first,
                                           .end = input.ranges[i].first};
+        if (plan_.keeps_windows() && is_trimmed(*input.topic))
+            progress_.times[id + ".start"].emplace_back().add(deleted_offsets(input.ranges));
+    }
 }
 
 void LiveInputs::pin(std::int64_t records_max) {
@@ -138,8 +147,9 @@ bool LiveInputs::has_changed(std::size_t source) const {
 }
 
 bool LiveInputs::is_trimmed(const contract::Topic& input) const {
-    return std::ranges::any_of(inputs_.at(input.first_id()).ranges,
-                               [](const auto& range) { return range.first > 0; });
+    const auto start = progress_.times.find(input.first_id() + ".start");
+    return deleted_offsets(inputs_.at(input.first_id()).ranges) !=
+           (start == progress_.times.end() ? live::TimeIndex() : start->second.at(0)).last();
 }
 
 bool LiveInputs::has_trimmed_log() const {
@@ -302,8 +312,7 @@ bool LiveInputs::has_active_partition(std::int64_t now_us) {
 }
 
 std::optional<std::int64_t> LiveInputs::oldest_new(std::size_t source) const {
-    const auto found = oldest_new_.find(source);
-    return found == oldest_new_.end() ? std::nullopt : std::optional(found->second);
+    return oldest_new_.contains(source) ? std::optional(oldest_new_.at(source)) : std::nullopt;
 }
 
 // ---- Changed rows

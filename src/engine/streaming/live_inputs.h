@@ -42,7 +42,7 @@ class LiveInputs {
     }
     /// Whether the source has offsets beyond the progress.
     [[nodiscard]] bool has_backlog(std::size_t source) const;
-    /// Whether records have ever been deleted from the input, or from any log.
+    /// Whether records have been deleted from the input, or from any log, since `restart_empty`.
     [[nodiscard]] bool is_trimmed(const contract::Topic& input) const;
     [[nodiscard]] bool has_trimmed_log() const;
     /// Resets the progress, so that all records count as new.

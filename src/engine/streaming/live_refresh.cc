@@ -445,8 +445,7 @@ class Refresh {
                 raise(
                     sqlstate::kObjectNotInPrerequisiteState,
                     "an earlier DLog release computed different GROUP BY values for an open window",
-                    "Save the rows that you need with AT (TIMESTAMP => now()). Then "
-                    "drop the view, and create it again.");
+                    kRecreateHint);
         progress_.key_check.time = time;
     }
 

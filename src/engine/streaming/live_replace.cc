@@ -82,11 +82,6 @@ void check_new_view(const contract::Topic& topic, bool had_windows, const LivePl
     }
 }
 
-bool mentions_window(const std::string& query) {
-    return ddl::mentions(query, "tumble") || ddl::mentions(query, "hop") ||
-           ddl::mentions(query, "session");
-}
-
 }  // namespace
 
 void replace_live_query(ddl::Database& database, LiveSession& session,
@@ -112,7 +107,9 @@ void replace_live_query(ddl::Database& database, LiveSession& session,
         if (plan.is_continuous()) {
             check_new_continuous(database, *existing, old, plan);
         } else {
-            check_new_view(*existing, old ? old->has_windows : mentions_window(was.query), plan);
+            const auto has = [&](const char* word) { return ddl::mentions(was.query, word); };
+            const bool names_window = has("tumble") || has("hop") || has("session");
+            check_new_view(*existing, old ? old->has_windows : names_window, plan);
             if (fields_of(plan) != existing->fields) change.fields = fields_of(plan);
             value_or_raise(ddl::drop_view_state(database, *existing));
             value_or_raise(create_view_state(database, plan));

@@ -14,9 +14,6 @@ namespace {
 
 using duckdb::SelectNode;
 
-constexpr const char* kRecreateHint =
-    "Save the rows that you need with AT (TIMESTAMP => now()). Then drop the view, and create it "
-    "again.";
 /// Marks that all records have been counted. The progress of an earlier release has no counts.
 constexpr live::RecordCounts::Span kCountedMark = {.from = live::kNoTime, .to = live::kNoTime + 1};
 
@@ -114,12 +111,10 @@ void WindowRetention::check_stored_windows() const {
 
 bool WindowRetention::can_rebuild() const {
     if (!plan_.keeps_windows() || !inputs_.has_trimmed_log() || progress_.shape <= 0) return true;
-    const auto is_replaced = [&](const contract::TopicPtr& input) {
-        return !input->is_keyed() && inputs_.is_unknown(*input);
-    };
+    for (const contract::TopicPtr& input : plan_.inputs)
+        if (!input->is_keyed() && inputs_.is_unknown(*input)) return true;
     // An earlier release has rerun such a query, and so has kept no windows.
-    return (has_subquery_source(plan_) && progress_.counts.spans().empty()) ||
-           std::ranges::any_of(plan_.inputs, is_replaced);
+    return has_subquery_source(plan_) && progress_.counts.spans().empty();
 }
 
 bool WindowRetention::must_store_counts() const {
@@ -153,31 +148,44 @@ void WindowRetention::count(std::size_t source, bool was_running) {
         counts.add(kCountedMark);
     else
         inputs_.keep_new(*records, source);
-    const Window& window = *plan_.window;
-    const std::int64_t cell = plan_.has_sessions() ? window.size_us : window.slide_us;
+    const std::int64_t cell = plan_.has_sessions() ? plan_.window->size_us : plan_.window->slide_us;
     const std::string width = std::to_string(cell);
     const Collected cells =
         session_.run(select_of("SELECT t - (t % " + width + " + " + width + ") % " + width +
                                    ", count(*) WHERE t IS NOT NULL GROUP BY 1 ORDER BY 1",
                                as_table(std::move(records), "r", {"t"})));
     const std::int64_t retained = inputs_.offset_count(source);
-    std::int64_t oldest = now_ms() * 1000 - 2 * window.size_us;
     for (duckdb::DataChunk& chunk : cells->Chunks()) {
         session_.check_interrupt();
         chunk.Flatten();
         const auto* const starts = duckdb::FlatVector::GetData<std::int64_t>(chunk.data[0]);
         const auto* const sizes = duckdb::FlatVector::GetData<std::int64_t>(chunk.data[1]);
-        oldest = std::min(oldest, starts[0]);
         for (duckdb::idx_t i = 0; i < chunk.size(); ++i)
             counts.add({.from = starts[i], .to = starts[i] + cell, .count = sizes[i]}, retained);
     }
-    if (!is_first || !was_running || !inputs_.is_trimmed(*plan_.sources[source].topic)) return;
-    // Records were deleted before an upgrade. One more record is counted in their place: in the
-    // oldest cell, or just before it if its windows may still be open.
-    const bool is_over =
-        oldest + cell + window.size_us + plan_.within_us <= counts.spans().back().from;
-    const std::int64_t time = is_over ? oldest : oldest - 1;
-    counts.add({.from = time, .to = time + 1, .count = 1}, retained);
+    if (is_first && was_running && inputs_.is_trimmed(*plan_.sources[source].topic))
+        note_unknown_losses(source);
+}
+
+void WindowRetention::note_unknown_losses(std::size_t source) {
+    SelectTree old = record_times(plan_, *plan_.counted);
+    old->select_list[0] = expression_of("-$1", {old->select_list[0].get()});
+    inputs_.keep_since(*old, *plan_.counted, live::kNoTime, true);
+    const std::int64_t newest = -least_value(session_, std::move(old)).value_or(live::kNoTime);
+    std::int64_t end = std::min(newest, now_ms() * 1000);
+    if (plan_.definition.closes_windows() && newest != -live::kNoTime) end = progress_.closed;
+    // A window is not over while a record that arrives in time can still reach it.
+    if (const auto log = find_joined_log(plan_)) end -= 2 * *plan_.sources[*log].pair_reach_us;
+    end = std::max(end - plan_.window->size_us * (plan_.has_sessions() ? 2 : 1) + 1, live::kNoTime);
+    // A count would spread to newer windows when its span is merged.
+    progress_.times[plan_.sources[source].topic->first_id() + ".lost"] = {{{1, end}, {}}};
+    SelectTree records = record_times(plan_, source);
+    for (const char* const name : {"_partition", "_offset"})
+        records->select_list.push_back(expression_of(name));
+    SelectTree firsts = select_of("SELECT -arg_min(t, o) GROUP BY p HAVING min(o) > 0",
+                                  as_table(std::move(records), "r", {"t", "p", "o"}));
+    if (const auto negated = least_value(session_, std::move(firsts)))
+        counts_of(source).add({.from = -*negated, .to = 1 - *negated, .count = 1});
 }
 
 std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
@@ -191,18 +199,21 @@ std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
 
 std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since) {
     if (!inputs_.may_have_lost(source, since)) return live::kNoTime;
+    const auto noted = progress_.times.find(plan_.sources[source].topic->first_id() + ".lost");
+    std::int64_t least = noted == progress_.times.end() ? since : noted->second[0].last().newest;
+    if (least <= since) least = live::kNoTime;
     // A deleted record from the far future must not make the present windows incomplete.
     const std::int64_t until = std::max(now_ms() * 1000, since + 2 * plan_.window->size_us);
     std::vector<live::RecordCounts::Span> spans;
     std::string counts;
     for (const live::RecordCounts::Span& span : counts_of(source).spans()) {
-        if (span.to <= since || span.from > until || span.count == 0) continue;
+        if (span.to <= std::max(since, least) || span.from > until || span.count == 0) continue;
         spans.push_back(span);
         counts += std::string(counts.empty() ? "SELECT" : ",") +
                   " count(*) FILTER (WHERE t >= " + std::to_string(span.from) + " AND t < " +
                   std::to_string(span.to) + ')';
     }
-    if (spans.empty()) return live::kNoTime;
+    if (spans.empty()) return least;
     SelectTree records = record_times(plan_, source);
     if (plan_.clock && plan_.sources[*plan_.clock].time)
         inputs_.keep_since(*records, source, spans.front().from, false);
@@ -211,7 +222,7 @@ std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since
     const duckdb::ColumnDataRowCollection row = found->GetRows();
     for (std::size_t i = spans.size(); i-- > 0;)
         if (row.GetValue(i, 0).GetValue<std::int64_t>() < spans[i].count) return spans[i].to;
-    return live::kNoTime;
+    return least;
 }
 
 void WindowRetention::expect_losses_known() const {

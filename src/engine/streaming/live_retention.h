@@ -22,6 +22,10 @@
 
 namespace dlog::duck {
 
+inline constexpr const char* kRecreateHint =
+    "Save the rows that you need with AT (TIMESTAMP => now()). Then drop the view, and create it "
+    "again.";
+
 /// Returns the logs of a first stage whose deleted records would stop the view.
 std::vector<contract::TopicPtr> unchecked_logs(const LivePlan& plan);
 
@@ -64,6 +68,9 @@ class WindowRetention {
   private:
     [[nodiscard]] live::RecordCounts& counts_of(std::size_t source);
     void count(std::size_t source, bool was_running);
+    /// Records that were deleted before an upgrade have unknown times. This assumes them in all
+    /// windows that are over, and at the time of each partition's first record.
+    void note_unknown_losses(std::size_t source);
     /// Returns the end of the newest span from `since` on in which the log has lost records.
     [[nodiscard]] std::int64_t lost_before(std::size_t source, std::int64_t since);
 

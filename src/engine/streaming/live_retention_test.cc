@@ -31,6 +31,15 @@ struct ExpiringInput {
         REQUIRE(log->delete_before({.topic = log->find(topic).value(), .ends = {end}}));
     }
 
+    /// Leaves the progress of a release before feature level 16.
+    void forget_counts() {
+        NewRecord last = log->records("v").back();
+        live::Progress earlier = live::parse_progress(*last.headers.back().second).value();
+        earlier.counts = earlier.joined_counts = {};
+        last.headers.back().second = live::progress_text(earlier);
+        log->append("v", 0, {last});
+    }
+
     void run(const std::string& statement) { REQUIRE_MESSAGE(sql(statement) == "", statement); }
 
     const std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
@@ -248,13 +257,59 @@ TEST_CASE_FIXTURE(ExpiringInput, "windows that lost records before an upgrade ar
     (void)add_hours(0, 80);
     expire(30);
     (void)add_hours(80, 81);
-    NewRecord last = log->records("v").back();
-    live::Progress earlier = live::parse_progress(*last.headers.back().second).value();
-    earlier.counts = {};
-    last.headers.back().second = live::progress_text(earlier);
-    log->append("v", 0, {last});
+    forget_counts();
     CHECK(add_hours(81, 82) == "24 24 24 10\n");
     CHECK(add_hours(25, 26).contains(lost));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput,
+                  "records that were deleted before an upgrade may be out of order") {
+    create(distinct + days);
+    (void)add_hours(60, 62);
+    SUBCASE("the window is over") {
+        (void)add_hours(0, 50);
+        (void)add_hours(100, 101);
+    }
+    SUBCASE("the window is open") {
+        (void)add_hours(62, 63);
+        (void)add_hours(0, 1);
+    }
+    expire(2);
+    forget_counts();
+    CHECK(add_hours(63, 64).contains(lost));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "a view of a trimmed log goes on after an upgrade") {
+    run("CREATE TABLE u (at_ms BIGINT)");
+    run("INSERT INTO u SELECT range * 3600000 FROM range(200)");
+    SUBCASE("final") {
+        create(distinct + days + " EMIT FINAL WITHIN INTERVAL '30' HOUR");
+    }
+    SUBCASE("hopping") {
+        create(distinct + "GROUP BY HOP(ms, INTERVAL '1' HOUR, INTERVAL '1' DAY)");
+    }
+    SUBCASE("interval join") {
+        create(distinct + "JOIN u ON at_ms BETWEEN ms AND ms + 1000" + days);
+    }
+    (void)add_hours(0, 150);
+    expire(10);
+    expire(10, "u");
+    forget_counts();
+    CHECK(!add_hours(150, 180).contains(lost));
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "records that were deleted before CREATE do not stop a view") {
+    run("CREATE TABLE u (at_ms BIGINT)");
+    run("CREATE TABLE d (id INT PRIMARY KEY)");
+    run("INSERT INTO u SELECT range * 3600000 FROM range(100)");
+    expire(10, "u");
+    create(distinct + "JOIN u ON at_ms = ms LEFT JOIN d ON id = ms" + days);
+    CHECK(add_hours(0, 20) == "10\n");
+    REQUIRE(log->drop(log->find("d").value()));
+    run("CREATE TABLE d (id INT PRIMARY KEY)");
+    CHECK(add_hours(20, 21) == "11\n");
+    expire(11, "u");
+    CHECK(add_hours(21, 22).contains("cannot tell which those are"));
 }
 
 TEST_CASE_FIXTURE(ExpiringInput, "an intact window near the end of the retention takes a record") {

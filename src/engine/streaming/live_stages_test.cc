@@ -224,6 +224,9 @@ TEST_CASE_FIXTURE(StagedViews, "every form of star is fixed when a view is creat
         "TABLE l",
         "FROM l SELECT *",
         "SELECT * EXCLUDE (k), k FROM l",
+        "SELECT * REPLACE (CAST(x AS TEXT) AS x, [k, 1][1] AS K) FROM l",
+        "SELECT DISTINCT ON (k) * REPLACE (-x AS x) FROM l ORDER BY k, id",
+        "SELECT l.* RENAME (k AS x, x AS k) FROM l",
         "SELECT COLUMNS(c -> c NOT LIKE '%y') FROM l",
         "WITH a AS (FROM l) FROM a UNION FROM l",
         "SELECT id, trim(FROM ' ') AS k, x * 2 AS x FROM (FROM l) WHERE EXISTS (FROM l)"};
@@ -236,6 +239,29 @@ TEST_CASE_FIXTURE(StagedViews, "every form of star is fixed when a view is creat
     }
     must("CREATE MATERIALIZED VIEW w WITH (key = 'z') AS SELECT * REPLACE (-z AS z) FROM l");
     CHECK(sql("SELECT _key FROM w") == "-4\n");
+}
+
+TEST_CASE_FIXTURE(StagedViews, "a star with REPLACE or RENAME keeps its meaning, or is rejected") {
+    must("CREATE TABLE one (n INT)");
+    must("INSERT INTO one VALUES (7)");
+    must("INSERT INTO l VALUES (1, 2, 3)");
+    must(
+        "CREATE VIEW s AS SELECT * EXCLUDE (id) REPLACE (x + (FROM one) AS x) RENAME (k AS \"K "
+        "2\") FROM l");
+    must("ALTER TABLE l ADD COLUMN z INT");
+    must("ALTER TABLE one ADD COLUMN z INT");
+    CHECK(sql("SELECT \"K 2\", * FROM s") == "2|2|10\n");
+    for (const std::string query : {"SELECT COLUMNS(* REPLACE (-x AS x)) FROM l",
+                                    "SELECT * RENAME (p.id AS other) FROM l, p"})
+        CHECK_MESSAGE(sql("CREATE VIEW bad AS " + query).starts_with("0A000"), query);
+}
+
+TEST_CASE_FIXTURE(StagedViews, "a view with a star reports the error of its query") {
+    for (const std::string view : {"VIEW v", "MATERIALIZED VIEW v", "CONTINUOUS QUERY q INTO t"}) {
+        CHECK(sql("CREATE " + view + " AS SELECT * FROM imported_rows()").starts_with("42883"));
+        CHECK(sql("CREATE " + view + " AS SELECT * FROM cypher('g', 'CREATE (a) RETURN 1 AS n')")
+                  .contains("changes the graph"));
+    }
 }
 
 TEST_CASE_FIXTURE(StagedViews, "a query cannot see the columns that its subqueries export") {

@@ -17,7 +17,6 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "schema/live.h"
-#include "schema/sql_parts.h"
 #include "session/statement.h"
 #include "streaming/live_replace.h"
 #include "streaming/live_retention.h"
@@ -279,29 +278,9 @@ class CreateStatement final : public contract::Statement {
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
         // An earlier release may have stored the stars, and the query of windows cannot change.
         if (!is_continuous_ && has_query(replaced, definition)) return definition;
-        definition.query = is_continuous_ ? with_fixed_output(database, definition.query)
-                                          : ddl::with_stars_expanded(database, definition.query);
+        const auto fix = is_continuous_ ? ddl::with_fixed_output : ddl::with_stars_expanded;
+        DLOG_TRY_ASSIGN(definition.query, fix(database, definition.query));
         return definition;
-    }
-
-    /// Over a topic without a schema, `*` copies records. It must still do so once there is one.
-    static std::string with_fixed_output(ddl::Database& database, const std::string& query) {
-        SqlReader reader(query);
-        if (reader.take({"select"}) && reader.take_sign('*') && reader.take({"from"})) {
-            const std::string from(ddl::rest_of(reader));
-            const auto name = schema::take_relation(reader);
-            const TopicPtr topic = name ? database.find(*name).value_or(nullptr) : nullptr;
-            const auto columns = database.column_names(query);
-            // A join has more than the six columns of one such topic.
-            if (topic != nullptr && topic->fields.empty() && topic->view.empty() && columns &&
-                columns->size() == 6)
-                return "SELECT _key, _value, _timestamp, _headers FROM " + from;
-        }
-        return ddl::with_stars_expanded(database, query);
-    }
-
-    bool has_live_options() const {
-        return value_or_raise(session_.state().log->has_live_options());
     }
 
     /// A view whose query stays the same keeps its stages, and with them its progress.
@@ -310,13 +289,13 @@ class CreateStatement final : public contract::Statement {
         std::string name = schema::state_topic_of(name_);
         const bool is_same = has_query(replaced, definition);
         const bool is_allowed = is_same ? schema::has_input(replaced->live.inputs, name)
-                                        : !is_continuous_ && has_live_options();
+                                        : !is_continuous_ && has_live_options_;
         return is_allowed ? name : std::string();
     }
 
     /// Moves the options out of `settings`. Skipping is the default if the cluster supports it.
     Result<live::Options> read_options(ddl::Database& database, ddl::Settings& settings) const {
-        if (has_live_options()) return live::take_options(settings, {.skips_errors = true});
+        if (has_live_options_) return live::take_options(settings, {.skips_errors = true});
         if (!settings.contains("on_error"))
             database.notice("a record that fails the query will stop " + ddl::quoted(name_) +
                             ", because the cluster's feature level is below 16");
@@ -376,6 +355,7 @@ class CreateStatement final : public contract::Statement {
         has_replaced_ = *replaced != nullptr;
         if (has_replaced_) name_ = (*replaced)->name;
         DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader, *replaced));
+        DLOG_TRY_ASSIGN(has_live_options_, session_.state().log->has_live_options());
         DLOG_TRY_ASSIGN(definition.options, read_options(database, settings));
         // Use the transaction's log, because the transaction may have created the inputs.
         contract::Log& log = log_of(session_.context());
@@ -461,6 +441,7 @@ class CreateStatement final : public contract::Statement {
     // The name of the view or query, set by the last execution.
     std::string name_;
     bool has_replaced_ = false;
+    bool has_live_options_ = false;
     bool is_filled_ = false;  ///< Whether the statement waits for the initial refresh.
 };
 

@@ -431,14 +431,6 @@ bool MaterializedView::is_ahead_of(const InputCuts& cuts) const {
     return false;
 }
 
-std::vector<std::string> MaterializedView::replaced_inputs() const {
-    std::vector<std::string> names;
-    for (const TopicPtr& input : plan_->inputs)
-        if (memory_->progress.errors > 0 && !memory_->progress.inputs.contains(input->first_id()))
-            names.push_back(input->name);
-    return names;
-}
-
 bool MaterializedView::refresh(std::optional<InputCuts> cuts) {
     const std::unique_lock turn(memory_->turn, std::try_to_lock);
     if (!turn.owns_lock()) reject_outdated_refresh(*view_);
@@ -482,7 +474,8 @@ bool MaterializedView::refresh_once(std::optional<InputCuts> cuts, bool checks_r
                        .is_stored = true,
                        .state = state ? &*state : nullptr});
     const FailedRecords failed = session_.take_failed_records();
-    ErrorChanges errors = error_changes(session_, *view_, failed, replaced_inputs());
+    ErrorChanges errors =
+        error_changes(session_, *view_, *plan_, failed, memory_->progress, refreshed.progress);
     store.write_errors(std::move(errors.records));
     // A view that has lost its progress counts again, although its table lists the records.
     refreshed.progress.errors =

@@ -83,8 +83,6 @@ class MaterializedView {
     /// Reloads the progress from the topic if another writer has appended to it.
     void follow_view(const std::vector<contract::OffsetRange>& ranges);
     [[nodiscard]] bool is_ahead_of(const InputCuts& cuts) const;
-    /// Returns the inputs under whose names the error table may list another topic's records.
-    [[nodiscard]] std::vector<std::string> replaced_inputs() const;
 
     LiveSession session_;
     contract::TopicPtr view_;

@@ -608,6 +608,28 @@ class Placement {
 }  // namespace
 }  // namespace guards
 
+std::string_view failure_reason(std::string_view state) {
+    static constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kReasons = {{
+        {sqlstate::kStringDataRightTruncation, "value too long for its type"},
+        {sqlstate::kNumericValueOutOfRange, "numeric value out of range"},
+        {sqlstate::kNullValueNotAllowed, "null value not allowed"},
+        {sqlstate::kInvalidDatetimeFormat, "invalid date or time format"},
+        {sqlstate::kDatetimeFieldOverflow, "date or time out of range"},
+        {sqlstate::kDivisionByZero, "division by zero"},
+        {sqlstate::kInvalidRegularExpression, "invalid regular expression"},
+        {sqlstate::kInvalidArgumentForLog, "invalid argument for logarithm"},
+        {sqlstate::kInvalidArgumentForPowerFunction, "invalid argument for power function"},
+        {sqlstate::kCharacterNotInRepertoire, "invalid byte sequence"},
+        {sqlstate::kInvalidParameterValue, "invalid argument of a function"},
+        {sqlstate::kInvalidTextRepresentation, "invalid input syntax for a type"},
+        {sqlstate::kNotNullViolation, "null value in a key column"},
+        {sqlstate::kProgramLimitExceeded, "row or value too large"},
+    }};
+    for (const auto& [known, reason] : kReasons)
+        if (known == state) return reason;
+    return "invalid value";
+}
+
 bool is_data_error(std::string_view state) {
     // A value can also exceed a limit, or be NULL in a declared key.
     return state.starts_with("22") || state.starts_with("54") ||

@@ -37,6 +37,8 @@ namespace dlog::duck {
 
 /// Whether the values of a single row can cause this error.
 [[nodiscard]] bool is_data_error(std::string_view sqlstate);
+/// Describes such an error without a value, mostly by its name in PostgreSQL's appendix A.
+[[nodiscard]] std::string_view failure_reason(std::string_view state);
 
 struct SourceRecord {
     std::string topic;

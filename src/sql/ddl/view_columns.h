@@ -8,9 +8,12 @@
 
 namespace dlog::ddl {
 
-/// Replaces each `*`, `t.*`, `* EXCLUDE` and `COLUMNS` in the query's select lists with the columns
-/// that it has now, and adds the list to `FROM t` and `TABLE t`. A star whose columns cannot be
-/// named, such as one with duplicates or REPLACE, stays and is reported in a notice.
-[[nodiscard]] std::string with_stars_expanded(Database& database, std::string_view query);
+/// Replaces each `*`, `t.*` and `COLUMNS` in the query's select lists with the columns that it has
+/// now, and adds the list to `FROM t` and `TABLE t`. A star whose columns cannot be named, such as
+/// one with duplicates, stays and is reported in a notice. With REPLACE or RENAME it is rejected.
+[[nodiscard]] Result<std::string> with_stars_expanded(Database& database, std::string_view query);
+/// Like `with_stars_expanded`, for a continuous query. Over a topic without a schema, its `*`
+/// copies records, and must still do so once the topic has one.
+[[nodiscard]] Result<std::string> with_fixed_output(Database& database, std::string_view query);
 
 }  // namespace dlog::ddl

@@ -129,8 +129,8 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         return is_no(*existing, ViewKind::kStored);
     if (existing == nullptr || !replaces) DLOG_TRY(check_free(database, name));
     DLOG_TRY(check_query(database, reader, with_view_columns(rest_of(reader), columns)));
-    const Settings settings = {
-        {"view", with_view_columns(with_stars_expanded(database, rest_of(reader)), columns)}};
+    DLOG_TRY_ASSIGN(const std::string query, with_stars_expanded(database, rest_of(reader)));
+    const Settings settings = {{"view", with_view_columns(query, columns)}};
     if (existing != nullptr) {
         DLOG_TRY(database.alter(existing, {.settings = settings}));
     } else {
