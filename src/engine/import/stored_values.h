@@ -25,7 +25,7 @@ namespace dlog::duck {
 /// column, read through `iceberg::with_raw_nanoseconds`. Flattens the vector.
 [[nodiscard]] bool loses_nanoseconds(duckdb::Vector& raw, std::size_t count,
                                      const duckdb::LogicalType& type);
-/// The same for a valid Arrow array.
+/// Whether DuckDB drops nanoseconds when it reads the Arrow array, which must be valid.
 [[nodiscard]] bool loses_nanoseconds(const ArrowArray& array, const ArrowSchema& schema);
 
 }  // namespace dlog::duck
