@@ -5,8 +5,10 @@ package dlog_test
 import (
 	"context"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +16,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -22,6 +25,7 @@ import (
 	"dlog/dlogtest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Only root can listen on this port.
@@ -108,6 +112,71 @@ func TestACrashMakesASQLCommitUnknownAndReadsUnavailable(t *testing.T) {
 	is(t, rows.Err(), dlog.ErrUnavailable)
 	is(t, errorOf(next()), dlog.ErrUnavailable)
 	is(t, errorOf(client.Exec(ctx, "INSERT INTO t VALUES (3)")), dlog.ErrUnavailable)
+}
+
+func TestACommitInsideATransactionIsUnknownAfterACrash(t *testing.T) {
+	for _, asQuery := range []bool{false, true} {
+		ctx, node := t.Context(), start(t, nil)
+		is(t, node.Connect().TransactSQL(ctx, func(tx *dlog.SQLTx) error {
+			signalAll(node, syscall.SIGKILL)
+			if asQuery {
+				return errorOf(tx.QuerySQL(ctx, "end"))
+			}
+			return errorOf(tx.Exec(ctx, "SELECT 1; /* now */ commit;"))
+		}), dlog.ErrOutcomeUnknown)
+	}
+}
+
+// lossyConnection drops the response to an EndTxn request if lose returns true.
+type lossyConnection struct {
+	net.Conn
+	ending atomic.Bool
+	lose   func() bool
+}
+
+func (c *lossyConnection) Write(request []byte) (int, error) {
+	c.ending.Store(int16(binary.BigEndian.Uint16(request[4:])) == kmsg.EndTxn.Int16())
+	return c.Conn.Write(request)
+}
+
+func (c *lossyConnection) Read(buffer []byte) (int, error) {
+	count, err := c.Conn.Read(buffer)
+	if c.ending.Load() && c.lose() {
+		return 0, io.EOF
+	}
+	return count, err
+}
+
+func TestACommitThatIsFencedAfterALostResponseIsUnknown(t *testing.T) {
+	ctx, client := t.Context(), connect(t)
+	var lost atomic.Bool
+	lose := func() bool { return !lost.Swap(true) && must(client.NewTransactionalProducer(ctx, "id")) != nil }
+	producer := must(client.NewTransactionalProducer(ctx, "id",
+		kgo.Dialer(func(_ context.Context, network, address string) (net.Conn, error) {
+			connection, err := net.Dial(network, address)
+			return &lossyConnection{Conn: connection, lose: lose}, err
+		})))
+	is(t, producer.Transact(ctx, func(tx *dlog.Tx) error { return tx.Send(record("t", "a")) }), dlog.ErrOutcomeUnknown)
+	equal(t, values(t, client, "t"), "a")
+}
+
+func TestAClientCertificateAuthenticatesAllThreeProtocols(t *testing.T) {
+	const secure = "tls://127.0.0.1:0"
+	ctx, directory := t.Context(), t.TempDir()
+	key, certificate := directory+"/key", directory+"/crt"
+	run(t, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+		"/CN=ann", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
+	node := start(t, map[string]string{"listen": secure, "postgres": secure, "http": secure,
+		"ssl.keystore.location": certificate, "ssl.key.location": key, "ssl.truststore.location": certificate,
+		"ssl.client.auth": "required", "super.users": "User:CN=ann"})
+	t.Setenv("XDG_CONFIG_HOME", directory)
+	profile := fmt.Sprintf("ssl.ca.location=%s\nssl.certificate.location=%[1]s\nssl.key.location=%s\n", certificate, key)
+	is(t, errors.Join(os.Mkdir(directory+"/dlog", 0o700),
+		os.WriteFile(directory+"/dlog/ann.conf", []byte(profile), 0o600)), nil)
+	node.Config.Profile = "ann"
+	ann := node.Connect()
+	must(ann.Notarize(ctx, "notary", dlog.ContentOf([]byte("x"))))
+	equal(t, scalar(t, ann, "SELECT current_user::VARCHAR"), any("CN=ann"))
 }
 
 // The preparation has a context with a deadline, so the short Timeout applies almost only after the fault.

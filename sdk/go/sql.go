@@ -21,6 +21,9 @@ const connectionsMax = 64
 
 var loneSet = regexp.MustCompile(`(?i)^\s*SET\b[^;]*[;\s]*$`)
 
+// Such a statement, or one after it, can commit in a transaction. A false match only makes an error more cautious.
+var endsTransaction = regexp.MustCompile(`(?i)(^|;|\*/|--.*[\r\n])\s*(commit|end|rollback|abort)\b`)
+
 func identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
@@ -169,6 +172,7 @@ type Rows struct {
 	session *session
 	cancel  context.CancelFunc
 	owns    bool // Whether the session ends with the rows.
+	effect  effect
 	closed  bool
 	err     error
 }
@@ -200,7 +204,7 @@ func (r *Rows) finish() {
 	}
 	r.closed = true
 	r.Rows.Close()
-	r.err = translateSQL(r.Rows.Err(), r.session.pooled.Conn().PgConn(), reads)
+	r.err = translateSQL(r.Rows.Err(), r.session.pooled.Conn().PgConn(), r.effect)
 	if r.Rows.CommandTag().String() == "SET" {
 		r.session.hasSettings = true
 	}
@@ -250,8 +254,9 @@ func (s *session) query(ctx context.Context, timeout time.Duration, owns bool, q
 		return nil, err
 	}
 	ctx, cancel := s.client.bound(ctx, timeout)
+	commits := effect(!s.idle() && endsTransaction.MatchString(query))
 	inner, err := s.pooled.Conn().Query(ctx, query, arguments...)
-	rows := &Rows{Rows: inner, session: s, cancel: cancel, owns: owns}
+	rows := &Rows{Rows: inner, session: s, cancel: cancel, owns: owns, effect: commits}
 	if err != nil {
 		rows.finish()
 		return nil, rows.err
@@ -298,7 +303,7 @@ func (s *session) exec(ctx context.Context, statement string, arguments []any) (
 	}
 	ctx, cancel := s.client.bound(ctx, s.client.config.QueryTimeout)
 	defer cancel()
-	connection, commits := s.pooled.Conn(), effect(s.idle() || statement == "COMMIT")
+	connection, commits := s.pooled.Conn(), effect(s.idle() || endsTransaction.MatchString(statement))
 	var undecodable error
 	collect := func(rows pgx.Rows) {
 		result = Result{}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Tx is an open transaction of records. It is valid only until the function that received it returns.
@@ -49,30 +50,53 @@ func (tx *Tx) Flush() error {
 	return tx.failure
 }
 
+// endRequests counts the EndTxn requests of one commit, which franz-go repeats without reporting it.
+type endRequests struct{ sent, responses atomic.Int32 }
+
+func (e *endRequests) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.EndTxn.Int16() {
+		e.sent.Add(1)
+	}
+}
+
+func (e *endRequests) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key == kmsg.EndTxn.Int16() && err == nil {
+		e.responses.Add(1)
+	}
+}
+
+// conclusive reports whether a failure is the response to the only request. Otherwise an earlier one may have committed.
+func (e *endRequests) conclusive() bool {
+	sent := e.sent.Load()
+	return sent <= 1 && e.responses.Load() == sent
+}
+
 // TransactionalProducer writes records atomically. Use it from one goroutine at a time.
 type TransactionalProducer struct {
 	client  *Client
 	kafka   *kgo.Client
 	session *kgo.GroupTransactSession // Only a Processor has one.
+	ends    *endRequests
 	closed  atomic.Bool
 }
 
 func (c *Client) transactionTimeout() time.Duration { return max(time.Minute, c.config.Timeout) }
 
-func (c *Client) transactionOptions(id string, options []kgo.Opt) []kgo.Opt {
-	timeout := []kgo.Opt{kgo.TransactionTimeout(c.transactionTimeout())}
-	return c.producerOptions(append(timeout, options...), kgo.TransactionalID(id))
+func (c *Client) transactionOptions(id string, ends *endRequests, options []kgo.Opt) []kgo.Opt {
+	own := []kgo.Opt{kgo.TransactionTimeout(c.transactionTimeout()), kgo.WithHooks(ends)}
+	return c.producerOptions(append(own, options...), kgo.TransactionalID(id))
 }
 
 // NewTransactionalProducer takes over a transactional ID. That fences the ID's earlier producer, and aborts any
 // transaction that it has left open.
 func (c *Client) NewTransactionalProducer(ctx context.Context, id string,
 	options ...kgo.Opt) (*TransactionalProducer, error) {
-	kafka, err := c.newKafka(c.transactionOptions(id, options)...)
+	ends := &endRequests{}
+	kafka, err := c.newKafka(c.transactionOptions(id, ends, options)...)
 	if err != nil {
 		return nil, err
 	}
-	p := &TransactionalProducer{client: c, kafka: kafka}
+	p := &TransactionalProducer{client: c, kafka: kafka, ends: ends}
 	if err := p.initialize(ctx, id); err != nil {
 		return nil, err
 	}
@@ -141,7 +165,12 @@ func (p *TransactionalProducer) Transact(ctx context.Context, write func(*Tx) er
 	if err := tx.Flush(); err != nil {
 		return err
 	}
+	p.ends.sent.Store(0)
+	p.ends.responses.Store(0)
 	err = p.end(ctx, kgo.TryCommit)
+	if err != nil && !errors.Is(err, ErrOutcomeUnknown) && !p.ends.conclusive() {
+		err = reclassify(err, ErrOutcomeUnknown, "an earlier attempt of the commit may have taken effect")
+	}
 	if committed = err == nil; errors.Is(err, ErrOutcomeUnknown) {
 		p.Close()
 	}
@@ -213,11 +242,12 @@ func (c *Client) NewProcessor(ctx context.Context, id string, input ConsumerConf
 	if err != nil {
 		return nil, err
 	}
-	session, err := kgo.NewGroupTransactSession(c.config.kafkaOptions(c.transactionOptions(id, options)...)...)
+	ends := &endRequests{}
+	session, err := kgo.NewGroupTransactSession(c.config.kafkaOptions(c.transactionOptions(id, ends, options)...)...)
 	if err != nil {
 		return nil, newError(ErrUsage, "invalid franz-go options: %v", err)
 	}
-	producer := &TransactionalProducer{client: c, kafka: session.Client(), session: session}
+	producer := &TransactionalProducer{client: c, kafka: session.Client(), session: session, ends: ends}
 	if err := producer.initialize(ctx, id); err != nil {
 		return nil, err
 	}

@@ -38,6 +38,7 @@ def test_the_set_up_fetches_the_versions_that_the_client_declares():
 
 def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path):
     program, *fragments, test = re.findall(r"(?s)```java\n(.*?)```", GUIDE)
+    assert program == (ROOT / "examples/java/QuickStart.java").read_text()
     end = "        }\n    }\n}\n"
     settings = f'address("{own_node.address}").postgres("{own_node.postgres}").http("{own_node.http}")'
     text = program.removesuffix(end) + "".join(fragments) + end

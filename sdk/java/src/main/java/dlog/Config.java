@@ -7,17 +7,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributeView;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.*;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocketFactory;
-import javax.net.ssl.TrustManagerFactory;
 
 /** Resolves a builder, a CLI profile and the environment into settings for the three protocols. */
 final class Config {
@@ -30,7 +25,7 @@ final class Config {
             Pattern.compile("(?:(https?)://)?(\\[[0-9a-fA-F:.]+]|[\\w.-]+):([0-9]{1,5})/?");
     // Ignoring any other ssl.* or sasl.* setting could weaken the connection.
     private static final Set<String> SECURITY_SETTINGS = Set.of("ssl.ca.location", "sasl.mechanism", "sasl.mechanisms",
-            "sasl.username", "sasl.password", "sasl.password.file");
+            "sasl.username", "sasl.password", "sasl.password.file", "ssl.certificate.location", "ssl.key.location");
 
     final List<Address> kafka;
     final String user, password;
@@ -39,7 +34,8 @@ final class Config {
     final Duration timeout, queryTimeout;
     final List<String> logKeys;
     private final List<Address> postgres, http;
-    private final String ca, mechanism;
+    private final String mechanism;
+    private final PemFiles pem;
     private final Map<String, Object> kafkaSettings;
 
     Config(DLogClient.Builder given) {
@@ -58,9 +54,9 @@ final class Config {
         http = given.http == null ? standard(9644) : parse(given.http, true);
         String protocol = profile.getOrDefault("security.protocol", "plaintext").toLowerCase(Locale.ROOT);
         check(protocol.matches("(sasl_)?(plaintext|ssl)"), "the profile has the unknown security.protocol " + protocol);
-        ca = given.ca != null ? given.ca.toString() : profile.get("ssl.ca.location");
-        tls = given.tls || ca != null || protocol.endsWith("ssl");
-        sockets = ca == null ? null : trusting(Path.of(ca));
+        pem = PemFiles.of(given, profile);
+        tls = given.tls || !pem.isEmpty() || protocol.endsWith("ssl");
+        sockets = pem.isEmpty() ? null : pem.sockets();
         user = first(given.user, profile.get("sasl.username"));
         String secret = given.password;
         if (given.user == null && secret == null) { // The profile's password belongs to the profile's user.
@@ -133,24 +129,6 @@ final class Config {
         }
     }
 
-    private static SSLSocketFactory trusting(Path authorities) {
-        try (var input = Files.newInputStream(authorities)) {
-            var store = KeyStore.getInstance(KeyStore.getDefaultType());
-            store.load(null, null);
-            for (var certificate : CertificateFactory.getInstance("X.509").generateCertificates(input)) {
-                store.setCertificateEntry("authority" + store.size(), certificate);
-            }
-            check(store.size() > 0, authorities + " contains no PEM certificate");
-            var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            managers.init(store);
-            var context = SSLContext.getInstance("TLS");
-            context.init(null, managers.getTrustManagers(), null);
-            return context.getSocketFactory();
-        } catch (IOException | GeneralSecurityException error) {
-            throw new Usage("cannot read the certificate authorities: " + error);
-        }
-    }
-
     static String join(List<Address> addresses) {
         return addresses.stream().map(Address::toString).collect(Collectors.joining(","));
     }
@@ -174,7 +152,7 @@ final class Config {
                 "security.protocol", (user == null ? "" : "SASL_") + (tls ? "SSL" : "PLAINTEXT"),
                 "request.timeout.ms", millis(timeout) / 2, "metadata.max.age.ms", 10_000,
                 "enable.metrics.push", false));
-        if (ca != null) settings.putAll(Map.of("ssl.truststore.type", "PEM", "ssl.truststore.location", ca));
+        settings.putAll(pem.kafka());
         if (user != null) {
             settings.put("sasl.mechanism", mechanism);
             settings.put("sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required"
@@ -196,11 +174,9 @@ final class Config {
                 "prepareThreshold", "0", "stringtype", "unspecified"));
         if (!tls) { // An unauthenticated server must not be able to request the password in clear text.
             properties.putAll(Map.of("sslmode", "disable", "requireAuth", "none,scram-sha-256"));
-        } else if (ca == null) {
-            properties.putAll(Map.of("sslmode", "verify-full", "sslfactory",
-                    "org.postgresql.ssl.DefaultJavaSSLFactory"));
         } else {
-            properties.putAll(Map.of("sslmode", "verify-full", "sslrootcert", ca, "sslcert", ""));
+            properties.put("sslmode", "verify-full");
+            properties.putAll(pem.jdbc());
         }
         return properties;
     }

@@ -36,7 +36,7 @@ public final class DLogClient implements AutoCloseable {
     public static final class Builder {
         String address, postgres, http, profile, user, password;
         boolean tls, recordTime;
-        Path ca;
+        Path ca, certificate, key;
         List<String> logKeys;
         Duration timeout = Duration.ofSeconds(30), queryTimeout = Duration.ofMinutes(10);
         final Map<String, Object> kafkaSettings = new HashMap<>();
@@ -68,6 +68,9 @@ public final class DLogClient implements AutoCloseable {
 
         /** Enables TLS, and trusts the certificate authorities in a PEM file. */
         public Builder ca(Path file) { ca = file; return this; }
+
+        /** Sets the PEM files of a client certificate and its unencrypted PKCS #8 key, and implies TLS. */
+        public Builder certificate(Path chain, Path key) { certificate = chain; this.key = key; return this; }
 
         /**
          * Sets the keys that must have signed each fetched receipt, as in {@link Receipt#verify}. The default is any.

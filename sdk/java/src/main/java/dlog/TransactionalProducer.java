@@ -8,10 +8,12 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.common.Metric;
 
 /** Writes records and consumer offsets atomically. Use it from one thread at a time, and send only in a transaction. */
 public final class TransactionalProducer extends RecordProducer {
     private DLogException abortReason;
+    private Metric requests;
 
     TransactionalProducer(DLogClient client, String id, Map<String, ?> settings) {
         super(client, settings(client, id, settings));
@@ -44,7 +46,7 @@ public final class TransactionalProducer extends RecordProducer {
             body.accept(this);
             flush();
             try {
-                Errors.run("commit the transaction", WRITES, kafka::commitTransaction);
+                commit();
             } catch (OutcomeUnknown | Fenced error) {
                 abandon();
                 throw error;
@@ -53,6 +55,31 @@ public final class TransactionalProducer extends RecordProducer {
         } finally {
             if (!committed && !closed) abort();
         }
+    }
+
+    /**
+     * kafka-clients repeats a commit without reporting it, and the first attempt may have taken effect. A failure is
+     * therefore conclusive only if it is the response to the only request. Authentication is not counted as a request.
+     */
+    private void commit() {
+        double before = requestsSent();
+        try {
+            Errors.run("commit the transaction", WRITES, kafka::commitTransaction);
+        } catch (DLogException error) {
+            if (error instanceof OutcomeUnknown
+                    || requestsSent() - before <= (error instanceof Authentication ? 0 : 1)) throw error;
+            throw new OutcomeUnknown("an earlier attempt of the commit may have taken effect: " + error.getMessage())
+                    .with(error.code(), error.getCause());
+        }
+    }
+
+    /** Returns NaN, which makes each failure inconclusive, if the metric is missing. */
+    private double requestsSent() {
+        if (requests == null) {
+            requests = kafka.metrics().values().stream().filter(each -> each.metricName().name().equals("request-total")
+                    && each.metricName().group().equals("producer-metrics")).findAny().orElse(null);
+        }
+        return requests == null ? Double.NaN : (Double) requests.metricValue();
     }
 
     private void abort() {

@@ -5,17 +5,24 @@ import static org.junit.jupiter.api.Assertions.*;
 import com.sun.net.httpserver.HttpServer;
 import dlog.DLogException.*;
 import dlog.testing.TestNode;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.apache.kafka.common.protocol.ApiKeys;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -101,6 +108,81 @@ class FaultsTest extends Support {
         assertThrows(Unavailable.class, rows::toList);
         assertThrows(Unavailable.class, changes::next);
         assertThrows(Unavailable.class, () -> client.execute("INSERT INTO t VALUES (3)"));
+    }
+
+    @Test
+    void aCommitInsideATransactionIsUnknownAfterACrash(TestNode node, DLogClient client) {
+        assertThrows(OutcomeUnknown.class, () -> client.transactSql(tx -> {
+            signal(node, "KILL");
+            tx.execute("SELECT 1; /* now */ commit;");
+        }));
+    }
+
+    private static byte[] readMessage(Socket socket) throws IOException {
+        var input = new DataInputStream(socket.getInputStream());
+        int size = input.readInt();
+        return ByteBuffer.allocate(4 + size).putInt(size).put(input.readNBytes(size)).array();
+    }
+
+    /** Closes the connection instead of relaying the response to an EndTxn request, if {@code lose} returns true. */
+    private static Void relay(Socket client, String address, BooleanSupplier lose) throws IOException {
+        try (client; var node = new Socket("127.0.0.1", Integer.parseInt(address.split(":")[1]))) {
+            while (true) {
+                byte[] request = readMessage(client);
+                node.getOutputStream().write(request);
+                byte[] response = readMessage(node);
+                if (ByteBuffer.wrap(request).getShort(4) == ApiKeys.END_TXN.id && lose.getAsBoolean()) return null;
+                client.getOutputStream().write(response);
+            }
+        }
+    }
+
+    @Test
+    void aCommitThatIsFencedAfterALostResponseIsUnknown() throws IOException {
+        var threads = Executors.newCachedThreadPool();
+        try (var proxy = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
+                var node = TestNode.start(Map.of("advertise", "127.0.0.1:" + proxy.getLocalPort()))) {
+            var lost = new AtomicBoolean();
+            var builder = node.client().timeout(PATIENCE);
+            BooleanSupplier lose = () -> {
+                if (lost.getAndSet(true)) return false;
+                try (var successor = builder.connect()) {
+                    return successor.transactionalProducer("id", Map.of()) != null;
+                }
+            };
+            threads.submit(() -> {
+                while (true) {
+                    Socket accepted = proxy.accept();
+                    threads.submit(() -> relay(accepted, node.address("listen"), lose));
+                }
+            });
+            try (var client = builder.connect()) {
+                var producer = client.transactionalProducer("id", Map.of());
+                assertThrows(OutcomeUnknown.class, () -> producer.transact(tx -> tx.send("t", null, "a")));
+                assertEquals("a", firstValues(client, "t", 1));
+            }
+        } finally {
+            threads.shutdown();
+        }
+    }
+
+    @Test
+    void aClientCertificateAuthenticatesAllThreeProtocols(@TempDir Path directory) throws Exception {
+        String secure = "tls://127.0.0.1:0";
+        Path key = directory.resolve("key"), certificate = directory.resolve("crt");
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+                "/CN=ann", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate);
+        Path both = secret(directory.resolve("pem"), Files.readString(certificate) + Files.readString(key));
+        try (var node = TestNode.start(Map.of("listen", secure, "postgres", secure, "http", secure,
+                "ssl.keystore.location", both.toString(), "ssl.truststore.location", certificate.toString(),
+                "ssl.client.auth", "required", "super.users", "User:CN=ann"))) {
+            var builder = node.client().timeout(PATIENCE).ca(certificate);
+            assertThrows(Usage.class, builder.certificate(certificate, certificate)::connect);
+            try (var ann = builder.certificate(both, both).connect()) {
+                ann.notarize("notary", Content.of(new byte[1]));
+                assertEquals("CN=ann", ann.execute("SELECT current_user::VARCHAR").scalar());
+            }
+        }
     }
 
     /** A busy machine can exceed a short timeout before the fault. */

@@ -99,7 +99,8 @@ class RecordsTest extends Support {
 
     @Test
     void aTransactionCommitsOrAbortsAsAWhole(DLogClient client) {
-        var producer = client.transactionalProducer("id", Map.of());
+        // A metadata request during the fenced commit would make its outcome unknown.
+        var producer = client.transactionalProducer("id", Map.of("metadata.max.age.ms", 3_600_000));
         assertThrows(Rejected.class, () -> producer.transact(tx -> {
             tx.send("t", null, "aborted");
             tx.flush();
