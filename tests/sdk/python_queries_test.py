@@ -125,6 +125,19 @@ def test_a_failed_sql_transaction_writes_nothing(client, name):
     assert client.query_sql(select).scalar() == 1
 
 
+@pytest.mark.parametrize(
+    ("statement", "error"),
+    [
+        ("SELECT 1; /* now */ commit", dlog.OutcomeUnknownError),
+        ("SELECT CASE WHEN true THEN 1 END", dlog.UnavailableError),
+    ],
+)
+def test_a_lost_commit_inside_a_transaction_is_unknown(client, statement, error):
+    with pytest.raises(error), client.sql_transaction() as transaction:
+        transaction._session.connection.close()
+        transaction.execute(statement)
+
+
 def test_a_setting_does_not_leak_to_the_next_user_of_a_connection(client):
     with client.sql_transaction() as transaction:
         transaction.execute("SET application_name = 'leak'")

@@ -83,12 +83,13 @@ def test_a_rejected_record_aborts_its_transaction_even_if_the_error_is_swallowed
 
 @pytest.mark.parametrize("sends_again", [False, True])
 def test_a_newer_producer_fences_the_older(client, name, sends_again):
-    with pytest.raises(dlog.FencedError), client.transactional_producer(name).transaction() as old:
+    with pytest.raises(dlog.FencedError) as error, client.transactional_producer(name).transaction() as old:
         old.send(name, "old")
         old.flush()
         client.transactional_producer(name).close()
         if sends_again:
             old.send(name, "older")
+    assert sends_again or isinstance(error.value, dlog.OutcomeUnknownError)
     assert values(client.consume(name)) == []
 
 

@@ -7,11 +7,13 @@ from ._encoding import encode_key, partition_for
 from ._facts import Fact, FactChange, Facts
 from ._producer import Position, Producer, TransactionalProducer
 from ._receipt import Receipt, verify
+from ._receipt import digest as blake3
 from ._result import Result
 from ._sql import SqlTransaction
 from ._subscription import Change, Subscription
 from ._table import ABSENT, Entry, Table, Watch
 from ._terms import Term, entity
+from ._tree import VerifiedLog
 from .errors import (
     AlreadyExistsError,
     AuthenticationError,
@@ -66,7 +68,9 @@ __all__ = [
     "UnavailableError",
     "UsageError",
     "VerificationError",
+    "VerifiedLog",
     "Watch",
+    "blake3",
     "connect",
     "encode_key",
     "entity",

@@ -1,10 +1,12 @@
 """The entry point: one client for the Kafka, PostgreSQL and HTTP listeners of a cluster."""
 
 import contextlib
+import heapq
+import itertools
 import os
 import time
 import uuid
-from collections.abc import Generator, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
@@ -16,21 +18,27 @@ from ._admin import Admin, Start
 from ._config import Config, resolve
 from ._consumer import Consumer, Record
 from ._encoding import Key, Value, encode_value, key_bytes, to_json
-from ._facts import Facts
+from ._facts import Fact, FactChange, Facts
+from ._frames import Columns, Frame
 from ._http import get_proof
+from ._notes import fields
 from ._producer import Headers, Position, Producer, TransactionalProducer, Writer, encode_headers
-from ._receipt import Content, Keys, Receipt, digest, parse_trust, verify
+from ._receipt import Content, Keys, Receipt, checkpoint_of, digest, open_checkpoint, parse_trust, verify
 from ._resource import WAKE_INTERVAL_S, Pool, Resource
 from ._result import Result
 from ._sql import Parameters, Session, SqlTransaction, literal, open_connection
 from ._subscription import Subscription
 from ._table import Table
+from ._terms import Term
+from ._tree import Tree, VerifiedLog, leaf_of
 
 if TYPE_CHECKING:
     import polars
 
     from .tensors import Dataset
     from .tensors._connection import Connection
+
+_MARKER_POLL_INTERVAL_S = 0.005
 
 
 def connect(
@@ -92,7 +100,8 @@ class Client(Resource):
         self._readers = Pool(self, lambda: Session(self, config, read_only=True))
         self._writers = Pool(self, lambda: Writer(self, config, {}))
         self._table_writers = Pool(self, lambda: Writer(self, config, {"allow.auto.create.topics": False}))
-        self._transactions = Pool(self, lambda: self.transactional_producer(f"dlog-python-{uuid.uuid4()}"))
+        self._transactions = self._transaction_pool({})
+        self._single_transactions = self._transaction_pool({"delivery.report.only.error": False})
         self.admin = Admin(self, config, self._sessions)
         try:
             with self._writers.borrow() as writer:
@@ -100,6 +109,9 @@ class Client(Resource):
         except BaseException:
             self.close()
             raise
+
+    def _transaction_pool(self, settings: Mapping[str, Any]) -> Pool[TransactionalProducer]:
+        return Pool(self, lambda: self.transactional_producer(f"dlog-python-{uuid.uuid4()}", settings))
 
     def __repr__(self) -> str:
         return f"<dlog.Client {self._config.bootstrap}>"
@@ -119,6 +131,25 @@ class Client(Resource):
         """Writes one record and waits for its acknowledgement. A mapping is written as JSON."""
         with self._writers.borrow() as writer:
             return writer.write(topic, value, key, headers=headers, partition=partition, timestamp=timestamp)
+
+    def produce_transactional(
+        self, topic: str, value: Value, key: Key | bytes | None = None, *, headers: Headers | None = None
+    ) -> Position:
+        """Writes one record in a transaction of its own. Use `transaction` for several.
+
+        On return, consumers see the record, unless an earlier transaction in its partition holds them up.
+        """
+        with self._single_transactions.borrow() as producer:
+            with producer.transaction():
+                producer.send(topic, value, key, headers=headers)
+            record, producer._reports.delivered = producer._reports.delivered, None
+        position = Position(topic, record.partition(), record.offset())
+        # The node writes the commit marker after its response. The record is committed even if this wait fails.
+        deadline = time.monotonic() + self._config.timeout
+        with contextlib.suppress(errors.Error):
+            while self.admin.offsets(topic).get(position.partition) == position.offset and time.monotonic() < deadline:
+                time.sleep(_MARKER_POLL_INTERVAL_S)
+        return position
 
     def producer(self, settings: Mapping[str, Any] | None = None) -> Producer:
         """Returns a batching producer. `settings` are librdkafka's, such as `compression.type`."""
@@ -194,6 +225,20 @@ class Client(Resource):
                 if time.monotonic() > deadline:
                     raise errors.UnavailableError(f"timed out reading partitions {sorted(unread)} of {topic!r}")
 
+    def consume_from_timestamp(self, topic: str, timestamp: datetime, limit: int) -> list[Record]:
+        """Returns up to `limit` committed records, from each partition's first record at or after `timestamp`.
+
+        The partitions are merged by timestamp, and each keeps its order. It does not wait for new records.
+        """
+        if limit < 0:
+            raise errors.UsageError(f"limit must not be negative, but is {limit}")
+        earliest: list[Record] = []
+        for partition, offset in sorted(self.admin.offsets(topic, timestamp).items()):
+            records = self.consume(topic, start={partition: offset})
+            merged = heapq.merge(earliest, records, key=lambda record: record.timestamp()[1])
+            earliest = list(itertools.islice(merged, limit))
+        return earliest
+
     def table(self, name: str) -> Table:
         """Opens a table with a PRIMARY KEY, or another compacted topic, as a key-value store."""
         return Table(self, name)
@@ -201,6 +246,18 @@ class Client(Resource):
     def facts(self, name: str = "facts") -> Facts:
         """Returns a table of facts, which its first transaction creates."""
         return Facts(self, name)
+
+    def transact(self, changes: Iterable[FactChange]) -> None:
+        """Applies all changes to the default table of facts, or none. See `Facts.transact`."""
+        self.facts().transact(changes)
+
+    def entity_at(self, entity: str | Term, at: datetime) -> list[Fact]:
+        """Returns what the default table of facts knew about an entity at a time. See `Facts.entity`."""
+        return self.facts().entity(entity, at=at)
+
+    def history(self, entity: str | Term, attribute: str) -> list[Fact]:
+        """Returns each change of an attribute in the default table of facts. See `Facts.history`."""
+        return self.facts().history(entity, attribute)
 
     def dataset(
         self, name: str, *, bucket: str | None = None, create: bool = True, chunk_bytes_max: int = 128 << 20
@@ -252,7 +309,12 @@ class Client(Resource):
         return open_connection(psycopg.Connection, self._config)
 
     def query_cypher(
-        self, query: str, parameters: Mapping[str, Any] | None = None, *, graph: str, at: datetime | None = None
+        self,
+        query: str,
+        parameters: Mapping[str, Any] | None = None,
+        *,
+        graph: str = "graph",
+        at: datetime | None = None,
     ) -> Result:
         """Queries or changes a graph in openCypher. Placeholders are `$name`."""
         arguments = ", ".join(map(literal, (graph, query, to_json(parameters or {}))))
@@ -279,6 +341,20 @@ class Client(Resource):
 
         return scan(self.query_sql, topic, at, metadata)
 
+    def write(self, topic: str, frame: Frame, *, key: Columns = None) -> int:
+        """Appends all rows of a frame or none, and returns their number. A missing topic is created as a table.
+
+        Args:
+            topic: Its columns are matched by name. A value that does not fit its column is a RequestError.
+            frame: A Polars DataFrame or LazyFrame, a pandas DataFrame, a Result, any other object with
+                `__arrow_c_stream__`, or a list of dictionaries.
+            key: The primary key of a new table. An existing table must have this key. A duplicate fails the write.
+
+        Raises OutcomeUnknownError if the commit was not acknowledged. After any other error, nothing is written.
+        """
+        with self._sessions.borrow() as session:
+            return session.write(topic, frame, key)
+
     # Proofs
 
     def log_keys(self, topic: str, partition: int = 0) -> str:
@@ -298,6 +374,67 @@ class Client(Resource):
             )
         return receipt
 
+    def _signed_tree(self, topic: str, partition: int, size: int, keys: Keys) -> Tree:
+        """Waits for a checkpoint of `size` leaves, because a follower may lag. At the timeout, returns the latest."""
+
+        def fetch(resource: str) -> bytes:
+            self._check()
+            return get_proof(self._config, topic, partition, resource)
+
+        deadline = time.monotonic() + self._config.timeout
+        while True:
+            checkpoint = open_checkpoint(fetch("checkpoint"), fetch("keys"), keys)
+            if checkpoint.origin.split("/")[1:3] != [topic, str(partition)]:
+                raise errors.VerificationError(f"requested the log {topic}:{partition}, but got {checkpoint.origin}")
+            if checkpoint.size >= size or time.monotonic() > deadline:
+                return Tree(checkpoint, fetch)
+            time.sleep(WAKE_INTERVAL_S)
+
+    def verify_record(self, receipt: Receipt | str, *, content: Content | None = None) -> Receipt:
+        """Verifies a receipt, and that its log has only been appended to since, or raises VerificationError.
+
+        It compares hashes, so it also works after the record was deleted. `content` works as in `verify`.
+        """
+        if isinstance(receipt, Receipt):
+            content = receipt.value if content is None else content
+            receipt = receipt.text
+        proven = verify(receipt, keys=self._log_keys, content=content)
+        topic, partition = fields(r"[^/]+/([^/]+)/([0-9]{1,9})/[^/]+", proven.log, "log name")
+        older = checkpoint_of(proven)
+        # The node must not choose the key.
+        if not self._signed_tree(topic, int(partition), older.size, self._log_keys or proven.signer).extends(older):
+            raise errors.VerificationError(f"{proven.log} has been replaced, rewritten or truncated since the receipt")
+        return proven
+
+    def verify_log(
+        self, topic: str, start: int = 0, end: int | None = None, *, partition: int | None = None
+    ) -> VerifiedLog:
+        """Reads the offsets from `start` to before `end`, and raises VerificationError if a record was modified.
+
+        `end` defaults to the end of the log. `partition` is required if the topic has several.
+        """
+        self._require_provable(topic)
+        ends = self.admin.offsets(topic)
+        if partition is None and len(ends) > 1:
+            raise errors.UsageError(f"{topic!r} has {len(ends)} partitions; verify each with partition=")
+        partition = partition or 0
+        tree = self._signed_tree(topic, partition, ends.get(partition, 0), self._log_keys)
+        signed = tree.checkpoint
+        if signed.size < ends.get(partition, 0):
+            raise errors.UnavailableError(f"the node has signed only {signed.size} of {ends[partition]} offsets")
+        end = signed.size if end is None else end
+        if not 0 <= start <= end <= signed.size:
+            raise errors.UsageError(f"cannot verify the offsets {start} to {end}: the log has {signed.size}")
+        count = 0
+        first = max(start, self.admin.offsets(topic, "beginning")[partition])
+        records: Iterator[Any] = self.consume(topic, start={partition: first})
+        for record in itertools.takewhile(lambda record: record.offset() < end, records):
+            if leaf_of(record) != tree.node(0, record.offset()):
+                raise errors.VerificationError(f"{signed.origin}@{record.offset()} differs from the signed record")
+            count += 1
+        trusted = self._log_keys is not None
+        return VerifiedLog(signed.origin, signed.size, count, end - start - count, trusted, signed.time_ms)
+
     def write_with_proof(
         self, topic: str, value: Value, key: Key | bytes | None = None, *, headers: Headers | None = None
     ) -> Receipt:
@@ -311,14 +448,14 @@ class Client(Resource):
         return receipt
 
     def _require_provable(self, topic: str) -> None:
-        """Fails before the write if its receipt is known to be unobtainable."""
+        """Fails early if the records that clients see are known to have no proofs."""
         self._config.addresses("http")
         with contextlib.suppress(errors.PermissionDeniedError):
             settings = self.admin.settings(topic)
             if settings.get("verification") != "true":
                 raise errors.UsageError(f"{topic!r} has no receipts; create the topic with verification=true")
             if settings.get("encryption") == "per-key":
-                raise errors.UsageError(f"receipts of {topic!r} prove only ciphertext; use produce() and prove()")
+                raise errors.UsageError(f"receipts of {topic!r} prove only ciphertext; use prove() or `dlog audit`")
 
     def _await_receipt(self, position: Position, value: bytes | None) -> Receipt:
         deadline = time.monotonic() + self._config.timeout

@@ -236,6 +236,10 @@ class Writer(Producer):
         self._handle = None
 
 
+class _FencedCommitError(errors.FencedError, errors.OutcomeUnknownError):
+    """The producer was fenced before its commit was acknowledged."""
+
+
 class TransactionalProducer(Producer):
     """Writes records and consumer offsets atomically. It fences earlier producers with the same ID."""
 
@@ -268,6 +272,11 @@ class TransactionalProducer(Producer):
         except errors.RequestError:
             self._abort()
             raise
+        except (errors.FencedError, errors.AuthenticationError, errors.PermissionDeniedError) as error:
+            self.close()
+            # librdkafka repeats a commit whose response was lost, and does not report that it has done so.
+            kind = _FencedCommitError if isinstance(error, errors.FencedError) else errors.OutcomeUnknownError
+            raise kind(f"{error}; an earlier attempt of the commit may have taken effect", error.code) from error
         except BaseException:
             self.close()
             raise

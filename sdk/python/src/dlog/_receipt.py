@@ -36,7 +36,7 @@ Keys = str | Sequence[str] | None
 RECEIPT_BYTES_MAX = 16 << 20
 _RECEIPT = r"c2sp\.org/tlog-proof@v1\nextra (.+)\nindex (.+)\n((?:.+\n){0,64})\n((?s:.*))"
 _NODE_KEY = b"dlog merkle tree node, version 1"
-_NULL = 0xFFFFFFFF
+NULL_SIZE = 0xFFFFFFFF
 _KEYS_MAX = 32
 _CLOCK_SKEW_MS = 60_000
 
@@ -61,7 +61,7 @@ class Receipt:
     text: str = field(repr=False)
 
 
-class _Checkpoint(NamedTuple):
+class Checkpoint(NamedTuple):
     origin: str
     size: int
     root: bytes
@@ -81,6 +81,14 @@ def digest(content: Content) -> bytes:
     return hasher.digest()
 
 
+def hash_leaf(encoded: bytes) -> bytes:
+    return digest(encoded + bytes(-len(encoded) % 64))
+
+
+def hash_node(left: bytes, right: bytes) -> bytes:
+    return blake3(left + right, key=_NODE_KEY).digest()
+
+
 def _parse_extra(extra: bytes) -> tuple[list[Rotation], list[PublicKey], bytes]:
     head, separator, leaf = extra.partition(b"\n\n")
     version, *lines = head.decode().split("\n")
@@ -94,7 +102,7 @@ def _parse_extra(extra: bytes) -> tuple[list[Rotation], list[PublicKey], bytes]:
     return rotations, [PublicKey.parse(line) for line in lines], leaf
 
 
-def _parse_checkpoint(text: str) -> _Checkpoint:
+def _parse_checkpoint(text: str) -> Checkpoint:
     origin, size, root, rest = fields(r"(.+)\n(.+)\n(.+)\n((?:.+\n)*)", text, "checkpoint")
     known: dict[str, str] = {}
     for line in rest.split("\n"):
@@ -104,10 +112,10 @@ def _parse_checkpoint(text: str) -> _Checkpoint:
             known[name] = value
     require(known.pop("tree", None) == "blake3", "the checkpoint does not belong to a log of records")
     numbers = {name: parse_number(value) for name, value in known.items()}
-    return _Checkpoint(origin, parse_number(size), parse_base64(root, 32), numbers.get("time"))
+    return Checkpoint(origin, parse_number(size), parse_base64(root, 32), numbers.get("time"))
 
 
-def _find_signer(note: Note, checkpoint: _Checkpoint, trust: Trust) -> PublicKey:
+def _find_signer(note: Note, checkpoint: Checkpoint, trust: Trust) -> PublicKey:
     keys = list(trust.logs)
     if checkpoint.time_ms is not None:
         keys += [key for key, until in trust.retired if checkpoint.time_ms - _CLOCK_SKEW_MS <= until]
@@ -126,41 +134,41 @@ def _parse_leaf(leaf: bytes, content: Content | None) -> tuple[dict[str, Any], b
 
     tag, header_count, offset, timestamp, key_size, value_size = struct.unpack("<4sIqqII", take(32))
     require(tag in (b"DLR1", b"DLC1"), "unknown record encoding")
-    key = None if key_size == _NULL else take(key_size)
+    key = None if key_size == NULL_SIZE else take(key_size)
     headers = []
     for _ in range(header_count):
         name_size, size = struct.unpack("<II", take(8))
-        headers.append((take(name_size), None if size == _NULL else take(size)))
+        headers.append((take(name_size), None if size == NULL_SIZE else take(size)))
     value = stream.read()
-    if not value and value_size not in (0, _NULL):
+    if not value and value_size not in (0, NULL_SIZE):
         if content is None:
             raise VerificationError(f"the receipt omits the value of {value_size} bytes; pass it as content=")
         value = content if isinstance(content, bytes) else Path(content).read_bytes()
         leaf += value
-    require(len(value) == (0 if value_size == _NULL else value_size), "the record's value has the wrong size")
+    require(len(value) == (0 if value_size == NULL_SIZE else value_size), "the record's value has the wrong size")
     record = {
         "offset": offset,
         "timestamp_ms": timestamp,
         "key": key,
         "headers": headers,
-        "value": None if value_size == _NULL else value,
+        "value": None if value_size == NULL_SIZE else value,
         "is_control": tag == b"DLC1",
     }
-    return record, digest(leaf + bytes(-len(leaf) % 64))
+    return record, hash_leaf(leaf)
 
 
-def _check_inclusion(node: bytes, index: int, path: list[bytes], checkpoint: _Checkpoint) -> None:
+def _check_inclusion(node: bytes, index: int, path: list[bytes], checkpoint: Checkpoint) -> None:
     """RFC 9162 §2.1.3.2."""
     last = checkpoint.size - 1
     require(index <= last, "the record's index is outside the signed tree")
     for sibling in path:
         require(last > 0, "the inclusion proof is too long")
         if index % 2 or index == last:
-            node = blake3(sibling + node, key=_NODE_KEY).digest()
+            node = hash_node(sibling, node)
             while index and index % 2 == 0:
                 index, last = index >> 1, last >> 1
         else:
-            node = blake3(node + sibling, key=_NODE_KEY).digest()
+            node = hash_node(node, sibling)
         index, last = index >> 1, last >> 1
     require(last == 0 and node == checkpoint.root, "the record is not in the signed tree")
 
@@ -177,6 +185,34 @@ def parse_trust(keys: Keys) -> Trust:
     except VerificationError as error:
         raise UsageError(f"invalid trusted key: {error}") from error
     return trust
+
+
+def _quorum(trust: Trust) -> int:
+    return len(trust.witnesses) // 2 + 1 if trust.witnesses else 0
+
+
+def _open_note(note: Note, trust: Trust, quorum: int) -> tuple[Checkpoint, PublicKey, list[str]]:
+    checkpoint = _parse_checkpoint(note.text)
+    signer = _find_signer(note, checkpoint, trust)
+    # One key under two names is one witness.
+    witnesses = {key.raw: str(key) for key in trust.witnesses if note.is_signed_by(key)}
+    require(len(witnesses) >= quorum, f"{len(witnesses)} trusted witnesses have signed, but {quorum} are required")
+    return checkpoint, signer, list(witnesses.values())
+
+
+def open_checkpoint(signed: bytes, chain: bytes, keys: Keys) -> Checkpoint:
+    """Verifies that `keys`, or a successor in the node's key `chain`, have signed. None trusts the chain itself."""
+    try:
+        note, (first, rotations) = Note.parse(signed.decode()), parse_chain(chain.decode(), 256)
+    except UnicodeError as error:
+        raise VerificationError("the checkpoint or key chain is not valid UTF-8") from error
+    trust = parse_trust(str(first) if keys is None else keys)
+    trust.follow(rotations)
+    return _open_note(note, trust, _quorum(trust))[0]
+
+
+def checkpoint_of(receipt: Receipt) -> Checkpoint:
+    return _parse_checkpoint(Note.parse(fields(_RECEIPT, receipt.text, "receipt")[-1]).text)
 
 
 def verify(receipt: str | bytes, *, keys: Keys, content: Content | None = None) -> Receipt:
@@ -197,16 +233,12 @@ def verify(receipt: str | bytes, *, keys: Keys, content: Content | None = None) 
         raise VerificationError("the receipt is not valid UTF-8") from error
 
     trusted = bool(trust.logs)
-    quorum = len(trust.witnesses) // 2 + 1 if trust.witnesses else 0
+    quorum = _quorum(trust)
     trust.follow(rotations)
     if not trusted:
         trust.logs = [key for key in own_keys if key.kind == LOG]
         trust.witnesses = trust.witnesses or [key for key in own_keys if key.kind == WITNESS]
-    checkpoint = _parse_checkpoint(note.text)
-    signer = _find_signer(note, checkpoint, trust)
-    # One key under two names is one witness.
-    witnesses = {key.raw: str(key) for key in trust.witnesses if note.is_signed_by(key)}
-    require(len(witnesses) >= quorum, f"{len(witnesses)} trusted witnesses have signed, but {quorum} are required")
+    checkpoint, signer, witnesses = _open_note(note, trust, quorum)
 
     record, leaf_hash = _parse_leaf(leaf, content)
     _check_inclusion(
@@ -220,7 +252,7 @@ def verify(receipt: str | bytes, *, keys: Keys, content: Content | None = None) 
         trusted=trusted,
         signed_at_ms=checkpoint.time_ms,
         signer=str(signer),
-        witnesses=list(witnesses.values()),
+        witnesses=witnesses,
         text=text,
         **record,
     )

@@ -4,6 +4,7 @@ import contextlib
 import contextvars
 import io
 import os
+import re
 import selectors
 import threading
 import time
@@ -14,12 +15,14 @@ from typing import Any, TypeVar
 import psycopg
 import pyarrow as pa
 from psycopg.abc import PQGen
+from psycopg.generators import send
 from psycopg.pq import TransactionStatus
 from psycopg.types.numeric import FloatDumper
 
 from . import errors
 from ._config import Config
 from ._encoding import require_aware
+from ._frames import Columns, Frame, encode
 from ._lexer import single_query
 from ._resource import Poolable, Resource
 from ._result import Result
@@ -29,6 +32,9 @@ T = TypeVar("T")
 
 # The asyncio client sets this event when the calling task is cancelled.
 cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
+
+# Such a statement, or one after it, can commit in a transaction block. A false match only makes an error more cautious.
+_ENDS_TRANSACTION = re.compile(r"(?i)(^|;|\*/|--.*[\r\n])\s*(commit|end|rollback|abort)\b")
 
 # By SQLSTATE, or else by its class.
 _CLASSES: dict[str, type[errors.Error]] = {
@@ -229,7 +235,7 @@ class Session(Poolable):
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         autocommit = self.status == TransactionStatus.IDLE
-        with self.using(commits=autocommit):
+        with self.using(commits=autocommit or bool(_ENDS_TRANSACTION.search(statement))):
             self._note_settings(statement)
             cursor = self.connection.execute(_without_nul(statement), parameters)
             tags = [each.statusmessage for each in cursor.results()]
@@ -262,6 +268,45 @@ class Session(Poolable):
             finally:
                 if self.status == TransactionStatus.ACTIVE:
                     self.close()
+
+    def write(self, topic: str, frame: Frame, key: Columns) -> int:
+        if isinstance(frame, list | tuple) and not frame:  # It has no columns to create a table from.
+            return 0
+        names = [key] if isinstance(key, str) else key
+        options = f", KEY ({', '.join(map(literal, names))})" if names else ""
+        statement = _without_nul(f"COPY {identifier(topic)} FROM STDIN (FORMAT arrow, CREATE{options})")
+        try:
+            with contextlib.closing(encode(frame)) as chunks:
+                return self._copy_in(statement, chunks)
+        except errors.RequestError as error:
+            # Such a hint names the options of `dlog topic import`.
+            error.args = (re.sub(r"\nHINT: .* --[a-z].*", "", str(error)),)
+            raise
+
+    def _copy_in(self, statement: str, chunks: Iterator[bytes]) -> int:
+        """The node commits only after the end of the data, so an earlier failure has no effect."""
+        autocommit = self.status == TransactionStatus.IDLE
+        cancelled = cancellation.get()
+        stack = contextlib.ExitStack()
+        with self.using():
+            cursor = self.connection.cursor()
+            copy = stack.enter_context(cursor.copy(statement))
+        try:
+            for chunk in chunks:
+                with self.using():
+                    copy.write(chunk)
+                    # libpq would otherwise buffer without limit if the node is slower than the source.
+                    self.connection.wait(send(self.connection.pgconn))
+                if cancelled and cancelled.is_set():
+                    raise errors.UnavailableError("the write was interrupted by the client")
+            self._check()
+        except BaseException as error:
+            with self._lock, contextlib.suppress(psycopg.Error):
+                stack.__exit__(type(error), error, error.__traceback__)
+            raise
+        with self.using(commits=autocommit):
+            stack.close()
+        return cursor.rowcount
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator["SqlTransaction"]:
@@ -300,3 +345,8 @@ class SqlTransaction(Resource):
         result = Result(self._session.read_arrow(query, parameters))
         result.to_arrow()
         return result
+
+    def write(self, topic: str, frame: Frame, *, key: Columns = None) -> int:
+        """Like `Client.write`. The rows, and a new table, become visible when the transaction commits."""
+        self._check()
+        return self._session.write(topic, frame, key)

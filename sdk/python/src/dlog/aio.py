@@ -18,7 +18,7 @@ import pyarrow as pa
 
 import dlog
 
-from . import _resource, _sql
+from . import _frames, _resource, _sql
 
 __all__ = [
     "Admin",
@@ -242,11 +242,18 @@ class Result(_Closing[dlog.Result]):
         return self.sync._repr_html_()
 
 
+def _blocking(frame: "_frames.Frame | Result") -> _frames.Frame:
+    return frame.sync if isinstance(frame, Result) else frame
+
+
 class SqlTransaction(_Closing[dlog.SqlTransaction]):
     """See `dlog.SqlTransaction`."""
 
     execute = _wrapped(dlog.SqlTransaction.execute, Result)
     query_sql = _wrapped(dlog.SqlTransaction.query_sql, Result)
+
+    async def write(self, topic: str, frame: "_frames.Frame | Result", *, key: _frames.Columns = None) -> int:
+        return await _run(self.sync.write, topic, _blocking(frame), key=key)
 
 
 class Table(_Wrapper[dlog.Table]):
@@ -290,12 +297,17 @@ class Client(_Closing[dlog.Client]):
     """See `dlog.Client`."""
 
     produce = _threaded(dlog.Client.produce)
+    produce_transactional = _threaded(dlog.Client.produce_transactional)
     producer = _wrapped(dlog.Client.producer, Producer)
     transactional_producer = _wrapped(dlog.Client.transactional_producer, TransactionalProducer)
     consume = _iterated(dlog.Client.consume)
+    consume_from_timestamp = _threaded(dlog.Client.consume_from_timestamp)
     consumer = _wrapped(dlog.Client.consumer, Consumer)
     table = _wrapped(dlog.Client.table, Table)
     facts = _wrapped(dlog.Client.facts, Facts)
+    transact = _threaded(dlog.Client.transact)
+    entity_at = _threaded(dlog.Client.entity_at)
+    history = _threaded(dlog.Client.history)
     dataset = _threaded(dlog.Client.dataset)  # The dataset's own methods block, but its stores are asynchronous.
     execute = _wrapped(dlog.Client.execute, Result)
     query_sql = _wrapped(dlog.Client.query_sql, Result)
@@ -305,8 +317,13 @@ class Client(_Closing[dlog.Client]):
     scan = _threaded(dlog.Client.scan)
     log_keys = _threaded(dlog.Client.log_keys)
     prove = _threaded(dlog.Client.prove)
+    verify_record = _threaded(dlog.Client.verify_record)
+    verify_log = _threaded(dlog.Client.verify_log)
     write_with_proof = _threaded(dlog.Client.write_with_proof)
     notarize = _threaded(dlog.Client.notarize)
+
+    async def write(self, topic: str, frame: "_frames.Frame | Result", *, key: _frames.Columns = None) -> int:
+        return await _run(self.sync.write, topic, _blocking(frame), key=key)
 
     @property
     def admin(self) -> Admin:
