@@ -24,10 +24,12 @@ func main() {
 	defer client.Close()
 
 	schema := map[string]string{"schema": "item VARCHAR, price BIGINT"}
-	if err := client.Admin().CreateTopic(ctx, "orders", dlog.TopicConfig{Settings: schema}); !errors.Is(err, dlog.ErrAlreadyExists) {
+	err = client.Admin().CreateTopic(ctx, "orders", dlog.TopicConfig{Settings: schema})
+	if !errors.Is(err, dlog.ErrAlreadyExists) {
 		check(err)
 	}
-	position, err := client.Produce(ctx, &dlog.Record{Topic: "orders", Key: []byte("ann"), Value: []byte(`{"item":"pen","price":3}`)})
+	order := []byte(`{"item":"pen","price":3}`)
+	position, err := client.Produce(ctx, &dlog.Record{Topic: "orders", Key: []byte("ann"), Value: order})
 	check(err)
 	fmt.Println(position) // → orders:0@0
 

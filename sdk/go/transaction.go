@@ -65,7 +65,7 @@ func (e *endRequests) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ 
 	}
 }
 
-// conclusive reports whether a failure is the response to the only request. Otherwise an earlier one may have committed.
+// conclusive reports whether a failure is the response to the only request. If not, another may have committed.
 func (e *endRequests) conclusive() bool {
 	sent := e.sent.Load()
 	return sent <= 1 && e.responses.Load() == sent

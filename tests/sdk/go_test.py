@@ -27,7 +27,8 @@ def test_all_go_tests_pass_under_the_race_detector():
 def test_vet_and_gofmt_are_clean():
     execute("go", "vet", "./...", cwd=GO)
     goroot = execute("go", "env", "GOROOT", cwd=GO).strip()  # The set-up's wheel puts only `go` on the PATH.
-    assert execute(f"{goroot}/bin/gofmt", "-l", GO, ROOT / "tests/sdk", ROOT / "bench/sdk", cwd=GO) == ""
+    others = [ROOT / directory for directory in ("tests/sdk", "bench/sdk", "examples/go")]
+    assert execute(f"{goroot}/bin/gofmt", "-l", GO, *others, cwd=GO) == ""
 
 
 def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path):
