@@ -10,6 +10,7 @@ import re
 import resource
 import signal
 import socket
+import ssl
 import struct
 import subprocess
 import tempfile
@@ -127,6 +128,16 @@ def answers(port: int, host: str = "127.0.0.1") -> bool:
         return False
 
 
+def serves_postgres(port: int, host: str) -> bool:
+    """A node binds this port while it starts, but responds to a GSSENCRequest only when it is ready."""
+    try:
+        with socket.create_connection((host, port), timeout=1) as connection:
+            connection.sendall(bytes.fromhex("0000000804d21630"))
+            return connection.recv(1) != b""
+    except OSError:
+        return False
+
+
 class Node:
     """Started at once; `stop` is SIGTERM, `kill` is SIGKILL, `start` starts it again on the same port and data.
 
@@ -197,10 +208,13 @@ class Node:
         """It serves clients: one of a cluster listens before that."""
         if "cluster-nodes" not in self.settings:
             # PostgreSQL's clients are let in last.
-            is_open = "postgres" in self.settings or answers(self.postgres_port, self.host)
+            is_open = "postgres" in self.settings or serves_postgres(self.postgres_port, self.host)
             return is_open and answers(self.port, self.host)
+        url, context = f"http://{self.host}:{self.http_port}", None
+        if "tls://" in self.settings.get("http", ""):
+            url, context = "https://" + self.settings["http"].partition("://")[2], ssl._create_unverified_context()
         try:
-            with urllib.request.urlopen(f"http://{self.host}:{self.http_port}/readyz", timeout=5):
+            with urllib.request.urlopen(f"{url}/readyz", timeout=5, context=context):
                 return True
         except OSError:
             return False

@@ -22,6 +22,7 @@
 #include "guard/core_guard.h"
 #include "guard/listen.h"
 #include "kafka/api_table.h"
+#include "kafka/discovery.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "kafka/internal_produce.h"
@@ -50,7 +51,8 @@ struct Broker::Impl {
     std::vector<std::unique_ptr<node::ReservedDisk>> disks;  ///< indexed by core
     node::NodeShared shared;
     guard::NodeGuard node_guard;
-    std::unique_ptr<postgres::Server> postgres;  ///< null until `serve_sql`
+    std::unique_ptr<postgres::Server> postgres;      ///< null until `bind_sql`
+    std::optional<port::Endpoint> postgres_address;  ///< set if the listener is bound
     /// Each core owns its components, which use all members declared above.
     std::vector<std::unique_ptr<node::Core>> cores;
     std::unique_ptr<control::Controller> controller;
@@ -266,7 +268,7 @@ port::Task<std::expected<void, std::string>> Broker::listen() {
 }
 
 /// Registers this node with the controller, and brings its metadata up to date.
-port::Task<std::expected<void, std::string>> Broker::enroll() {
+port::Task<std::expected<void, std::string>> Broker::enroll(Services services) {
     Impl& self = *impl_;
     const port::Endpoint& advertised = self.shared.listeners.front().advertised;
     metadata::RegisterNode registration{.node = self.config.node_id,
@@ -283,6 +285,17 @@ port::Task<std::expected<void, std::string>> Broker::enroll() {
                                           .host = listener.advertised.host,
                                           .port = listener.advertised.port});
     }
+    const auto advertise = [&](std::string_view service, const node::Listener& listener) {
+        auto entry = kafka::service_entry(service, listener, self.shared.listeners);
+        if (entry) registration.listeners.push_back(*std::move(entry));
+    };
+    if (self.postgres_address) {
+        services.postgres->listen = *self.postgres_address;
+        advertise("postgres", *services.postgres);
+    }
+    if (services.http) {
+        advertise(is_encrypted(services.http->protocol) ? "https" : "http", *services.http);
+    }
     if (self.cluster != nullptr) {
         const port::Endpoint& peer = self.config.cluster_nodes.at(self.config.node_id);
         registration.peer_host = peer.host;
@@ -295,7 +308,7 @@ port::Task<std::expected<void, std::string>> Broker::enroll() {
     co_return {};
 }
 
-port::Task<std::expected<void, std::string>> Broker::start() {
+port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     Impl& self = *impl_;
     node::Core& home = self.controller_core();
     DLOG_ASSERT(!self.is_started);
@@ -312,8 +325,10 @@ port::Task<std::expected<void, std::string>> Broker::start() {
     DLOG_CO_TRY(co_await self.controller->open());
     if (self.shared.dir.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
     DLOG_CO_TRY(co_await listen());
+    // The registration needs the bound port, and must not name a port that another program has.
+    if (services.postgres) co_await bind_sql(services.sql, services.postgres);
     if (self.shared.dir.meta.is_refilling) co_await control::end_refill_if_new(&home);
-    DLOG_CO_TRY(co_await enroll());
+    DLOG_CO_TRY(co_await enroll(std::move(services)));
     if (home.stopping.is_raised())
         co_return std::unexpected("Stopped before the cluster responded.");
     DLOG_CO_TRY(co_await node::start_parts(&home));
@@ -340,24 +355,39 @@ port::Task<std::expected<void, std::string>> Broker::start() {
     co_return {};
 }
 
-port::Task<std::optional<port::Endpoint>> Broker::serve_sql(
-    supervisor::Service* service, std::optional<node::Listener> listener) {
+port::Task<void> Broker::bind_sql(supervisor::Service* service,
+                                  std::optional<node::Listener> listener) {
     Impl& self = *impl_;
-    DLOG_ASSERT(self.is_ready && self.postgres == nullptr);
+    DLOG_ASSERT(service != nullptr && self.postgres == nullptr);
     node::Core& home = self.controller_core();
     self.postgres = std::make_unique<postgres::Server>(*service, listener);
     for (const auto& each : self.cores) {
-        co_await node::on(&home, each.get(), [&self, service](node::Core& core) {
-            add_sql_parts(core, *service, *self.postgres);
-        });
+        co_await node::on(&home, each.get(),
+                          [&self](node::Core& core) { self.postgres->join(core); });
     }
-    if (!listener) co_return std::nullopt;
-    const auto endpoint = co_await self.postgres->open(&home);
-    if (endpoint) co_return *endpoint;
+    if (!listener) co_return;
+    const auto endpoint = co_await self.postgres->bind(&home);
+    if (endpoint) {
+        self.postgres_address = *endpoint;
+        co_return;
+    }
     home.ports.log.warn(
         "cannot listen for PostgreSQL clients: choose another address with --postgres",
         {{"listen", listener->listen.text()}, {"reason", port::net_error_name(endpoint.error())}});
-    co_return std::nullopt;
+}
+
+port::Task<std::optional<port::Endpoint>> Broker::serve_sql(
+    supervisor::Service* service, std::optional<node::Listener> listener) {
+    Impl& self = *impl_;
+    DLOG_ASSERT(self.is_ready && (self.postgres == nullptr || !listener));
+    node::Core& home = self.controller_core();
+    if (self.postgres == nullptr) co_await bind_sql(service, std::move(listener));
+    for (const auto& each : self.cores) {
+        co_await node::on(&home, each.get(),
+                          [service](node::Core& core) { add_sql_parts(core, *service); });
+    }
+    if (self.postgres_address) co_await self.postgres->open(&home);
+    co_return self.postgres_address;
 }
 
 void Broker::cancel_start() {

@@ -30,6 +30,14 @@ class Service;
 
 namespace dlog::broker {
 
+/// The listeners that the node advertises beside Kafka's.
+struct Services {
+    supervisor::Service* sql = nullptr;  ///< Required with `postgres`.
+    /// `Broker::start` binds it, and `Broker::serve_sql` accepts its connections.
+    std::optional<node::Listener> postgres = std::nullopt;
+    std::optional<node::Listener> http = std::nullopt;  ///< Already bound.
+};
+
 /// Constructed, started, stopped and destroyed on core 0, which also runs the controller. `cores`
 /// holds the ports of each core in order. Their implementations must outlive the node.
 class Broker {
@@ -47,12 +55,12 @@ class Broker {
 
     /// Opens the data directory, recovers all partitions, replays the metadata log and starts the
     /// listeners. Returns once clients are served. The error is a message for the operator.
-    [[nodiscard]] port::Task<std::expected<void, std::string>> start();
+    [[nodiscard]] port::Task<std::expected<void, std::string>> start(Services services = {});
 
-    /// Enables SQL on Kafka connections, and on the PostgreSQL listener if one is given. Call it
-    /// after `start`. `service` must remain usable until `stop` has finished. Returns the
-    /// listener's address. If the address is in use, logs a warning and returns nothing; the node
-    /// keeps running.
+    /// Enables SQL on Kafka connections, and on the PostgreSQL listener that was given to `start`
+    /// or else, without advertising it, here. Call it after `start`. `service` must remain usable
+    /// until `stop` has finished. Returns the listener's address. If the address is in use, logs a
+    /// warning and returns nothing; the node keeps running.
     [[nodiscard]] port::Task<std::optional<port::Endpoint>> serve_sql(
         supervisor::Service* service, std::optional<node::Listener> postgres);
 
@@ -86,7 +94,9 @@ class Broker {
   private:
     [[nodiscard]] port::Task<std::expected<void, std::string>> join_cluster();
     [[nodiscard]] port::Task<std::expected<void, std::string>> listen();
-    [[nodiscard]] port::Task<std::expected<void, std::string>> enroll();
+    [[nodiscard]] port::Task<std::expected<void, std::string>> enroll(Services services);
+    [[nodiscard]] port::Task<void> bind_sql(supervisor::Service* service,
+                                            std::optional<node::Listener> listener);
 
     struct Impl;
     std::unique_ptr<Impl> impl_;

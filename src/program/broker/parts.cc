@@ -16,7 +16,7 @@
 #include "ledger/ledgers.h"
 #include "lockmanager/lock_manager.h"
 #include "node/core.h"
-#include "postgres/server.h"
+#include "postgres/gateway.h"
 #include "snapshots/snapshots.h"
 #include "supervisor/service_part.h"
 
@@ -42,9 +42,9 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<lockmanager::LockManager>(core);
 }
 
-void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server) {
+void add_sql_parts(node::Core& core, supervisor::Service& service) {
     core.parts.add<supervisor::ServicePart>(core, service);
-    postgres::Gateway& gateway = server.join(core);
+    postgres::Gateway& gateway = core.part<postgres::Gateway>();
     core.part<kafka::Gateway>().set_sql_acceptor([&gateway](guard::AcceptedClient accepted_client) {
         gateway.receive(std::move(accepted_client));
     });

@@ -10,9 +10,6 @@ struct Core;
 namespace dlog::port {
 class Net;
 }
-namespace dlog::postgres {
-class Server;
-}
 namespace dlog::supervisor {
 class Service;
 }
@@ -21,7 +18,8 @@ namespace dlog::broker {
 
 /// Adds the parts that a core has from startup. `encrypting` is null if no listener uses TLS.
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting);
-/// Adds the parts that serve SQL. Called once the node serves clients.
-void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server);
+/// Adds the parts that serve SQL. Called once the node serves clients, and the core has
+/// joined the PostgreSQL server.
+void add_sql_parts(node::Core& core, supervisor::Service& service);
 
 }  // namespace dlog::broker

@@ -142,6 +142,20 @@ std::vector<ConfigKey> listener_keys() {
          .value_name = "[SCHEME://]HOST[:PORT],...",
          .documentation = "The addresses advertised to clients. Defaults to `listen`, and is "
                           "required if that is 0.0.0.0. A bare host applies to all listeners."},
+        {.name = "postgres.advertise",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "[HOST][:PORT]",
+         .documentation =
+             "The address at which the SDKs reach the PostgreSQL listener, if it is behind NAT "
+             "or a port mapping."},
+        {.name = "http.advertise",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "[HOST][:PORT]",
+         .documentation =
+             "The address at which the SDKs reach the HTTP listener, if it is behind NAT "
+             "or a port mapping."},
         {.name = "anonymous.access",
          .type = KeyType::kBoolean,
          .default_value = "false",

@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "client/security.h"
-#include "server/addresses.h"
+#include "node/hosts.h"
 #include "server/ldap_directory.h"
 #include "tls/client_identity.h"
 #include "tls/cluster_secret.h"
@@ -55,7 +55,7 @@ ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool start
         return ldap_config_error("ldap.url needs HOST or HOST:PORT after ldap:// or ldaps://");
     }
     // Passwords would cross the network in plaintext.
-    if (encryption == Encryption::kNone && !is_loopback(server.host)) {
+    if (encryption == Encryption::kNone && !node::is_loopback(server.host)) {
         return ldap_config_error(
             "ldap.url has " + server.text() +
             ", which would receive passwords unencrypted: use ldaps://, or set ldap.start.tls");

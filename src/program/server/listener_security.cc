@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "server/addresses.h"
+#include "node/hosts.h"
 #include "server/listeners.h"
 #include "server/lists.h"
 #include "web/origin_policy.h"
@@ -50,7 +50,8 @@ bool may_admit_anonymous(const Config& config, const node::Listener& acceptor,
     const auto admits_anonymous = [&](const node::Listener& other) {
         return !requires_authentication(config, other);
     };
-    return is_loopback(acceptor.listen.host) && std::ranges::any_of(listeners, admits_anonymous);
+    return node::is_loopback(acceptor.listen.host) &&
+           std::ranges::any_of(listeners, admits_anonymous);
 }
 
 ConfigResult<tls::CredentialsPtr> make_listener_credentials(
@@ -87,7 +88,7 @@ ConfigResult<void> check_anonymous_access(const Config& config,
                                           std::span<const node::Listener> listeners) {
     if (config.boolean("anonymous.access")) return {};
     for (const node::Listener& listener : listeners) {
-        if (requires_authentication(config, listener) || is_loopback(listener.listen.host))
+        if (requires_authentication(config, listener) || node::is_loopback(listener.listen.host))
             continue;
         const std::string address = listener.listen.text();
         return unexpected(
@@ -112,6 +113,8 @@ ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
     }
     std::vector<std::string> names = own_names(listeners);
     names.push_back(listener->listen.host);
+    DLOG_TRY_ASSIGN(listener->advertised, parse_advertised(config, "http.advertise"));
+    if (!listener->advertised.host.empty()) names.push_back(listener->advertised.host);
     const bool admits_anonymous = !requires_authentication(config, *listener) &&
                                   may_admit_anonymous(config, *listener, listeners);
     return web::Gateway::Config{.listener = *std::move(listener),

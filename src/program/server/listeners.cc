@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "server/addresses.h"
+#include "node/hosts.h"
 #include "server/listener_security.h"
 #include "server/lists.h"
 
@@ -148,7 +148,7 @@ ConfigResult<void> set_advertised(std::string_view advertise,
     std::optional<port::Endpoint> for_others;
     for (const std::string_view part : parts_of(advertise)) {
         DLOG_TRY_ASSIGN(const Place place, parse_listener_address("advertise", part, true));
-        if (is_wildcard_address(place.endpoint.host)) {
+        if (node::is_wildcard_address(place.endpoint.host)) {
             return unexpected(
                 ConfigError{"advertise is " + std::string(part) +
                             ": clients cannot connect to a wildcard; specify a host"});
@@ -164,7 +164,7 @@ ConfigResult<void> set_advertised(std::string_view advertise,
     if (for_others) DLOG_TRY(advertise_to_all(*for_others, listeners));
     for (node::Listener& listener : listeners) {
         if (!listener.advertised.host.empty()) continue;
-        if (is_wildcard_address(listener.listen.host)) {
+        if (node::is_wildcard_address(listener.listen.host)) {
             return unexpected(
                 ConfigError{"listen is " + listener.listen.text() +
                             ", a wildcard that clients cannot connect to: set advertise to an "
@@ -206,6 +206,20 @@ ConfigResult<std::vector<node::Listener>> parse_listeners(std::string_view liste
     return listeners;
 }
 
+ConfigResult<port::Endpoint> parse_advertised(const Config& config, std::string_view key) {
+    const std::string& text = config.text(key);
+    if (text.empty()) return port::Endpoint{};
+    auto place = parse_listener_address(key, text, true);
+    const bool has_host = !text.starts_with(':');
+    if (!place || text.find_first_of("/, ") != std::string::npos ||
+        (has_host && node::is_wildcard_address(place->endpoint.host))) {
+        return unexpected(ConfigError{std::string(key) + " is \"" + text +
+                                      "\": specify HOST:PORT, HOST or :PORT as clients reach it"});
+    }
+    if (!has_host) place->endpoint.host.clear();
+    return place->endpoint;
+}
+
 ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     const Config& config, const std::vector<node::Listener>& listeners) {
     const std::string& text = config.text("postgres");
@@ -216,10 +230,9 @@ ConfigResult<std::optional<node::Listener>> make_postgres_listener(
         return unexpected(ConfigError{"postgres has \"" + text +
                                       "\": the scheme must be tcp, tls, sasl or sasl+tls"});
     }
-    node::Listener listener{.name = "POSTGRES",
-                            .protocol = *protocol,
-                            .listen = place.endpoint,
-                            .advertised = place.endpoint};
+    node::Listener listener{
+        .name = "POSTGRES", .protocol = *protocol, .listen = place.endpoint, .advertised = {}};
+    DLOG_TRY_ASSIGN(listener.advertised, parse_advertised(config, "postgres.advertise"));
     // Require SASL unless the listener already authenticates or may admit anonymous clients.
     if (!requires_authentication(config, listener) &&
         !may_admit_anonymous(config, listener, listeners)) {

@@ -20,6 +20,10 @@ namespace dlog::server {
 [[nodiscard]] ConfigResult<std::vector<node::Listener>> parse_listeners(
     std::string_view listen, std::string_view advertise, std::string_view protocol_map);
 
+/// Parses `postgres.advertise` or `http.advertise`. The host is empty, and the port 0, if omitted.
+[[nodiscard]] ConfigResult<port::Endpoint> parse_advertised(const Config& config,
+                                                            std::string_view key);
+
 /// Parses the `postgres` setting. Returns nothing for "off". `listeners` are the Kafka listeners.
 [[nodiscard]] ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     const Config& config, const std::vector<node::Listener>& listeners);

@@ -10,7 +10,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "node/broker_config.h"
-#include "server/addresses.h"
+#include "node/hosts.h"
 #include "server/config_keys.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
@@ -82,7 +82,7 @@ ConfigResult<std::map<NodeId, port::Endpoint>> parse_nodes(std::string_view text
         port::Endpoint endpoint;
         const bool is_node = parse_into(part.substr(0, equals), id) && id >= 0 &&
                              port::parse_endpoint(part.substr(equals + 1), endpoint) &&
-                             endpoint.port != 0 && !is_wildcard_address(endpoint.host);
+                             endpoint.port != 0 && !node::is_wildcard_address(endpoint.host);
         if (!is_node) return unexpected(bad_nodes(part));
         if (!nodes.emplace(NodeId(id), std::move(endpoint)).second) {
             return unexpected(ConfigError{"cluster.nodes names node " + std::to_string(id) +

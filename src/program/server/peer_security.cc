@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "node/hosts.h"
 #include "port/net.h"
-#include "server/addresses.h"
 #include "tls/cluster_secret.h"
 
 namespace dlog::server {
@@ -54,7 +54,8 @@ std::string open_address(const Config& config) {
     }
     for (const std::string& address : addresses) {
         port::Endpoint endpoint;
-        if (port::parse_endpoint(address, endpoint) && !is_loopback(endpoint.host)) return address;
+        if (port::parse_endpoint(address, endpoint) && !node::is_loopback(endpoint.host))
+            return address;
     }
     return {};
 }

@@ -223,8 +223,10 @@ class Server {
         DLOG_CO_TRY(co_await alerts_.load());
         DLOG_CO_TRY(co_await start_http());
         DLOG_CO_TRY(co_await telemetry_.listen());
-        DLOG_CO_TRY(co_await node_.start());
-        postgres_ = co_await node_.serve_sql(&sql_, security_.postgres);
+        broker::Services services{.sql = &sql_, .postgres = security_.postgres};
+        if (security_.http) services.http = security_.http->listener;
+        DLOG_CO_TRY(co_await node_.start(std::move(services)));
+        postgres_ = co_await node_.serve_sql(&sql_, std::nullopt);
         cores_[0].spawn.spawn(sql_.clean_up());
         sql_.keep_topics();
         telemetry_.start();

@@ -4,7 +4,7 @@
 #include <cctype>
 #include <string_view>
 
-#include "server/addresses.h"
+#include "node/hosts.h"
 
 namespace dlog::server {
 
@@ -12,7 +12,7 @@ namespace {
 
 /// Replaces a wildcard address by the loopback address.
 std::string connectable_address(port::Endpoint endpoint) {
-    if (is_wildcard_address(endpoint.host))
+    if (node::is_wildcard_address(endpoint.host))
         endpoint.host = endpoint.host == "::" ? "::1" : "127.0.0.1";
     return endpoint.text();
 }

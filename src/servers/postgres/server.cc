@@ -19,11 +19,14 @@ Server::Server(supervisor::Service& service, std::optional<node::Listener> liste
     listeners_.push_back(*std::move(listener));
 }
 
-port::Task<port::NetResult<port::Endpoint>> Server::open(node::Core* home) {
+port::Task<port::NetResult<port::Endpoint>> Server::bind(node::Core* home) {
     DLOG_ASSERT(listeners_.size() == 1, listeners_.size());
     DLOG_CO_TRY(co_await guard::listen_on_all_cores<Gateway>(home, &listeners_.front()));
-    co_await guard::open_acceptors<Gateway>(home, &listeners_);
     co_return listeners_.front().listen;
+}
+
+port::Task<void> Server::open(node::Core* home) {
+    return guard::open_acceptors<Gateway>(home, &listeners_);
 }
 
 }  // namespace dlog::postgres

@@ -28,9 +28,11 @@ class Server {
     Gateway& join(node::Core& core) {
         return core.parts.add<Gateway>(core, service_, keys_, rules_);
     }
-    /// Starts accepting connections, and returns the address with the bound port. Call it once, on
-    /// core 0, if there is a listener and after all cores have joined.
-    [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> open(node::Core* home);
+    /// Binds the listener, and returns the address with the bound port. Call it once, on core 0, if
+    /// there is a listener and after all cores have joined.
+    [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> bind(node::Core* home);
+    /// Starts accepting connections, after `bind` has succeeded.
+    [[nodiscard]] port::Task<void> open(node::Core* home);
 
   private:
     supervisor::Service& service_;

@@ -13,6 +13,7 @@
 #include "base/rank.h"
 #include "kafka/authentication.h"
 #include "kafka/authorization.h"
+#include "kafka/discovery.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -265,6 +266,27 @@ void describe_caller(const Request& request, std::string_view question, ConfigsR
     add(access::kCallerPrivileges, std::string(privileges_of(*request.core, caller)));
 }
 
+/// Like the broker list of Metadata, these addresses need no privilege.
+void describe_listeners(const Request& request, ConfigsResult& answer) {
+    if (request.listener == nullptr) {
+        return reject_resource(answer, ErrorCode::kInvalidRequest, "Only a client has listeners.");
+    }
+    std::vector<std::pair<NodeId, const metadata::NodeState*>> nodes;
+    for (const auto& [id, state] : request.core->view->state().nodes()) {
+        nodes.emplace_back(id, &state);
+    }
+    const DiscoveryClient client{.node = request.core->config.node_id,
+                                 .listener = *request.listener,
+                                 .host = request.caller->host};
+    for (auto& [name, value] : discover(nodes, client)) {
+        Line& line = answer.configs.emplace_back();
+        line.name = name;
+        line.value = std::move(value);
+        line.read_only = true;
+        line.config_source = static_cast<std::int8_t>(ConfigSource::kDefault);
+    }
+}
+
 /// Describes only the dynamic cluster-wide broker settings.
 void describe_every_node(const node::Core& core, const DescribeConfigsRequest& body,
                          const DescribeConfigsRequest::DescribeConfigsResource& asked,
@@ -326,6 +348,10 @@ port::Task<Response> handle_describe_configs(Request request) {
         answer.error_message = std::nullopt;
         answer.resource_type = asked.resource_type;
         answer.resource_name = asked.resource_name;
+        if (asked.resource_type == kTopicResource && asked.resource_name == kDiscoveryResource) {
+            describe_listeners(request, answer);
+            continue;
+        }
         if (asked.resource_type == kTopicResource) {
             asked.resource_name =
                 std::string(addressed_name(request, *core.view, asked.resource_name));

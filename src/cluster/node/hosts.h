@@ -1,9 +1,9 @@
-/// Classifies host addresses in the configuration.
+/// Classifies host addresses.
 #pragma once
 
 #include <string_view>
 
-namespace dlog::server {
+namespace dlog::node {
 
 /// True for a wildcard address, which can be listened on but not connected to.
 [[nodiscard]] inline bool is_wildcard_address(std::string_view host) {
@@ -17,4 +17,4 @@ namespace dlog::server {
     return (is_ipv4 && host.starts_with("127.")) || host == "::1" || host == "localhost";
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::node
