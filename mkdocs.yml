@@ -106,6 +106,7 @@ nav:
           - formats/receipt.md
           - formats/keyring.md
           - formats/sealed-value.md
+          - formats/resume-token.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
           - decisions/0002-loop.md
@@ -154,4 +155,6 @@ nav:
           - decisions/0045-tensors.md
           - decisions/0046-import.md
           - decisions/0047-views-that-last.md
+          - decisions/0048-resumable-subscriptions.md
+          - decisions/0049-listener-discovery.md
   - FAQ: faq.md

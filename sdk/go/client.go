@@ -14,10 +14,12 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -30,7 +32,7 @@ type Client struct {
 	config            *resolved
 	kafka             *kgo.Client
 	http              *http.Client
-	sessions, readers *pgxpool.Pool // The pools are nil if the PostgreSQL listeners are unknown.
+	sessions, readers *pgxpool.Pool
 	subscriptions     *pgxpool.Pool // It has no limit, because a subscription keeps its connection.
 	writers           freeList[*writer]
 	tableWriters      freeList[*writer]
@@ -38,12 +40,14 @@ type Client struct {
 	lifetime          context.Context
 	cancel            context.CancelFunc
 	closing           sync.Once
+	discovered        atomic.Pointer[map[string]string]
+	postgresHosts     atomic.Pointer[[]address] // The pools open new connections to these.
 
 	mutex    sync.Mutex
 	children map[*kgo.Client]func() error // The close functions. It is nil once Close has begun.
 }
 
-// Connect connects to a Kafka listener and authenticates. The PostgreSQL and HTTP listeners are contacted on first
+// Connect connects to a Kafka listener and authenticates. The PostgreSQL and HTTP listeners are discovered on first
 // use. It fails with [ErrUnavailable], [ErrAuthentication], [ErrTLS] or [ErrUsage].
 func Connect(ctx context.Context, config Config) (*Client, error) {
 	resolved, err := resolve(config)
@@ -68,20 +72,34 @@ func (c *Client) open(ctx context.Context) (err error) {
 	if c.kafka, err = c.newKafka(); err != nil {
 		return err
 	}
-	if len(c.config.postgres) > 0 {
-		if c.sessions, err = c.newPool(writes, connectionsMax); err != nil {
-			return err
-		}
-		if c.readers, err = c.newPool(reads, connectionsMax); err != nil {
-			return err
-		}
-		if c.subscriptions, err = c.newPool(reads, math.MaxInt32); err != nil {
-			return err
+	if c.sessions, err = c.newPool(writes, connectionsMax, false); err != nil {
+		return err
+	}
+	if c.readers, err = c.newPool(reads, connectionsMax, false); err != nil {
+		return err
+	}
+	if c.subscriptions, err = c.newPool(reads, math.MaxInt32, true); err != nil {
+		return err
+	}
+	action := "connect to " + c.config.Address
+	if err := c.request(ctx, action, reads, func(ctx context.Context) error {
+		return connectionHint(c.kafka.Ping(ctx))
+	}); err != nil {
+		return err
+	}
+	// The franz-go clients that are created later must not depend on the bootstrap nodes.
+	cluster, err := call(ctx, c, action, reads, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+		return (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.kafka)
+	})
+	if err != nil {
+		return err
+	}
+	for _, broker := range cluster.Brokers {
+		if each := (address{host: broker.Host, port: uint16(broker.Port)}); !slices.Contains(c.config.kafka, each) {
+			c.config.kafka = append(c.config.kafka, each)
 		}
 	}
-	return c.request(ctx, "connect to "+c.config.Address, reads, func(ctx context.Context) error {
-		return connectionHint(c.kafka.Ping(ctx))
-	})
+	return nil
 }
 
 // Close flushes and closes the client's producers, closes its consumers, and interrupts its running calls. It returns

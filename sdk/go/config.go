@@ -24,8 +24,8 @@ type Config struct {
 	// Address lists Kafka listeners as "HOST:PORT,HOST:PORT". The default is the profile, DLOG_BOOTSTRAP, and then
 	// 127.0.0.1:9092.
 	Address string
-	// Postgres and HTTP list the listeners for queries and for receipts. The defaults are ports 5432 and 9644 of the
-	// hosts whose Kafka port is 9092 or 9093. An HTTP address may start with http:// or https://.
+	// Postgres and HTTP list the listeners for queries and for receipts. The defaults are those that the cluster
+	// advertises. An HTTP address may start with http:// or https://.
 	Postgres, HTTP string
 	// Profile names a profile saved by `dlog profile add`. The default is DLOG_PROFILE, unless NoProfile is set.
 	Profile   string
@@ -158,10 +158,10 @@ func resolve(config Config) (*resolved, error) {
 	if r.kafka, err = parseAddresses(r.Address, false); err != nil {
 		return nil, err
 	}
-	if r.postgres, err = r.listeners(r.Postgres, 5432, false); err != nil {
+	if r.postgres, err = parseOptional(r.Postgres, false); err != nil {
 		return nil, err
 	}
-	if r.http, err = r.listeners(r.HTTP, 9644, true); err != nil {
+	if r.http, err = parseOptional(r.HTTP, true); err != nil {
 		return nil, err
 	}
 	protocol := strings.ToLower(cmp.Or(profile["security.protocol"], "plaintext"))
@@ -174,22 +174,11 @@ func resolve(config Config) (*resolved, error) {
 	return r, r.resolveCredentials(profile, strings.HasPrefix(protocol, "sasl"))
 }
 
-func (r *resolved) listeners(text string, standardPort uint16, allowScheme bool) ([]address, error) {
-	if text != "" {
-		return parseAddresses(text, allowScheme)
+func parseOptional(text string, allowScheme bool) ([]address, error) {
+	if text == "" {
+		return nil, nil
 	}
-	var addresses []address
-	for _, each := range r.kafka {
-		// If Kafka has a custom port, the standard ports of that host probably belong to another cluster.
-		if each.port == 9092 || each.port == 9093 {
-			addresses = append(addresses, address{host: each.host, port: standardPort})
-		}
-	}
-	return addresses, nil
-}
-
-func (r *resolved) missingListener(field string) error {
-	return newError(ErrUsage, "%s is not a standard port; set Config.%s", r.Address, field)
+	return parseAddresses(text, allowScheme)
 }
 
 func (r *resolved) resolveTLS(profile map[string]string, required bool) error {

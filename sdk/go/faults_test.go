@@ -38,14 +38,30 @@ func TestAMissingOrSilentListenerIsUnavailable(t *testing.T) {
 	is(t, errorOf(dlog.Connect(ctx, dlog.Config{Address: nowhere, Timeout: patience})), dlog.ErrUnavailable)
 	is(t, errorOf(dlog.Connect(ctx, dlog.Config{Address: silent.Addr().String(), Timeout: time.Second})),
 		dlog.ErrUnavailable)
-	node.Config.Address, node.Config.Postgres = nowhere+","+node.Config.Address, nowhere+","+node.Config.Postgres
+	postgres := must(node.Connect().Admin().Settings(ctx, "dlog:listeners"))["postgres"]
+	node.Config.Address, node.Config.Postgres = nowhere+","+node.Config.Address, nowhere+","+postgres
 	must(node.Connect().Exec(ctx, "SELECT 1"))
 	node.Config.Postgres, node.Config.HTTP = nowhere, nowhere
 	client := node.Connect()
 	is(t, errorOf(client.Exec(ctx, "SELECT 1")), dlog.ErrUnavailable)
 	is(t, errorOf(client.LogKeys(ctx, "t", 0)), dlog.ErrUnavailable)
-	node.Config.Postgres = ""
-	is(t, errorOf(node.Connect().Exec(ctx, "SELECT 1")), dlog.ErrUsage)
+}
+
+func TestAListenerThatCannotBeDiscoveredIsAUsageError(t *testing.T) {
+	client := start(t, map[string]string{"postgres": "off", "http": "off"}).Connect()
+	is(t, errorOf(client.Exec(t.Context(), "SELECT 1")), dlog.ErrUsage)
+	is(t, errorOf(client.LogKeys(t.Context(), "t", 0)), dlog.ErrUsage)
+}
+
+func TestDiscoveredAddressesAreRefreshed(t *testing.T) {
+	ctx, old := t.Context(), start(t, map[string]string{"postgres.advertise": nowhere})
+	client := old.Connect()
+	is(t, errorOf(client.Exec(ctx, "SELECT 1")), dlog.ErrUnavailable)
+	old.Kill()
+	start(t, map[string]string{"listen": old.Config.Address})
+	for deadline := time.Now().Add(patience); errorOf(client.Exec(ctx, "SELECT 1")) != nil; {
+		equal(t, time.Now().Before(deadline), true)
+	}
 }
 
 func TestAWriteWithoutItsReceiptReportsItsPosition(t *testing.T) {
@@ -98,7 +114,9 @@ func TestACrashMakesASQLCommitUnknownAndReadsUnavailable(t *testing.T) {
 	ctx, node := t.Context(), start(t, nil)
 	client := node.Connect()
 	must(client.Exec(ctx, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1)"))
-	next := puller(t, client.StreamSQL(ctx, "SELECT * FROM t"))
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	next := puller(t, client.StreamSQL(limited, "SELECT * FROM t"))
 	must(next())
 	rows := must(client.QuerySQL(ctx, "SELECT * FROM range(1000000000000)"))
 	is(t, client.TransactSQL(ctx, func(tx *dlog.SQLTx) error {
@@ -110,6 +128,7 @@ func TestACrashMakesASQLCommitUnknownAndReadsUnavailable(t *testing.T) {
 	for rows.Next() {
 	}
 	is(t, rows.Err(), dlog.ErrUnavailable)
+	time.AfterFunc(100*time.Millisecond, cancel) // The subscription tries to resume until then.
 	is(t, errorOf(next()), dlog.ErrUnavailable)
 	is(t, errorOf(client.Exec(ctx, "INSERT INTO t VALUES (3)")), dlog.ErrUnavailable)
 }
@@ -249,8 +268,9 @@ func TestAProfileSecuresAllThreeProtocols(t *testing.T) {
 	is(t, changed(func(c *dlog.Config) { c.Profile, c.Address, c.TLS = "", address, &tls.Config{} }), dlog.ErrTLS)
 	is(t, changed(func(c *dlog.Config) { c.Address = strings.Replace(address, "127.0.0.1", "localhost", 1) }), dlog.ErrTLS)
 	config := node.Config
-	config.Postgres = strings.Replace(config.Postgres, "127.0.0.1", "localhost", 1)
-	config.HTTP = strings.Replace(config.HTTP, "127.0.0.1", "localhost", 1)
+	listeners := must(ann.Admin().Settings(ctx, "dlog:listeners"))
+	config.Postgres = strings.Replace(listeners["postgres"], "127.0.0.1", "localhost", 1)
+	config.HTTP = strings.Replace(listeners["https"], "127.0.0.1", "localhost", 1)
 	renamed := must(dlog.Connect(ctx, config))
 	defer renamed.Close()
 	is(t, errorOf(renamed.Exec(ctx, "SELECT 1")), dlog.ErrTLS)
@@ -260,6 +280,7 @@ func TestAProfileSecuresAllThreeProtocols(t *testing.T) {
 	must(ann.Exec(ctx, "GRANT SELECT ON notary TO ann; GRANT INSERT ON notary TO bob"))
 	node.Config.User, node.Config.Password = "bob", password
 	bob, former := node.Connect(), node.Connect()
+	equal(t, scalar(t, bob, "SELECT current_user::VARCHAR"), any("bob"))
 	is(t, errorOf(bob.Exec(ctx, "SELECT * FROM notary")), dlog.ErrPermissionDenied)
 	is(t, errorOf(collect(bob.Consume(ctx, "notary", dlog.Beginning()))), dlog.ErrPermissionDenied)
 	member := must(bob.NewConsumer(ctx, dlog.ConsumerConfig{Topics: []string{"notary"}, Group: "g"}))

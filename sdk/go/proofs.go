@@ -36,8 +36,8 @@ func newHTTPClient(config *resolved) *http.Client {
 	}
 }
 
-func (c *Client) get(ctx context.Context, from address, path string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout/time.Duration(len(c.config.http)))
+func (c *Client) get(ctx context.Context, from address, path string, timeout time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if from.scheme == "" {
 		if from.scheme = "http"; c.config.TLS != nil {
@@ -70,16 +70,21 @@ func (c *Client) get(ctx context.Context, from address, path string) (string, er
 	return "", failure
 }
 
-// getProof tries each node in turn, because a node may be down, lag behind, or hold no replica.
 func (c *Client) getProof(ctx context.Context, topic string, partition int32, resource string) (string, error) {
 	if err := c.check(ctx); err != nil {
 		return "", err
 	}
+	path := fmt.Sprintf("/v1/proofs/%s/%d/%s", url.PathEscape(topic), partition, resource)
+	return using(ctx, c, httpListener, func(hosts []address) (string, error) { return c.getFromAny(ctx, hosts, path) })
+}
+
+// getFromAny tries each node in turn, because a node may be down, lag behind, or hold no replica.
+func (c *Client) getFromAny(ctx context.Context, hosts []address, path string) (string, error) {
 	ctx, cancel := c.bound(ctx, c.config.Timeout)
 	defer cancel()
 	var failure error
-	for _, each := range c.config.http {
-		body, err := c.get(ctx, each, fmt.Sprintf("/v1/proofs/%s/%d/%s", url.PathEscape(topic), partition, resource))
+	for _, each := range hosts {
+		body, err := c.get(ctx, each, path, c.config.timeoutPerAddress(len(hosts)))
 		if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrNotFound) {
 			return body, err
 		}
@@ -87,7 +92,7 @@ func (c *Client) getProof(ctx context.Context, topic string, partition int32, re
 			failure = err
 		}
 	}
-	return "", cmp.Or(failure, c.config.missingListener("HTTP"))
+	return "", failure
 }
 
 // LogKeys returns a partition's key chain as the node reports it. Store it, and pass it to [Verify] as one key.
@@ -141,8 +146,8 @@ func (c *Client) WriteWithProof(ctx context.Context, record *Record) (*Receipt, 
 
 // requireProvable fails before the write if its receipt is known to be unobtainable.
 func (c *Client) requireProvable(ctx context.Context, topic string) error {
-	if len(c.config.http) == 0 {
-		return c.config.missingListener("HTTP")
+	if _, err := c.addresses(ctx, httpListener); err != nil {
+		return err
 	}
 	switch settings, err := c.Admin().Settings(ctx, topic); {
 	case errors.Is(err, ErrPermissionDenied):

@@ -56,7 +56,7 @@ func decodeJSON(data []byte, target any) error {
 	return decoder.Decode(target)
 }
 
-func (c *Client) newPool(effect effect, size int32) (*pgxpool.Pool, error) {
+func (c *Client) newPool(effect effect, size int32, anyNode bool) (*pgxpool.Pool, error) {
 	// An unauthenticated server must not be able to request the password in clear text.
 	options := "sslmode=disable require_auth=none,scram-sha-256"
 	if c.config.TLS != nil {
@@ -66,18 +66,8 @@ func (c *Client) newPool(effect effect, size int32) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, newError(ErrUsage, "invalid PG* environment variable: %v", err)
 	}
-	var hosts []*pgconn.FallbackConfig
-	for _, each := range c.config.postgres {
-		host := &pgconn.FallbackConfig{Host: each.host, Port: each.port, TLSConfig: c.config.TLS.Clone()}
-		if host.TLSConfig != nil {
-			host.TLSConfig.ServerName = cmp.Or(host.TLSConfig.ServerName, each.host)
-		}
-		hosts = append(hosts, host)
-	}
 	own := config.ConnConfig
-	own.Host, own.Port, own.TLSConfig, own.Fallbacks = hosts[0].Host, hosts[0].Port, hosts[0].TLSConfig, hosts[1:]
 	own.Database, own.User, own.Password = "dlog", cmp.Or(c.config.User, "ANONYMOUS"), c.config.Password
-	own.ConnectTimeout = c.config.Timeout / time.Duration(len(hosts))
 	own.RuntimeParams = map[string]string{"application_name": "dlog-go", "client_encoding": "UTF8"}
 	if effect == reads { // A query that cannot write is always safe to abandon or retry.
 		own.RuntimeParams["default_transaction_read_only"] = "on"
@@ -87,12 +77,33 @@ func (c *Client) newPool(effect effect, size int32) (*pgxpool.Pool, error) {
 	}
 	// A cached statement would fail after ALTER TABLE.
 	own.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec
-	config.MaxConns, config.AfterConnect = size, c.prepareConnection
+	config.MinConns, config.MinIdleConns = 0, 0 // The hosts are unknown until the first call of acquire.
+	config.MaxConns, config.BeforeConnect, config.AfterConnect = size, c.setHosts, c.prepareConnection
+	if anyNode {
+		config.BeforeConnect = func(ctx context.Context, own *pgx.ConnConfig) error {
+			defer shuffleHosts(own)
+			return c.setHosts(ctx, own)
+		}
+	}
 	// A connection that died while it was idle must not make the outcome of a statement unknown.
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true }
 	config.PingTimeout = c.config.Timeout / 2
 	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	return pool, translate(err, "create the connection pool", reads)
+}
+
+func (c *Client) setHosts(_ context.Context, own *pgx.ConnConfig) error {
+	var hosts []*pgconn.FallbackConfig
+	for _, each := range *c.postgresHosts.Load() {
+		host := &pgconn.FallbackConfig{Host: each.host, Port: each.port, TLSConfig: c.config.TLS.Clone()}
+		if host.TLSConfig != nil {
+			host.TLSConfig.ServerName = cmp.Or(host.TLSConfig.ServerName, each.host)
+		}
+		hosts = append(hosts, host)
+	}
+	own.Host, own.Port, own.TLSConfig, own.Fallbacks = hosts[0].Host, hosts[0].Port, hosts[0].TLSConfig, hosts[1:]
+	own.ConnectTimeout = c.config.timeoutPerAddress(len(hosts))
+	return nil
 }
 
 func (c *Client) prepareConnection(ctx context.Context, connection *pgx.Conn) error {
@@ -104,11 +115,11 @@ func (c *Client) prepareConnection(ctx context.Context, connection *pgx.Conn) er
 	if c.config.Postgres != "" {
 		return nil
 	}
-	// A node starts without its listener if PostgreSQL itself has the default port.
+	// Behind a port mapping that the node does not know, its port may lead to PostgreSQL itself.
 	var version string
 	err := connection.QueryRow(ctx, "SELECT version()").Scan(&version)
 	if err == nil && !strings.Contains(version, "DLog") {
-		return newError(ErrUsage, "port 5432 is not served by DLog; set Config.Postgres")
+		return newError(ErrUsage, "the discovered PostgreSQL listener is not DLog; set --postgres-advertise")
 	}
 	return err
 }
@@ -117,13 +128,13 @@ func (c *Client) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn
 	if err := c.check(ctx); err != nil {
 		return nil, err
 	}
-	if pool == nil {
-		return nil, c.config.missingListener("Postgres")
-	}
-	ctx, cancel := c.bound(ctx, c.config.Timeout)
-	defer cancel()
-	connection, err := pool.Acquire(ctx)
-	return connection, translate(err, "connect to the PostgreSQL listener", reads)
+	return using(ctx, c, postgresListener, func(hosts []address) (*pgxpool.Conn, error) {
+		c.postgresHosts.Store(&hosts)
+		ctx, cancel := c.bound(ctx, c.config.Timeout)
+		defer cancel()
+		connection, err := pool.Acquire(ctx)
+		return connection, translate(err, "connect to the PostgreSQL listener", reads)
+	})
 }
 
 // Postgres returns a pgx connection of your own, for temporary tables, session settings or COPY. You must close it.
@@ -468,38 +479,4 @@ type SPARQL struct {
 func (c *Client) QuerySPARQL(ctx context.Context, query SPARQL) (Result, error) {
 	return c.Exec(ctx, fmt.Sprintf("CALL sparql(%s, %s%s%s)", literal(cmp.Or(query.Facts, "facts")),
 		literal(query.Query), timeArgument("at", query.At), timeArgument("valid_at", query.ValidAt)))
-}
-
-// Change is a change of a subscribed query's result.
-type Change struct {
-	// Key identifies the row that this change replaces or deletes.
-	Key     string
-	Deleted bool
-	Row     map[string]any
-}
-
-// StreamSQL yields the rows of a query, and then each change in order, until ctx ends or the loop breaks. pgx inserts
-// the quoted arguments for $1, $2 and so on. It fails with [ErrUnavailable] if the connection is lost; discard the
-// rows and subscribe again.
-func (c *Client) StreamSQL(ctx context.Context, query string, arguments ...any) iter.Seq2[Change, error] {
-	return sequence(func(yield func(Change) bool) error {
-		s, err := c.borrow(ctx, c.subscriptions)
-		if err != nil {
-			return err
-		}
-		rows, err := s.query(ctx, 0, true, "SUBSCRIBE "+query, append([]any{pgx.QueryExecModeSimpleProtocol}, arguments...))
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		defer rows.cancel()
-		for rows.Next() {
-			row, err := rowToMap(rows, 2)
-			tail := rows.RawValues()[len(rows.RawValues())-2:]
-			if err != nil || !yield(Change{Key: string(tail[1]), Deleted: string(tail[0]) == "delete", Row: row}) {
-				return err
-			}
-		}
-		return cmp.Or(rows.Err(), error(newError(ErrUnavailable, "the node ended the subscription")))
-	})
 }

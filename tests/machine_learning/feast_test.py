@@ -55,7 +55,7 @@ SOURCE = {"timestamp_field": "seen", "created_timestamp_column": "created", "fie
 
 @pytest.fixture
 def store(node, name, history, tmp_path):
-    options = {"address": node.address, "postgres": node.postgres, "profile": ""}
+    options = {"address": node.address, "profile": ""}
     return open_store(
         tmp_path / name,
         DLogSource(name="history", table=name, **SOURCE),

@@ -29,7 +29,7 @@ def test_the_tutorial_prints_what_it_shows(own_node, tmp_path):
 if __name__ == "__main__":
     guide, options = pathlib.Path(sys.argv[1]).read_text(), json.loads(sys.argv[2])
     dlog.connect = functools.partial(dlog.connect, **options)
-    text = guide.replace("127.0.0.1:9092", options["address"]).replace("127.0.0.1:5432", options["postgres"])
+    text = guide.replace("127.0.0.1:9092", options["address"])
     examples = doctest.DocTestParser().get_doctest(re.sub(r"(?m)^```.*", "", text), {}, "guide", "training.md", 0)
     result = doctest.DocTestRunner(verbose=False, optionflags=doctest.ELLIPSIS | doctest.FAIL_FAST).run(examples)
     sys.exit((result.failed, result.attempted) != (0, guide.count("\n>>> ")))

@@ -34,7 +34,7 @@ def test_vet_and_gofmt_are_clean():
 def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path):
     program, *fragments, test = re.findall(r"(?s)```go\n(.*?)```", GUIDE)
     assert program == (ROOT / "examples/go/quickstart.go").read_text()
-    config = f'Address: "{own_node.address}", Postgres: "{own_node.postgres}", HTTP: "{own_node.http}"'
+    config = f'Address: "{own_node.address}"'
     text = program.removesuffix("}\n") + "".join(fragments) + "}\n"
     (tmp_path / "main.go").write_text(
         text.replace('Address: "127.0.0.1:9092"', f"{config}, Timeout: {PATIENCE_S} * time.Second")

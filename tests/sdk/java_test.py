@@ -40,7 +40,7 @@ def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path):
     program, *fragments, test = re.findall(r"(?s)```java\n(.*?)```", GUIDE)
     assert program == (ROOT / "examples/java/QuickStart.java").read_text()
     end = "        }\n    }\n}\n"
-    settings = f'address("{own_node.address}").postgres("{own_node.postgres}").http("{own_node.http}")'
+    settings = f'address("{own_node.address}")'
     text = program.removesuffix(end) + "".join(fragments) + end
     (tmp_path / "QuickStart.java").write_text(
         text.replace('address("127.0.0.1:9092")', f"{settings}.timeout(Duration.ofSeconds({PATIENCE_S}))")

@@ -1,6 +1,7 @@
 """Python, Go and Java read what the others wrote, with a CLI profile, TLS and SCRAM, through a failover.
 
-Each language has one client for the whole test, and responds to each command with one line:
+Each language has one client for the whole test, whose only bootstrap address is the node that fails.
+It responds to each command with one line:
 
     send A B    queues the records A to B - 1 under the language's key
     flush       waits for them
@@ -101,7 +102,7 @@ def test_each_language_reads_what_the_others_wrote_through_a_failover(run, tmp_p
         run(BINARY, "profile", "add", "cluster", *profile, XDG_CONFIG_HOME=str(tmp_path), DLOG_PASSWORD=PASSWORD)
         peers = [python_peer(stack.enter_context(dlog.connect(**options, **login)), tmp_path)]
         for command in commands:
-            peers.append(stack.enter_context(external_peer([*command, options["postgres"], options["http"]], tmp_path)))
+            peers.append(stack.enter_context(external_peer(command, tmp_path)))
 
         def everyone(*words):
             return {respond(*words) for respond in peers}

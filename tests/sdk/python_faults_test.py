@@ -26,7 +26,7 @@ def test_a_missing_listener_is_unavailable(node):
             client.execute("SELECT 1")
         with pytest.raises(dlog.UnavailableError):
             client.prove("topic", 0, 0)
-    with node.connect(**{key: f"{nowhere},{node.options[key]}" for key in ("address", "postgres")}) as client:
+    with node.connect(address=f"{nowhere},{node.address}", postgres=f"{nowhere},{node.postgres}") as client:
         assert client.query_sql("SELECT 1").scalar() == 1
 
 
@@ -72,11 +72,6 @@ def test_the_password_of_a_connection_url_is_not_shown():
     with pytest.raises(dlog.UsageError, match="HOST:PORT") as raised:
         dlog.connect("postgres://ann:hunter2@db:5432")
     assert "hunter2" not in str(raised.value)
-
-
-def test_ports_are_not_guessed_for_a_node_with_a_custom_port(node):
-    with dlog.connect(node.address) as client, pytest.raises(dlog.UsageError, match="postgres="):
-        client.query_sql("SELECT 1")
 
 
 def test_a_test_node_reports_why_it_cannot_start():
@@ -150,7 +145,7 @@ def test_a_crash_makes_commits_unknown_and_reads_unavailable(own_node):
             own_node.process.wait()
             assert select.select([engine], [], [], PATIENCE_S)[0]
             os.close(engine)
-        records._timeout = 0.2  # Only now, so that a busy machine cannot fail the steps above.
+        records._timeout = stream._timeout = 0.2  # Only now, so that a busy machine cannot fail the steps above.
     for call in (result.to_arrow, lambda: stream.poll(PATIENCE_S), lambda: client.execute("INSERT INTO t VALUES (3)")):
         with pytest.raises(dlog.UnavailableError):
             call()
@@ -207,7 +202,7 @@ def test_a_cli_profile_secures_all_three_protocols(secure, run, tmp_path, monkey
     options = ["--bootstrap", secure["address"], "--ca", secure["ca"], "--user", "ann"]
     options += ["--password-file", secure["ca"].with_name("password")] if in_file else []
     run(BINARY, "profile", "add", "prod", *options, DLOG_PASSWORD=PASSWORD)
-    with dlog.connect(profile="prod", postgres=secure["postgres"], http=secure["http"]) as client:
+    with dlog.connect(profile="prod") as client:
         assert client.notarize(b"x").value in [record.value() for record in client.consume("notary")]
         assert client.query_sql("SELECT current_user").scalar() == "ann"
         with client.postgres() as connection:
@@ -219,18 +214,25 @@ def test_a_cli_profile_secures_all_three_protocols(secure, run, tmp_path, monkey
 @pytest.mark.parametrize("fault", ["password", "authority", "host name"])
 def test_each_protocol_rejects_a_wrong_password_or_certificate(secure, tmp_path, fault):
     with dlog.connect(**secure) as client:
-        config = client._config
+        listeners = {
+            key: "{}:{}".format(*dlog._discovery.addresses(client._config, key)[0]) for key in ("postgres", "http")
+        }
+        config = dataclasses.replace(client._config, listeners=listeners)
     if fault == "password":
         config.settings["sasl.password"] = "hunter2"
     elif fault == "authority":
         config.settings["ssl.ca.location"] = str(Authority(tmp_path).certificate)
     else:
-        renamed = {key: secure[key].replace("127.0.0.1", "localhost") for key in ("address", "postgres", "http")}
+        renamed = {
+            key: text.replace("127.0.0.1", "localhost")
+            for key, text in (listeners | {"address": secure["address"]}).items()
+        }
         config = dataclasses.replace(config, listeners=renamed)
         config.settings.update({"bootstrap.servers": renamed["address"], "broker.address.family": "v4"})
     # connect() stops at Kafka's rejection, so the other protocols are called directly.
     for call in (
         lambda: dlog.Client(config, None),
+        lambda: dlog._discovery._describe(config, PATIENCE_S),
         lambda: dlog._sql.Session(dlog._resource.Resource(None), config),
         lambda: dlog._http.get_proof(config, "notary", 0, "keys"),
     ):

@@ -13,9 +13,6 @@ GUIDE = (ROOT / "docs/python.md").read_text()
 
 
 def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path, monkeypatch):
-    ports = {key: int(own_node.options[key].rpartition(":")[2]) for key in ("address", "postgres", "http")}
-    monkeypatch.setattr("dlog._config._STANDARD_KAFKA_PORTS", [ports["address"]])
-    monkeypatch.setattr("dlog._config._STANDARD_PORTS", ports)
     monkeypatch.chdir(tmp_path)
     text = re.sub(r"(?m)^```.*", "", GUIDE).replace("127.0.0.1:9092", own_node.address)
     examples = doctest.DocTestParser().get_doctest(text, {}, "guide", "docs/python.md", 0)

@@ -28,7 +28,7 @@ var processAttributes *syscall.SysProcAttr
 
 // Node is a running node on free loopback ports. It is killed, and its data is deleted, when the test ends.
 type Node struct {
-	// Config has the node's addresses, and ignores DLOG_PROFILE. Connect uses it, so a test may change it.
+	// Config has the node's Kafka address, and ignores DLOG_PROFILE. Connect uses it, so a test may change it.
 	Config dlog.Config
 	// DataDir is the node's data directory.
 	DataDir string
@@ -82,7 +82,7 @@ func Start(t testing.TB, settings map[string]string) *Node {
 	n.Process = command.Process
 	go func() { command.Wait(); close(n.exited) }()
 	t.Cleanup(n.Kill)
-	for deadline := time.After(startTimeout); !n.readAddresses(); {
+	for deadline := time.After(startTimeout); !n.readAddress(); {
 		select {
 		case <-time.After(2 * time.Millisecond):
 		case <-n.exited:
@@ -94,22 +94,14 @@ func Start(t testing.TB, settings map[string]string) *Node {
 	return n
 }
 
-func (n *Node) readAddresses() bool {
+func (n *Node) readAddress() bool {
 	for line := range strings.Lines(n.Log()) {
-		var event struct{ Message, Listen, Postgres, HTTP string }
+		var event struct{ Message, Listen string }
 		if json.Unmarshal([]byte(line), &event) != nil || event.Message != "ready" {
 			continue
 		}
-		first := func(listeners string) string {
-			if listeners == "off" {
-				return ""
-			}
-			listener, _, _ := strings.Cut(listeners, ",")
-			return listener[strings.LastIndex(listener, "/")+1:]
-		}
-		n.Config = dlog.Config{
-			Address: first(event.Listen), Postgres: first(event.Postgres), HTTP: first(event.HTTP), NoProfile: true,
-		}
+		listener, _, _ := strings.Cut(event.Listen, ",")
+		n.Config = dlog.Config{Address: listener[strings.LastIndex(listener, "/")+1:], NoProfile: true}
 		return true
 	}
 	return false

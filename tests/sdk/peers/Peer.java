@@ -4,7 +4,7 @@ import java.nio.file.*;
 import java.time.Duration;
 import java.util.List;
 
-/** The Java side of languages_test.py, which describes the commands. Arguments: the PostgreSQL and HTTP listeners. */
+/** The Java side of languages_test.py, which describes the commands. */
 public class Peer {
     record Row(int n) {}
 
@@ -28,7 +28,7 @@ public class Peer {
     }
 
     public static void main(String[] arguments) throws IOException {
-        var builder = DLogClient.builder().postgres(arguments[0]).http(arguments[1]).timeout(Duration.ofMinutes(4));
+        var builder = DLogClient.builder().timeout(Duration.ofMinutes(4));
         try (var client = builder.connect()) {
             Table table = client.table("shared");
             var producer = client.producer();

@@ -1,4 +1,4 @@
-// The Go side of languages_test.py, which describes the commands. Arguments: the PostgreSQL and HTTP listeners.
+// The Go side of languages_test.py, which describes the commands.
 package main
 
 import (
@@ -27,7 +27,7 @@ func must[T any](value T, err error) T {
 
 func main() {
 	ctx := context.Background()
-	client := must(dlog.Connect(ctx, dlog.Config{Postgres: os.Args[1], HTTP: os.Args[2], Timeout: 4 * time.Minute}))
+	client := must(dlog.Connect(ctx, dlog.Config{Timeout: 4 * time.Minute}))
 	table, producer := must(client.Table(ctx, "shared")), must(client.NewProducer())
 	watch, _ := iter.Pull2(table.Watch(ctx, dlog.Key{"python", 1}))
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {

@@ -6,14 +6,16 @@ import itertools
 import os
 import time
 import uuid
+import weakref
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 import psycopg
 import pyarrow as pa
+from confluent_kafka import KafkaException
 
-from . import errors
+from . import _discovery, errors
 from ._admin import Admin, Start
 from ._config import Config, resolve
 from ._consumer import Consumer, Record
@@ -57,13 +59,13 @@ def connect(
     record_time: bool = False,
     settings: Mapping[str, Any] | None = None,
 ) -> "Client":
-    """Connects to a cluster and authenticates. The PostgreSQL and HTTP listeners are contacted on first use.
+    """Connects to a cluster and authenticates. The PostgreSQL and HTTP listeners are discovered on first use.
 
     Args:
         address: Kafka listeners as "HOST:PORT,...". Defaults to the profile, DLOG_BOOTSTRAP, then 127.0.0.1:9092.
         profile: A profile saved by `dlog profile add`. Defaults to DLOG_PROFILE; "" selects none.
-        postgres: PostgreSQL listeners. Defaults to port 5432 of the hosts whose Kafka port is 9092 or 9093.
-        http: HTTP listeners, with an optional scheme. Defaults to port 9644 of those hosts.
+        postgres: PostgreSQL listeners. Defaults to those that the cluster advertises.
+        http: HTTP listeners, with an optional scheme. Defaults to those that the cluster advertises.
         user: The user for SCRAM authentication.
         password: Defaults to the profile, then DLOG_PASSWORD.
         tls: Encrypts all three protocols, and verifies certificates and host names.
@@ -109,6 +111,16 @@ class Client(Resource):
         except BaseException:
             self.close()
             raise
+        config.known.find_brokers = weakref.WeakMethod(self._find_brokers)
+
+    def _find_brokers(self, timeout: float) -> list[str]:
+        """The connection that `connect` opened knows the other nodes, even if the bootstrap node has failed."""
+        with self._writers.borrow() as writer, contextlib.suppress(KafkaException):
+            brokers = writer.kafka.list_topics(timeout=timeout).brokers.values()
+            return [
+                f"[{each.host}]:{each.port}" if ":" in each.host else f"{each.host}:{each.port}" for each in brokers
+            ]
+        return []
 
     def _transaction_pool(self, settings: Mapping[str, Any]) -> Pool[TransactionalProducer]:
         return Pool(self, lambda: self.transactional_producer(f"dlog-python-{uuid.uuid4()}", settings))
@@ -328,9 +340,12 @@ class Client(Resource):
             f"CALL sparql({literal(facts)}, {literal(query)}{_time_arguments(at=at, valid_at=valid_at)})"
         )
 
-    def stream_sql(self, query: str, parameters: Parameters = None) -> Subscription:
-        """Subscribes to the rows of a query and their changes. An invalid query fails at the first read."""
-        return Subscription(self, self._config, query, parameters)
+    def stream_sql(self, query: str, parameters: Parameters = None, *, resume: str | None = None) -> Subscription:
+        """Subscribes to the rows of a query and their changes. An invalid query fails at the first read.
+
+        `resume` is a token of the same query and parameters. Only the changes after it are then returned.
+        """
+        return Subscription(self, self._config, query, parameters, resume)
 
     def scan(self, topic: str, *, at: datetime | None = None, metadata: bool = False) -> "polars.LazyFrame":
         """Returns a Polars LazyFrame whose column selection, filters and limit run on the node.
@@ -449,7 +464,7 @@ class Client(Resource):
 
     def _require_provable(self, topic: str) -> None:
         """Fails early if the records that clients see are known to have no proofs."""
-        self._config.addresses("http")
+        _discovery.addresses(self._config, "http")
         with contextlib.suppress(errors.PermissionDeniedError):
             settings = self.admin.settings(topic)
             if settings.get("verification") != "true":

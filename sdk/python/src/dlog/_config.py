@@ -4,7 +4,7 @@ import math
 import os
 import re
 import ssl
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -12,8 +12,6 @@ from typing import Any, NamedTuple
 from .errors import UsageError
 
 _ADDRESS = re.compile(r"(?:(https?)://)?(?:\[([0-9a-fA-F:.]+)\]|([\w.-]+)):([0-9]{1,5})/?")
-_STANDARD_KAFKA_PORTS = (9092, 9093)
-_STANDARD_PORTS = {"postgres": 5432, "http": 9644}
 _PROTOCOLS = {
     (False, False): "plaintext",
     (False, True): "ssl",
@@ -102,6 +100,19 @@ def resolve(profile: str | None, given: Mapping[str, Any], tls: bool) -> dict[st
     return settings
 
 
+class Known:
+    """What a client has learned about its cluster."""
+
+    def __init__(self) -> None:
+        self.listeners: dict[str, str] = {}
+        self.brokers: list[str] = []
+        # A weak reference to a function that gets the brokers from an open connection, within a timeout.
+        self.find_brokers: Callable[[], Callable[[float], list[str]] | None] = lambda: None
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Known, ()
+
+
 @dataclass(frozen=True)
 class Config:
     settings: dict[str, Any] = field(repr=False)
@@ -109,6 +120,7 @@ class Config:
     timeout: float
     query_timeout: float
     record_time: bool = False
+    known: Known = field(default_factory=Known, init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         if not (1 <= self.timeout <= 900 and self.query_timeout > 0):
@@ -132,14 +144,9 @@ class Config:
     def checks_host(self) -> bool:
         return str(self.settings.get("ssl.endpoint.identification.algorithm", "https")).lower() != "none"
 
-    def addresses(self, listener: str) -> list[Address]:
-        if text := self.listeners[listener]:
-            return parse_addresses(text)
-        # If Kafka has a custom port, the standard ports of that host probably belong to another cluster.
-        hosts = [host for host, port, _ in parse_addresses(self.bootstrap) if port in _STANDARD_KAFKA_PORTS]
-        if not hosts:
-            raise UsageError(f'{self.bootstrap} is not a standard port; pass {listener}="HOST:PORT" to dlog.connect()')
-        return [Address(host, _STANDARD_PORTS[listener]) for host in dict.fromkeys(hosts)]
+    def timeout_per_address(self, count: int) -> float:
+        """Leaves time for the next addresses, but also for a handshake in a large cluster."""
+        return self.timeout / min(count, 4)
 
     def kafka(self, defaults: Mapping[str, Any]) -> dict[str, Any]:
         common = {
@@ -148,10 +155,10 @@ class Config:
             "socket.keepalive.enable": True,
             "reconnect.backoff.max.ms": 1000,
         }
-        return {**common, **defaults, **self.settings}
+        servers = ",".join(dict.fromkeys([*self.bootstrap.split(","), *self.known.brokers]))
+        return {**common, **defaults, **self.settings, "bootstrap.servers": servers}
 
-    def libpq(self) -> dict[str, Any]:
-        addresses = self.addresses("postgres")
+    def libpq(self, addresses: list[Address]) -> dict[str, Any]:
         options = {
             "host": ",".join(address.host for address in addresses),
             "port": ",".join(str(address.port) for address in addresses),
@@ -160,7 +167,7 @@ class Config:
             "password": self.settings.get("sasl.password"),
             "application_name": "dlog-python",
             "client_encoding": "UTF8",
-            "connect_timeout": math.ceil(self.timeout / len(addresses)),
+            "connect_timeout": math.ceil(self.timeout_per_address(len(addresses))),
             "keepalives_idle": math.ceil(self.timeout),
             "keepalives_interval": 5,
             "keepalives_count": 3,

@@ -7,7 +7,7 @@ import ipaddress
 import ssl
 from urllib.parse import quote
 
-from . import errors
+from . import _discovery, errors
 from ._config import Address, Config
 from ._receipt import RECEIPT_BYTES_MAX
 
@@ -49,13 +49,16 @@ def _get(config: Config, address: Address, path: str, timeout: float) -> bytes:
 
 
 def get_proof(config: Config, topic: str, partition: int, resource: str) -> bytes:
-    """Tries each node in turn, because a node may be down, lag behind, or hold no replica."""
-    addresses = config.addresses("http")
     path = f"/v1/proofs/{quote(topic, safe='')}/{partition}/{resource}"
+    return _discovery.using(config, "http", lambda addresses: _get_from_any(config, addresses, path))
+
+
+def _get_from_any(config: Config, addresses: list[Address], path: str) -> bytes:
+    """Tries each node in turn, because a node may be down, lag behind, or hold no replica."""
     failures = []
     for address in addresses:
         try:
-            return _get(config, address, path, config.timeout / len(addresses))
+            return _get(config, address, path, config.timeout_per_address(len(addresses)))
         except (errors.UnavailableError, errors.NotFoundError) as error:
             failures.append(error)
     raise next((error for error in failures if isinstance(error, errors.NotFoundError)), failures[0])

@@ -19,8 +19,8 @@ from psycopg.generators import send
 from psycopg.pq import TransactionStatus
 from psycopg.types.numeric import FloatDumper
 
-from . import errors
-from ._config import Config
+from . import _discovery, errors
+from ._config import Address, Config
 from ._encoding import require_aware
 from ._frames import Columns, Frame, encode
 from ._lexer import single_query
@@ -96,8 +96,12 @@ Connection = TypeVar("Connection", bound=psycopg.Connection[Any])
 def open_connection(kind: type[Connection], config: Config, **options: Any) -> Connection:
     if config.record_time:
         options["options"] = f"{options.get('options') or ''} -c time_travel_by=record_time"
+    return _discovery.using(config, "postgres", lambda addresses: _open_any(kind, config, addresses, options))
+
+
+def _open_any(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
     try:
-        return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(), **options)
+        return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(addresses), **options)
     except psycopg.Error as error:
         # libpq reports no SQLSTATE for a failed connection attempt.
         message = f"cannot connect to the PostgreSQL listener: {error}"
@@ -171,18 +175,20 @@ class _ChunkFile(io.RawIOBase):
 class Session(Poolable):
     """One connection. Any thread may close it, which interrupts the running statement."""
 
-    def __init__(self, parent: Resource, config: Config, *, read_only: bool = False) -> None:
+    def __init__(self, parent: Resource, config: Config, *, read_only: bool = False, any_node: bool = False) -> None:
+        """`any_node` tries the nodes in random order, because the first may accept connections but be isolated."""
         parent._check()
         self._config = config
         self._has_settings = False
         self._lock = threading.RLock()
         options = "-c default_transaction_read_only=on" if read_only else ""
-        self.connection = open_connection(_GuardedConnection, config, options=options)
+        order = "random" if any_node else None
+        self.connection = open_connection(_GuardedConnection, config, options=options, load_balance_hosts=order)
         super().__init__(parent)
-        # A node starts without its listener if PostgreSQL itself has the default port.
+        # Behind a port mapping that the node does not know, its port may lead to PostgreSQL itself.
         if not config.listeners["postgres"] and "DLog" not in self.look_up("SELECT version()")[0][0]:
             self.close()
-            raise errors.UsageError('port 5432 is not served by DLog; pass postgres="HOST:PORT" to dlog.connect()')
+            raise errors.UsageError("the discovered PostgreSQL listener is not DLog; set --postgres-advertise")
 
     def _release(self) -> None:
         self.connection.interrupted = True
@@ -202,6 +208,9 @@ class Session(Poolable):
         with selectors.DefaultSelector() as selector:
             selector.register(self.connection.fileno(), selectors.EVENT_READ)
             return bool(selector.select(timeout))
+
+    def flush(self) -> None:
+        self.connection.wait(send(self.connection.pgconn))
 
     def _is_reusable(self) -> bool:
         if self._closed or self._has_settings:
@@ -296,7 +305,7 @@ class Session(Poolable):
                 with self.using():
                     copy.write(chunk)
                     # libpq would otherwise buffer without limit if the node is slower than the source.
-                    self.connection.wait(send(self.connection.pgconn))
+                    self.flush()
                 if cancelled and cancelled.is_set():
                     raise errors.UnavailableError("the write was interrupted by the client")
             self._check()

@@ -87,7 +87,7 @@ class Node(Resource):
     @property
     def options(self) -> dict[str, Any]:
         """Keyword arguments for `dlog.connect` or `dlog.aio.connect`. They disable DLOG_PROFILE."""
-        return {"address": self.address, "postgres": self.postgres, "http": self.http, "profile": ""}
+        return {"address": self.address, "profile": ""}
 
     def connect(self, **options: Any) -> Client:
         """Returns a new client. `options` are those of `dlog.connect`."""

@@ -4,6 +4,7 @@ import static dlog.Errors.Effect.READS;
 import static dlog.Errors.Effect.WRITES;
 import static java.util.stream.Collectors.toMap;
 
+import java.time.Duration;
 import java.util.*;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.admin.*;
@@ -77,10 +78,13 @@ public final class Admin {
     }
 
     /** Returns the topic's effective settings, including defaults. */
-    public Map<String, String> settings(String topic) {
+    public Map<String, String> settings(String topic) { return settings(topic, client.config.timeout); }
+
+    Map<String, String> settings(String topic, Duration timeout) {
         var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
+        var options = new DescribeConfigsOptions().timeoutMs(Config.millis(timeout));
         return request("describe the settings of '" + topic + "'", READS,
-                () -> kafka.describeConfigs(List.of(resource)).values().get(resource)).entries().stream()
+                () -> kafka.describeConfigs(List.of(resource), options).values().get(resource)).entries().stream()
                 .filter(entry -> entry.value() != null).collect(toMap(ConfigEntry::name, ConfigEntry::value));
     }
 

@@ -29,11 +29,14 @@ final class Config {
 
     final List<Address> kafka;
     final String user, password;
-    final boolean tls, guessesPostgres, recordTime;
+    final boolean tls, recordTime;
     final SSLSocketFactory sockets;
     final Duration timeout, queryTimeout;
     final List<String> logKeys;
-    private final List<Address> postgres, http;
+    /** These are null if they are discovered. */
+    final List<Address> postgres, http;
+    /** The Kafka clients that are created after the first one must not depend on the bootstrap nodes. */
+    volatile List<Address> brokers = List.of();
     private final String mechanism;
     private final PemFiles pem;
     private final Map<String, Object> kafkaSettings;
@@ -49,9 +52,8 @@ final class Config {
         kafkaSettings = Map.copyOf(given.kafkaSettings);
         kafka = parse(first(given.address, profile.get("bootstrap.servers"), System.getenv("DLOG_BOOTSTRAP"),
                 "127.0.0.1:9092"), false);
-        guessesPostgres = given.postgres == null;
-        postgres = guessesPostgres ? standard(5432) : parse(given.postgres, false);
-        http = given.http == null ? standard(9644) : parse(given.http, true);
+        postgres = given.postgres == null ? null : parse(given.postgres, false);
+        http = given.http == null ? null : parse(given.http, true);
         String protocol = profile.getOrDefault("security.protocol", "plaintext").toLowerCase(Locale.ROOT);
         check(protocol.matches("(sasl_)?(plaintext|ssl)"), "the profile has the unknown security.protocol " + protocol);
         pem = PemFiles.of(given, profile);
@@ -75,7 +77,7 @@ final class Config {
         return Stream.of(choices).filter(each -> each != null && !each.isEmpty()).findFirst().orElse(null);
     }
 
-    private static List<Address> parse(String text, boolean allowsScheme) {
+    static List<Address> parse(String text, boolean allowsScheme) {
         // A connection URL may contain a password, so it is not shown.
         check(!text.contains("@") && !text.contains("="),
                 "invalid address: expected HOST:PORT; call user() and password() instead");
@@ -86,12 +88,6 @@ final class Config {
             check(port > 0 && port < 65536, "invalid address '" + part + "': expected HOST:PORT,HOST:PORT");
             return new Address(match.group(1), match.group(2), port);
         }).toList();
-    }
-
-    /** If Kafka has a custom port, the standard ports of that host probably belong to another cluster. */
-    private List<Address> standard(int port) {
-        return kafka.stream().filter(each -> each.port == 9092 || each.port == 9093)
-                .map(each -> new Address(null, each.host, port)).distinct().toList();
     }
 
     private static Map<String, String> readProfile(String name) {
@@ -135,12 +131,8 @@ final class Config {
 
     static int millis(Duration duration) { return (int) Math.min(duration.toMillis(), Integer.MAX_VALUE); }
 
-    private List<Address> require(List<Address> addresses, String method) {
-        check(!addresses.isEmpty(), join(kafka) + " is not a standard port; call " + method + "() on the builder");
-        return addresses;
-    }
-
-    List<Address> http() { return require(http, "http"); }
+    /** Leaves time for the next addresses, but also for a handshake in a large cluster. */
+    Duration timeoutPerAddress(int count) { return timeout.dividedBy(Math.min(count, 4)); }
 
     private static String quote(String text) {
         return '"' + text.replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", "\\n").replace("\r", "\\r") + '"';
@@ -148,7 +140,8 @@ final class Config {
 
     /** The caller's settings override the defaults. */
     Map<String, Object> kafka(Map<String, ?> defaults, Map<String, ?> overrides) {
-        var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", join(kafka),
+        String servers = join(Stream.concat(kafka.stream(), brokers.stream()).distinct().toList());
+        var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", servers,
                 "security.protocol", (user == null ? "" : "SASL_") + (tls ? "SSL" : "PLAINTEXT"),
                 "request.timeout.ms", millis(timeout) / 2, "metadata.max.age.ms", 10_000,
                 "enable.metrics.push", false));
@@ -162,10 +155,8 @@ final class Config {
         return settings;
     }
 
-    String jdbcUrl() { return "jdbc:postgresql://" + join(require(postgres, "postgres")) + "/dlog"; }
-
-    Properties jdbc() {
-        String seconds = Long.toString(Math.max(1, timeout.toSeconds() / require(postgres, "postgres").size()));
+    Properties jdbc(int addressCount) {
+        String seconds = Long.toString(Math.max(1, timeoutPerAddress(addressCount).toSeconds()));
         var properties = new Properties();
         properties.putAll(Map.of("user", first(user, "ANONYMOUS"), "password", Objects.toString(password, ""),
                 "ApplicationName", "dlog-java", "connectTimeout", seconds, "socketTimeout", seconds,

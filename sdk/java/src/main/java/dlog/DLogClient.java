@@ -46,11 +46,11 @@ public final class DLogClient implements AutoCloseable {
         /** Sets the Kafka listeners, as "HOST:PORT,HOST:PORT". The default is DLOG_BOOTSTRAP, then 127.0.0.1:9092. */
         public Builder address(String listeners) { address = listeners; return this; }
 
-        /** Sets the PostgreSQL listeners. The default is port 5432 of the hosts whose Kafka port is 9092 or 9093. */
+        /** Sets the PostgreSQL listeners. The default is those that the cluster advertises. */
         public Builder postgres(String listeners) { postgres = listeners; return this; }
 
         /**
-         * Sets the HTTP listeners, which may start with http:// or https://. The default is port 9644 of those hosts.
+         * Sets the HTTP listeners, which may start with http:// or https://. By default they are discovered.
          */
         public Builder http(String listeners) { http = listeners; return this; }
 
@@ -90,7 +90,7 @@ public final class DLogClient implements AutoCloseable {
         public Builder kafkaSetting(String name, Object value) { kafkaSettings.put(name, value); return this; }
 
         /**
-         * Connects to a Kafka listener and authenticates. The other listeners are contacted on first use. It throws
+         * Connects to a Kafka listener and authenticates. The other listeners are discovered on first use. It throws
          * {@link Unavailable}, {@link Authentication}, {@link Tls} or {@link Usage}.
          */
         public DLogClient connect() { return new DLogClient(new Config(this)); }
@@ -101,6 +101,7 @@ public final class DLogClient implements AutoCloseable {
 
     private static final int IDLE_MAX = 16;
     final Config config;
+    final Discovery discovery = new Discovery(this);
     private final Admin admin;
     private final Set<AutoCloseable> children = ConcurrentHashMap.newKeySet();
     private final BlockingDeque<Session> sessions = new LinkedBlockingDeque<>(IDLE_MAX);
@@ -120,7 +121,9 @@ public final class DLogClient implements AutoCloseable {
         probe(action);
         admin = new Admin(this);
         try {
-            admin.request(action, READS, () -> admin.kafka().describeCluster().clusterId());
+            config.brokers = admin.request(action, READS, () -> admin.kafka().describeCluster().nodes()).stream()
+                    .map(node -> new Config.Address(null,
+                            node.host().contains(":") ? "[" + node.host() + "]" : node.host(), node.port())).toList();
         } catch (DLogException error) {
             close();
             throw !(error instanceof Unavailable) ? error : new Unavailable(error.getMessage()
@@ -181,7 +184,7 @@ public final class DLogClient implements AutoCloseable {
     /** Opens a JDBC connection of your own, for temporary tables, session settings or COPY. You must close it. */
     public Connection jdbc() {
         checkOpen();
-        return Session.connect(config, Map.of());
+        return Session.connect(this, Map.of());
     }
 
     /**
@@ -341,14 +344,22 @@ public final class DLogClient implements AutoCloseable {
     }
 
     /**
-     * Returns the rows of a query, and then each change in order. pgjdbc inserts the quoted parameters. The cursor
-     * throws {@link Unavailable} if the connection is lost; discard the rows and subscribe again.
+     * Returns the rows of a query, and then each change in order. pgjdbc inserts the quoted parameters. After a lost
+     * connection the cursor continues on any node without a gap or a duplicate, or throws {@link CannotResume}. It
+     * throws {@link Unavailable} if it cannot reconnect within the timeout.
      */
     public Cursor<Change> streamSql(String query, Object... parameters) {
-        checkOpen();
-        var options = new HashMap<>(Session.READ_ONLY);
-        options.put("preferQueryMode", "simple"); // The node accepts no parameters in a subscription.
-        return new Session(this, options).subscribe(query, parameters);
+        return resumeSql(null, null, query, parameters);
+    }
+
+    /**
+     * Is like {@link #streamSql}, but returns only the changes after a token, which may come from another process.
+     *
+     * @param token a {@link Change#token} of the same query and parameters, or null to start anew
+     * @param onIdle unless it is null, receives a current token every few seconds while the cursor waits for a change
+     */
+    public Cursor<Change> resumeSql(String token, Consumer<String> onIdle, String query, Object... parameters) {
+        return Subscription.open(this, token, onIdle, query, parameters);
     }
 
     /** Queries or changes a graph, with the exceptions of {@link #execute}. Each placeholder is {@code $name}. */

@@ -20,7 +20,7 @@ final class Proofs {
 
     private Proofs() {}
 
-    private static String get(Config config, Config.Address from, String path) throws IOException {
+    private static String get(Config config, Config.Address from, String path, int count) throws IOException {
         String scheme = from.scheme() != null ? from.scheme() : config.tls ? "https" : "http";
         var connection = (HttpURLConnection) URI.create(scheme + "://" + from + path).toURL()
                 .openConnection(Proxy.NO_PROXY);
@@ -35,7 +35,7 @@ final class Proofs {
         }
         connection.setInstanceFollowRedirects(false);
         connection.setRequestProperty("Accept", "*/*");
-        connection.setConnectTimeout(Config.millis(config.timeout) / config.http().size());
+        connection.setConnectTimeout(Config.millis(config.timeoutPerAddress(count)));
         connection.setReadTimeout(connection.getConnectTimeout());
         int status = connection.getResponseCode();
         try (var input = status < 400 ? connection.getInputStream() : connection.getErrorStream()) {
@@ -56,15 +56,19 @@ final class Proofs {
         }
     }
 
-    /** Tries each node in turn, because a node may be down, lag behind, or hold no replica. */
     static String fetch(DLogClient client, String topic, int partition, String resource) {
         client.checkOpen();
         String path = "/v1/proofs/" + URLEncoder.encode(topic, UTF_8) + "/" + partition + "/" + resource;
+        return client.discovery.using("http", hosts -> getFromAny(client.config, hosts, path));
+    }
+
+    /** Tries each node in turn, because a node may be down, lag behind, or hold no replica. */
+    private static String getFromAny(Config config, List<Config.Address> hosts, String path) {
         DLogException failure = null;
-        for (var from : client.config.http()) {
+        for (var from : hosts) {
             try {
                 return Errors.call("get " + path + " from " + from, Errors.Effect.READS,
-                        () -> get(client.config, from, path));
+                        () -> get(config, from, path, hosts.size()));
             } catch (Unavailable | NotFound error) {
                 if (!(failure instanceof NotFound)) failure = error;
             }
@@ -83,7 +87,8 @@ final class Proofs {
     }
 
     static Receipt write(DLogClient client, ProducerRecord<byte[], byte[]> record) {
-        client.config.http(); // These checks fail before the write if its receipt is known to be unobtainable.
+        // These checks fail before the write if its receipt is known to be unobtainable.
+        client.discovery.addresses("http");
         try {
             var settings = client.admin().settings(record.topic());
             check("true".equals(settings.get("verification")),

@@ -34,24 +34,29 @@ final class Session implements AutoCloseable {
 
     Session(DLogClient client, Map<String, String> options) {
         this.client = client;
-        connection = (BaseConnection) connect(client.config, options);
+        connection = (BaseConnection) connect(client, options);
         client.adopt(this);
     }
 
-    static Connection connect(Config config, Map<String, String> options) {
-        Properties properties = config.jdbc();
+    static Connection connect(DLogClient client, Map<String, String> options) {
+        return client.discovery.using("postgres", hosts -> connect(client.config, hosts, options));
+    }
+
+    private static Connection connect(Config config, List<Config.Address> hosts, Map<String, String> options) {
+        String url = "jdbc:postgresql://" + Config.join(hosts) + "/dlog";
+        Properties properties = config.jdbc(hosts.size());
         properties.putAll(options);
         if (config.recordTime) {
             properties.put("options", properties.getProperty("options", "") + " -c time_travel_by=record_time");
         }
         return Errors.call("connect to the PostgreSQL listener", READS, () -> {
-            Connection connection = new org.postgresql.Driver().connect(config.jdbcUrl(), properties);
-            // A node starts without its listener if PostgreSQL itself has the default port.
-            if (config.guessesPostgres) {
+            Connection connection = new org.postgresql.Driver().connect(url, properties);
+            // Behind a port mapping that the node does not know, its port may lead to PostgreSQL itself.
+            if (config.postgres == null) {
                 try (var statement = connection.createStatement();
                         var rows = statement.executeQuery("SELECT version()")) {
                     Errors.check(rows.next() && rows.getString(1).contains("DLog"),
-                            "port 5432 is not served by DLog; call postgres() on the builder");
+                            "the discovered PostgreSQL listener is not DLog; set --postgres-advertise");
                 } catch (SQLException | DLogException error) {
                     connection.abort(Runnable::run);
                     throw error;
@@ -191,24 +196,6 @@ final class Session implements AutoCloseable {
             close();
             throw error;
         }
-    }
-
-    /**
-     * The cursor owns the session. pgjdbc cannot stream a response, but FETCH ALL returns as soon as there is a row.
-     */
-    Cursor<Change> subscribe(String query, Object[] parameters) {
-        orClose(() -> {
-            connection.setAutoCommit(false);
-            return execute(client.config.queryTimeout, READS, "DECLARE changes CURSOR FOR SUBSCRIBE " + query,
-                    parameters);
-        });
-        var batch = new ArrayDeque<Map<String, Object>>();
-        return new Cursor<>(() -> {
-            if (batch.isEmpty()) batch.addAll(execute(Duration.ZERO, READS, "FETCH ALL FROM changes").rows());
-            if (batch.isEmpty()) throw new DLogException.Unavailable("the node ended the subscription");
-            var row = batch.remove();
-            return new Change((String) row.remove("_row"), "delete".equals(row.remove("_change")), row);
-        }, this::close);
     }
 
     void transact(Consumer<SqlTransaction> body) {

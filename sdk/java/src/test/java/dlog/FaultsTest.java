@@ -47,8 +47,27 @@ class FaultsTest extends Support {
             assertThrows(Unavailable.class, () -> client.execute("SELECT 1"));
             assertThrows(Unavailable.class, () -> client.logKeys("t", 0));
         }
-        try (var client = builder.postgres(null).connect()) {
+    }
+
+    @Test
+    void aListenerThatCannotBeDiscoveredIsAUsageError() {
+        try (var node = TestNode.start(Map.of("postgres", "off", "http", "off"));
+                var client = node.client().timeout(PATIENCE).connect()) {
             assertThrows(Usage.class, () -> client.execute("SELECT 1"));
+            assertThrows(Usage.class, () -> client.logKeys("t", 0));
+        }
+    }
+
+    @Test
+    void discoveredAddressesAreRefreshed(DLogClient client) {
+        client.discovery.known = Map.of("postgres", NOWHERE);
+        for (long begin = System.nanoTime(); ; ) {
+            try {
+                client.execute("SELECT 1");
+                return;
+            } catch (Unavailable error) { // The refresh has a short timeout.
+                assertTrue(System.nanoTime() - begin < PATIENCE.toNanos());
+            }
         }
     }
 
@@ -106,7 +125,9 @@ class FaultsTest extends Support {
             signal(node, "KILL");
         }));
         assertThrows(Unavailable.class, rows::toList);
+        Thread.currentThread().interrupt(); // The subscription would otherwise try to resume until the timeout.
         assertThrows(Unavailable.class, changes::next);
+        Thread.interrupted();
         assertThrows(Unavailable.class, () -> client.execute("INSERT INTO t VALUES (3)"));
     }
 
@@ -271,6 +292,7 @@ class FaultsTest extends Support {
 
     private static void assertPrivilegesApply(DLogClient ann, DLogClient.Builder asBob) {
         try (var bob = asBob.connect(); var former = asBob.connect()) {
+            bob.execute("SELECT 1");
             assertThrows(PermissionDenied.class, () -> bob.execute("SELECT * FROM notary"));
             assertThrows(PermissionDenied.class, () -> bob.consume("notary", Start.BEGINNING).toList());
             assertThrows(PermissionDenied.class, () -> bob.consumer("notary").group("g").open().poll(PATIENCE));

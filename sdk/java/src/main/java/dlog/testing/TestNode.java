@@ -71,11 +71,8 @@ public final class TestNode implements AutoCloseable {
         return text.equals("off") ? null : text.split(",")[0].replaceFirst(".*/", "");
     }
 
-    /** Returns a client builder that has the node's addresses, and ignores DLOG_PROFILE. */
-    public DLogClient.Builder client() {
-        return DLogClient.builder().profile("").address(address("listen")).postgres(address("postgres"))
-                .http(address("http"));
-    }
+    /** Returns a client builder that has the node's Kafka address, and ignores DLOG_PROFILE. */
+    public DLogClient.Builder client() { return DLogClient.builder().profile("").address(address("listen")); }
 
     /** Returns the node's process, for example to simulate a crash. */
     public Process process() { return process; }

@@ -1,0 +1,81 @@
+"""Finds the PostgreSQL and HTTP listeners of all nodes through a Kafka listener (decision 0049)."""
+
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+from confluent_kafka import KafkaError
+from confluent_kafka.admin import AdminClient, ConfigResource, ResourceType
+
+from . import errors
+from ._config import Address, Config, parse_addresses
+from ._kafka import translate, translating
+
+T = TypeVar("T")
+
+_RESOURCE = "dlog:listeners"
+# A refresh delays the report of a failure, which must stay prompt while the whole cluster is down.
+_REFRESH_TIMEOUT_S = 2
+_FATAL = (errors.AuthenticationError, errors.TlsError)
+
+
+def _describe(config: Config, timeout: float) -> dict[str, str]:
+    action, deadline = f"discover the listeners of {config.bootstrap}", time.monotonic() + timeout
+    if find_brokers := config.known.find_brokers():
+        config.known.brokers = find_brokers(timeout / 2) or config.known.brokers
+    seen: list[KafkaError] = []
+    while True:
+        try:
+            with translating(action):
+                # A new client, because librdkafka would keep waiting for a controller that has failed.
+                admin = AdminClient(config.kafka({"error_cb": seen.append}))
+                resource = ConfigResource(ResourceType.TOPIC, _RESOURCE)
+                limit = max(0.1, min(deadline - time.monotonic(), max(_REFRESH_TIMEOUT_S, timeout / 4)))
+                (future,) = admin.describe_configs([resource], request_timeout=limit).values()
+                while not future.done():
+                    admin.poll(0.002)
+                    while seen:
+                        if isinstance(error := translate(seen.pop(), action), _FATAL):
+                            raise error
+                return {name: str(entry.value) for name, entry in future.result().items()}
+        except errors.UnavailableError:
+            if time.monotonic() > deadline:
+                raise
+        except (errors.RequestError, errors.PermissionDeniedError) as error:
+            raise errors.UsageError(
+                f"{config.bootstrap} is Apache Kafka or an older DLog, and does not report its listeners; "
+                'pass postgres="HOST:PORT" and http="HOST:PORT" to dlog.connect()'
+            ) from error
+
+
+def addresses(config: Config, listener: str) -> list[Address]:
+    """Returns the given addresses of "postgres" or "http", or else the discovered ones."""
+    if text := config.listeners[listener]:
+        return parse_addresses(text)
+    # Only the client decides whether to use TLS.
+    service = "https" if listener == "http" and config.tls else listener
+    found = config.known.listeners
+    if service not in found:
+        found = config.known.listeners = _describe(config, config.timeout)
+    if service not in found:
+        reason = found.get(f"{service}.error")
+        raise errors.UsageError(f'cannot discover a listener: {reason}; change that, or pass {listener}="HOST:PORT"')
+    return [address._replace(scheme=None) for address in parse_addresses(found[service])]
+
+
+def using(config: Config, listener: str, attempt: Callable[[list[Address]], T]) -> T:
+    """Repeats a failed `attempt` once if the cluster now has other addresses."""
+    known = addresses(config, listener)
+    try:
+        return attempt(known)
+    except (errors.UnavailableError, errors.NotFoundError):  # A new node may have the only replica.
+        if config.listeners[listener]:
+            raise
+        try:
+            config.known.listeners = _describe(config, min(config.timeout, _REFRESH_TIMEOUT_S))
+            current = addresses(config, listener)
+        except errors.Error:
+            current = known
+        if set(current) <= set(known):
+            raise
+    return attempt(current)
