@@ -274,10 +274,21 @@ void GroupMember::end() {
 }
 
 port::Task<Result<void>> GroupMember::leave(Instant deadline) {
+    // The leave request uses a new connection, so it could overtake a KIP-848 join in flight. A
+    // classic join may block for minutes, but fails once its member id has left.
+    is_ending_ = true;
+    port::Clock& clock = cluster_.ports().clock;
+    while (!is_classic() && is_joining_ && clock.now() < deadline) {
+        static_cast<void>(co_await changed_.wait_until(clock, deadline));
+    }
     co_await close();
-    const bool is_known = is_classic() ? !member_id_.empty() : generation_ >= 0;
-    if (!is_known || comes_back()) co_return Result<void>();
+    if (member_id_.empty() || comes_back()) co_return Result<void>();
     auto outcome = co_await send_leave(deadline);
+    // Without an epoch, the member cannot know whether the coordinator has it. A final rejection
+    // then means that it does not.
+    const bool is_rejected =
+        !outcome && outcome.error().code != ErrorCode::kNone && !outcome.error().is_retriable();
+    if (!is_classic() && generation_ < 0 && is_rejected) outcome = Result<void>();
     generation_ = -1;
     member_id_.clear();
     if (const ConnectionPtr open = std::exchange(coordinator_, nullptr)) open->close();

@@ -45,7 +45,10 @@ port::Task<Result<void>> GroupMember::consumer_heartbeat() {
         if (info) owned.push_back({(*info)->id, partitions});
     }
     const Instant deadline = cluster_.ports().clock.now() + config_.session_timeout;
+    is_joining_ = joins;
     auto answer = co_await connection->call(std::move(request), {.deadline = deadline});
+    is_joining_ = false;
+    if (is_ending_) changed_.notify_all();  // `leave` waits for a join.
     // After an error the broker may have missed this request, so send all fields again.
     if (!answer || (*answer)->error_code != ErrorCode::kNone) is_subscription_sent_ = false;
     if (!answer) co_return unexpected(std::move(answer).error());

@@ -258,6 +258,29 @@ TEST_CASE("of two static members with one instance id the older is told and stay
     CHECK(two.losses == 0);
 }
 
+TEST_CASE("a member that leaves at any step of its join does not stay in the group") {
+    for (const GroupProtocol protocol : {GroupProtocol::kClassic, GroupProtocol::kConsumer}) {
+        CAPTURE(static_cast<int>(protocol));
+        Setup setup(protocol);
+        Reader& stays = setup.join();
+        bool has_joined = false;
+        for (int steps = 0; !has_joined; ++steps) {
+            CAPTURE(steps);
+            REQUIRE(setup.share({&stays}, {6}));
+            Reader& leaves = setup.join();
+            int taken = 0;
+            REQUIRE(setup.node.world.run_until([&] { return taken++ >= steps; }, seconds(100)));
+            has_joined = leaves.member.generation() >= 0;
+            CHECK(setup.leave(leaves).has_value());
+            setup.pass(seconds(1));
+            const auto group =
+                setup.wait(describe_group(stays.cluster, "g", stays.cluster.default_deadline()));
+            REQUIRE(group.has_value());
+            REQUIRE(group->members.size() == 1);
+        }
+    }
+}
+
 TEST_CASE("a member that is not polled gives its partitions up, and joins again when it is") {
     for (const GroupProtocol protocol : {GroupProtocol::kClassic, GroupProtocol::kConsumer}) {
         Setup setup(protocol);
