@@ -29,6 +29,8 @@ function(dlog_engine_library)
     endforeach()
     list(REMOVE_DUPLICATES dependencies)
     list(REMOVE_ITEM dependencies ${aliases})
+    # The engine must not see the client's public headers, which this module exports.
+    list(TRANSFORM dependencies REPLACE "^dlog_proof$" "$<LINK_ONLY:dlog_proof>")
     target_compile_features(dlog_engine PRIVATE cxx_std_23)
     # With libstdc++ 12, DuckDB's headers compile as C++23 only if its unique_ptr is not constexpr.
     target_compile_definitions(dlog_engine PRIVATE _GLIBCXX23_CONSTEXPR=)

@@ -43,6 +43,10 @@ DIFFERENCES = {
     "array_to_json row_to_json": "There is no second argument for line breaks.",
     "pg_typeof": "Returns a string, and reports `text` for a `varchar`.",
 }
+OWN = {
+    "blake3": "Returns the 32-byte BLAKE3 hash of a `bytea`, or of a `text` in UTF-8, as `bytea`. "
+              "As for `md5`, an untyped literal is `text`.",
+}
 NO_HINT = "The error names a function with a similar name, if there is one."
 INTRODUCTION = """\
 # Functions
@@ -101,6 +105,8 @@ def page(postgresql: psycopg.Connection, dlog: psycopg.Connection) -> str:
         table("difference", ((names.split(), text) for names, text in DIFFERENCES.items())),
         "## DuckDB functions\n",
         paragraph(there - theirs),
+        "## DLog functions\n",
+        table("description", (([name], text) for name, text in OWN.items())),
         "## Unsupported functions\n",
         "Calling one of these PostgreSQL functions fails with SQLSTATE 42883.\n",
         table("hint", sorted((sorted(names), hint) for hint, names in by_hint.items())),

@@ -193,6 +193,27 @@ def test_sleep_can_be_cancelled(node):
         assert sleeping.result() == "error 57014"
 
 
+def test_blake3_matches_the_official_test_vectors_also_in_a_view(dlog):
+    # From test_vectors.json of BLAKE3-team/BLAKE3: the input repeats the bytes 0 to 250.
+    for size, expected in {
+        0: "af1349b9f5f9a1a6a0404dea36dcc9499bcb25c9adc112b7cc9a93cae41f3262",
+        1: "2d3adedff11b61f14c886e35afa036736dcd87a74d27b5c1510225d0f592e213",
+        1025: "d00278ae47eb27b34faecf67b4fe263f82d5412916c1ffd97c8cb7fb814b8444",
+    }.items():
+        data = bytes(i % 251 for i in range(size))
+        assert dlog.execute("SELECT blake3(%s)", [data]).fetchone()[0].hex() == expected
+    same = r"blake3('é\x61') = blake3(convert_to('é\x61', 'UTF8')), blake3('\x61'::bytea) = blake3('a'::varchar)"
+    row = dlog.execute(f"SELECT {same}, blake3(NULL), pg_typeof(blake3('a'))").fetchone()
+    assert row == (True, True, None, "bytea")
+    dlog.execute("CREATE TABLE hashed (name TEXT)")
+    for kind, name in ("VIEW", "hashes"), ("MATERIALIZED VIEW", "kept_hashes"):
+        dlog.execute(f"CREATE {kind} {name} AS SELECT encode(blake3(name), 'hex') AS hash FROM hashed")
+    dlog.execute("INSERT INTO hashed VALUES ('abc')")
+    abc = "6437b3ac38465133ffb63b75273a8db548c558465d79db03fd359c6cd5bd9d85"
+    both = "SELECT hash FROM hashes UNION ALL SELECT hash FROM kept_hashes"
+    eventually(lambda: dlog.execute(both).fetchall(), "both views", equals=[(abc,), (abc,)])
+
+
 def test_the_list_of_functions_is_true(dlog):
     there, _, refused = PAGE.read_text().partition("## Unsupported functions")
     names = lambda text: set(re.findall(r"(?:^|\| |, )`(\w+)`(?=,| \||$)", text, re.MULTILINE))  # noqa: E731

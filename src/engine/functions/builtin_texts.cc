@@ -15,6 +15,7 @@
 #include "functions/builtin.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/numbers.h"
+#include "proof/blake3.h"
 
 namespace dlog::duck {
 namespace {
@@ -119,6 +120,11 @@ Value hashed(Call& call) {
     const auto bytes = digest::hash_of(hash, as_bytes(call.text(0)));
     if (!bytes) reject("this hash algorithm is disabled on the system");
     return Value::BLOB(bytes->data(), bytes->size());
+}
+
+Value blake3_hashed(Call& call) {
+    const proof::Hash hash = proof::blake3(as_bytes(call.text(0)));
+    return Value::BLOB(hash.data(), hash.size());
 }
 
 std::size_t byte_index(const Call& call) {
@@ -394,6 +400,8 @@ constexpr Builtin kTextBuiltins[] = {
     {"sha256", "bytea -> bytea", hashed<digest::NamedHash::kSha256>},
     {"sha384", "bytea -> bytea", hashed<digest::NamedHash::kSha384>},
     {"sha512", "bytea -> bytea", hashed<digest::NamedHash::kSha512>},
+    {"blake3", "text -> bytea", blake3_hashed},
+    {"blake3", "bytea -> bytea", blake3_hashed},
     {"get_byte", "bytea int -> int4",
      [](Call& call) {
          return count_value(static_cast<std::uint8_t>(call.text(0)[byte_index(call)]));
