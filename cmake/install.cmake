@@ -5,7 +5,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(DLOG_CLIENT_MODULES base schema codec record protocol pattern access digest proof leaves sasl port
-    reactor tls unicode sparql telemetry hashing tablefile files client mapped sdk blake3)
+    reactor tls unicode jsonpath sparql telemetry hashing tablefile files client mapped sdk blake3)
 list(TRANSFORM DLOG_CLIENT_MODULES REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES

@@ -11,6 +11,7 @@
 ///     producer->flush(std::chrono::seconds(10));
 #pragma once
 
+#include <cstddef>
 #include <initializer_list>
 #include <string_view>
 
@@ -40,6 +41,7 @@ class QueryBytes;
 class QueryRows;
 struct Receipt;
 class SqlValue;
+struct StreamOptions;
 class Table;
 class Term;
 struct VerifiedLog;
@@ -76,6 +78,14 @@ struct ObservabilityConfig {
     ClientOptions options = {};
 };
 
+/// Options for `Client::query_cypher`. The views must be valid during the call.
+struct CypherOptions {
+    /// An existing graph: `CREATE GRAPH IF NOT EXISTS graph` creates the default one.
+    std::string_view graph = "graph";
+    /// A JSON object with the values of $name and so on.
+    std::string_view parameters = "{}";
+};
+
 /// Owns the connections to one cluster and the I/O thread ("the client thread") that its producers,
 /// consumers and admins share. Thread-safe. Calls that contact a broker block; on the client
 /// thread, for example in a delivery callback, they fail with kWouldBlock.
@@ -109,13 +119,19 @@ class Client {
         std::string_view transactional_id, ProducerOptions options = {});
 
     /// Writes one record in its own transaction and blocks until it is committed. Concurrent calls
-    /// are serialized. Use TransactionalProducer to write several records atomically.
+    /// are serialized. Use TransactionalProducer to write several records atomically. On return,
+    /// read-committed consumers see the record, unless an earlier transaction is still open.
     [[nodiscard]] Result<void> produce_transactional(std::string_view topic, Bytes key,
                                                      Bytes value);
+    /// Returns up to `limit` committed records, from each partition's first record at or after
+    /// `time`. The partitions are merged by timestamp, and each keeps its order. It does not wait
+    /// for new records: use a Consumer for that.
+    [[nodiscard]] Result<Records> consume_from_timestamp(std::string_view topic, TimePoint time,
+                                                         std::size_t limit);
 
     /// Runs one SQL statement in a new session, with `parameters` bound to $1, $2 and so on. Blocks
     /// until the first rows arrive. An SQL error is kBadRequest, and its text ends with the
-    /// SQLSTATE in brackets. A broker without SQL returns kUnsupported. Requires <dlog/query.h>.
+    /// SQLSTATE in brackets. A broker without SQL returns kUnsupported. Requires <dlog/sql.h>.
     [[nodiscard]] Result<QueryRows> query_sql(std::string_view statement,
                                               std::initializer_list<SqlValue> parameters = {});
     /// Like `query_sql`, but returns the result as bytes in the Arrow IPC streaming format.
@@ -124,17 +140,20 @@ class Client {
     /// Runs a continuous query on a SELECT or a table: returns the current rows, then every change.
     /// The result has no end, and `next` blocks until a change arrives. Two columns follow the
     /// query's own: `_change` is "upsert" or "delete", and `_row` identifies the affected row.
-    /// docs/live.md describes windows and joins.
+    /// docs/live.md describes windows and joins. After a lost connection it continues on any
+    /// broker without a gap or a duplicate, or fails with kCannotResume. It tries for
+    /// `request_timeout`. Requires <dlog/sql.h>.
     [[nodiscard]] Result<QueryRows> stream_sql(std::string_view query);
+    [[nodiscard]] Result<QueryRows> stream_sql(std::string_view query, StreamOptions options);
 
-    /// Runs an openCypher query on a graph, as one transaction. `parameters` is a JSON object with
-    /// the values of $name and so on. Fails like `query_sql`. Requires <dlog/query.h>.
-    [[nodiscard]] Result<QueryRows> query_cypher(std::string_view graph, std::string_view query,
-                                                 std::string_view parameters = "{}");
+    /// Runs an openCypher query on a graph, as one transaction. Strings are plain text; lists,
+    /// maps, nodes and relationships are JSON. Fails like `query_sql`. Requires <dlog/sql.h>.
+    [[nodiscard]] Result<QueryRows> query_cypher(std::string_view query,
+                                                 CypherOptions options = {});
 
     /// Applies a JSONPath (RFC 9535) such as `$.items[?@.price > 100].sku` to the values of a
     /// topic. Returns one row per match: the record's key, partition and offset, and the match as
-    /// JSON. Values that are not JSON are skipped. Fails like `query_sql`. Requires <dlog/query.h>.
+    /// JSON. Values that are not JSON are skipped. Fails like `query_sql`. Requires <dlog/sql.h>.
     [[nodiscard]] Result<QueryRows> query_jsonpath(std::string_view topic, std::string_view path);
 
     /// Returns a handle to a table of facts (RDF triples) without contacting a broker. The next
@@ -173,6 +192,7 @@ class Client {
                                                  std::string_view first_name = {});
     /// Proves that data with this BLAKE3 hash exists now, by writing the hash to the topic
     /// `notary`, which it creates if necessary. Fails with kBadRequest unless `hash` has 32 bytes.
+    /// `dlog::blake3` computes the hash.
     [[nodiscard]] Result<Receipt> notarize(Bytes hash);
 
     /// Returns a key-value handle to a compacted topic. It does not check that the topic exists.

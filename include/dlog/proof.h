@@ -8,6 +8,7 @@
 ///     auto whole = client.verify_log("audit", 0);  // reads and checks every record
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -48,6 +49,9 @@ struct VerifiedLog {
     /// If nothing was deleted and this is not 0, a broker has withheld records.
     std::int64_t missing = 0;
 };
+
+/// Returns the BLAKE3 hash of the bytes, as `Client::notarize` takes it. Thread-safe.
+[[nodiscard]] std::array<std::uint8_t, 32> blake3(Bytes bytes);
 
 /// Verifies a receipt offline. Thread-safe. `key` is the log's public key, or the key list that a
 /// node publishes under `keys`. If `key` is empty, the key in the receipt is used, which does not

@@ -117,8 +117,8 @@ class Groups {
     std::vector<std::string> keys_;
 };
 
-/// An immutable, lazily evaluated query. Thread-safe. Each step returns a new query; only `stream`,
-/// `run` and `first` contact a broker. A step calls its function once, with column expressions
+/// An immutable, lazily evaluated query. Thread-safe. Each step returns a new query; only functions
+/// with a `Client` contact a broker. A step calls its function once, with column expressions
 /// instead of values. After `join`, the functions take one argument per side.
 template <class Row>
 class Query {
@@ -172,6 +172,10 @@ class Query {
     /// Maps the columns to the fields of a plain struct by position. A mismatch does not compile.
     template <class Struct>
     [[nodiscard]] Query<sdk::Columns<Struct>> as() const;
+    /// Returns an equivalent query after algebraic rewrites, which `explain` and `sql` show:
+    /// predicate pushdown, join conditions instead of filtered cross joins, limit pushdown into
+    /// `concat`, and column pruning. The node optimizes each statement in any case.
+    [[nodiscard]] Query optimize() const;
 
     /// Runs the query, and blocks until the first rows arrive. Each client checks a struct against
     /// its topic on first use, and fails with kBadRequest if a column is missing or has an
@@ -179,10 +183,18 @@ class Query {
     [[nodiscard]] Result<Answer<Row>> stream(Client& client) const;
     /// Like `stream`, but blocks until all rows are in memory. Returns no rows after an error.
     [[nodiscard]] Result<std::vector<Value>> run(Client& client) const;
+    /// A synonym of `run`, as in DataFrame libraries.
+    [[nodiscard]] Result<std::vector<Value>> collect(Client& client) const { return run(client); }
     /// Runs the query with LIMIT 1. Returns nullopt if there is no row.
     [[nodiscard]] Result<std::optional<Value>> first(Client& client) const;
     /// Returns the SQL statement that the query runs.
     [[nodiscard]] std::string sql() const { return select_.text(sdk::output_of<Row>()); }
+    /// Returns the logical plan: one operator per line, above its indented inputs.
+    [[nodiscard]] std::string explain() const { return select_.plan(); }
+    /// Returns the physical plan that the node would run (EXPLAIN). Fails like `stream`.
+    [[nodiscard]] Result<std::string> explain(Client& client) const {
+        return sdk::explain_select(client, select_, sdk::output_of<Row>());
+    }
 
     /// Internal to the library.
     [[nodiscard]] const sdk::Select& select() const { return select_; }

@@ -15,6 +15,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -56,6 +57,14 @@ struct QueryColumn {
     std::int32_t type = 25;
 };
 
+/// Options for `Client::stream_sql`.
+struct StreamOptions {
+    /// Continues after this `QueryRows::token` of the same query, unless it is empty.
+    std::string resume = {};
+    /// While there are no changes, `next` calls this with a current token every few seconds.
+    std::function<void(std::string_view token)> on_idle = {};
+};
+
 /// A forward-only cursor over a query result, which is streamed from the broker. Not thread-safe.
 /// The client must outlive it.
 class QueryRows {
@@ -74,6 +83,9 @@ class QueryRows {
     /// Returns false if the rows ended because of `error`. Call it after `next` has returned false.
     [[nodiscard]] bool is_complete() const;
     [[nodiscard]] const Error& error() const;
+    /// For `stream_sql`: the token that resumes after the current row, if that is the last of a
+    /// batch, and otherwise an empty string. The view is valid until the next call to `next`.
+    [[nodiscard]] std::string_view token() const;
 
     // Tests a value of the current row. Columns are numbered from 0.
 
@@ -81,13 +93,16 @@ class QueryRows {
     /// Returns the value in PostgreSQL's text format, or nullopt for NULL or an invalid column. The
     /// view is valid until the next call to `next`.
     [[nodiscard]] std::optional<std::string_view> text(std::size_t column) const;
+    /// Like `text`, but keeps the quotes of a string in a JSON column of `query_cypher`. Use it to
+    /// distinguish the string "1" from the number 1.
+    [[nodiscard]] std::optional<std::string_view> raw(std::size_t column) const;
     /// Converts the value to a number, a bool or a string. NULL yields 0, false or an empty string,
     /// and so does a value that cannot be parsed as `T`.
     template <class T>
     [[nodiscard]] T get(std::size_t column) const {
         const std::string_view value = text(column).value_or("");
         if constexpr (std::same_as<T, bool>) {
-            return value == "t";
+            return value == "t" || value == "true";
         } else if constexpr (std::integral<T>) {
             return static_cast<T>(integer(value));
         } else if constexpr (std::floating_point<T>) {

@@ -5,6 +5,7 @@ The same tests run against DLog and the real Kafka, whatever --against says: the
 
 import ctypes
 import ctypes.util
+import doctest
 import json
 import os
 import pathlib
@@ -46,7 +47,7 @@ def prefix(tmp_path_factory) -> pathlib.Path:
 
 def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") -> pathlib.Path:
     """Builds a user's CMake project with the system's own compiler, by default without optimisation."""
-    folder = prefix.with_name(f"{source.name}-{build_type}")
+    folder = prefix.with_name(f"{source.parent.name}-{source.name}-{build_type}")
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
     with built_by_one(folder.name):
         run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
@@ -56,7 +57,7 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") 
 
 @pytest.mark.full
 def test_optimised_programs_build_and_run(prefix, broker, topic):
-    build(ROOT / "examples/client", prefix, "Release")
+    build(ROOT / "examples/cpp", prefix, "Release")
     client = Cpp(build(HERE / "cpp", prefix, "Release") / "probe")
     client.produce(broker, make(client, broker, topic), "none", COUNT)
     assert client.consume(broker, topic, COUNT) == EXPECTED
@@ -92,7 +93,7 @@ def client(prefix) -> Cpp:
 
 @pytest.fixture(scope="module")
 def example(prefix) -> pathlib.Path:
-    return build(ROOT / "examples/client", prefix)
+    return build(ROOT / "examples/cpp", prefix)
 
 
 @pytest.fixture(scope="module", params=one_by_default("dlog", ["dlog", "kafka"]))
@@ -206,6 +207,33 @@ def test_it_consumes_from_a_time_on(client, either, topic):
     assert sorted(int(key[1:]) for _, _, key in read) == list(range(150, 300))
     offset = client.offset_at(either, topic, start + 15_000)
     assert offset == 50
+
+
+def test_a_bounded_read_merges_the_committed_records_by_time(client, either, topic):
+    def read(since: int, limit: int) -> list[str]:
+        return run([*client.command(), "first", either.bootstrap, topic, str(start + since), str(limit)]).split()
+
+    make(client, either, topic, 4)
+    start = int(time.time() * 1000) - 100_000
+    assert read(0, 10) == []
+    producer = confluent_kafka.Producer({"bootstrap.servers": either.bootstrap, "transactional.id": topic})
+    producer.init_transactions(PATIENCE_S)
+
+    def write(records: list[tuple[int, int]]) -> None:
+        producer.begin_transaction()
+        for partition, moment in records:
+            producer.produce(topic, str(moment), partition=partition, timestamp=start + moment)
+        assert producer.flush(PATIENCE_S) == 0
+
+    write([(0, 10), (0, 40), (0, 35), (1, 20), (1, 50), (2, 30)])
+    producer.commit_transaction(PATIENCE_S)
+    write([(0, 1), (2, 60)])
+    producer.abort_transaction(PATIENCE_S)
+    write([(1, 70)])  # It stays open.
+    eventually(lambda: read(0, 100), "the committed records", equals=["10", "20", "30", "40", "35", "50"])
+    assert read(20, 3) == ["20", "30", "40"]
+    assert read(0, 0) == read(55, 100) == read(80, 100) == []
+    producer.abort_transaction(PATIENCE_S)
 
 
 def test_the_example_builds_against_the_package_and_runs(example, either, topic):
@@ -425,50 +453,41 @@ def plain(text: str) -> str:
     return "\n".join(line.strip() for line in text.strip().split("\n"))
 
 
-def test_the_example_asks_in_sql(example, broker):
-    assert run([str(example / "query"), broker.bootstrap]).splitlines() == [
-        "ann came 2 times for 12 s", "bob came 1 times for 8 s", "the record at offset 2 has 9"
-    ]
-    again = subprocess.run(
-        [str(example / "query"), broker.bootstrap], capture_output=True, text=True, timeout=PATIENCE_S
-    )
-    assert again.returncode == 1 and "already exists" in again.stderr
+@pytest.fixture(scope="module")
+def observed(tmp_path_factory):
+    with Node(tmp_path_factory.mktemp("observed"), {"observe": "true", "observe-verification": "true"}) as node:
+        yield node
 
 
-def test_the_example_follows_a_query(example, own_broker):
-    def sql(statement: str) -> None:
-        run([str(BINARY), "sql", "-b", own_broker.bootstrap, "-c", statement])
-
-    command = [str(example / "stream"), own_broker.bootstrap, "2"]
-    assert "events does not exist" in subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S).stderr
-    sql("CREATE TABLE events (user_id TEXT)")
-    event = "INSERT INTO events (user_id, _timestamp) VALUES ('ann', '2026-01-01 10:00:30')"
-    sql(event)
-    with subprocess.Popen(["timeout", "60", *command], stdout=subprocess.PIPE, text=True) as stream:
-        assert stream.stdout.readline() == "ann: 1 in the minute from 2026-01-01 10:00:00+00\n"
-        sql(event)
-        assert stream.stdout.readline() == "ann: 2 in the minute from 2026-01-01 10:00:00+00\n"
-    assert stream.returncode == 0
-
-
-def test_the_example_follows_its_order_into_the_node(example, tmp_path):
-    with Node(tmp_path, {"observe": "true"}) as node:
-        spans = re.findall(r"^(.*) took (\S+) ms$", run([str(example / "observe"), node.bootstrap]), re.MULTILINE)
-    took = {name: float(ms) for name, ms in spans}
+@pytest.mark.parametrize("name", sorted(path.stem for path in (ROOT / "examples/python").glob("*.py")))
+def test_a_usage_example_prints_what_it_shows_and_can_run_again(example, observed, name):
+    assert f"(cpp/{name}.cc)" in (ROOT / "examples/README.md").read_text()
+    shown = "".join(re.findall("→ (.*\n)", (ROOT / f"examples/cpp/{name}.cc").read_text()))
+    printed = run([str(example / name), observed.bootstrap])
+    assert shown and doctest.OutputChecker().check_output(shown, printed, doctest.ELLIPSIS), printed
+    if name != "observability":
+        run([str(example / name), observed.bootstrap])
+        return
+    took = {span: float(ms) for span, ms in re.findall(r"^(.*) took (\S+) ms$", printed, re.MULTILINE)}
     steps = ["Produce", "socket", "append", "sync", "answer"]
     assert set(took) == {"shop: send orders", "shop: batch", *(f"dlog: {step}" for step in steps)}
     assert took["shop: send orders"] > took["dlog: sync"] > 0
 
 
-def test_the_example_asks_a_graph(example, broker):
-    assert run([str(example / "graph"), broker.bootstrap]) == "Ada knows Bob\n"
+def test_cypher_returns_plain_strings_from_any_graph(client, broker, topic):
+    graph = re.sub(r"\W", "_", topic)
+    run([str(BINARY), "sql", "-b", broker.bootstrap, "-c", f'CREATE GRAPH "{graph}"'])
 
+    def cypher(query: str, **parameters) -> list[list[str]]:
+        return lines(run([*client.command(), "cypher", broker.bootstrap, graph, query, json.dumps(parameters)]))
 
-def test_the_example_states_facts(example, broker):
-    assert run([str(example / "facts"), broker.bootstrap]).splitlines() == [
-        "stated Alice", "removed Alice", "stated Alice Smith", "email: alice@example.com", "friend: user:456",
-        "name: Alice", "a friend is Alice Smith",
-    ]
+    text = 'é "\\/\x01😀'
+    cypher("CREATE ({i: 1, v: $v}), ({i: 2, v: '1'}), ({i: 3, v: 1}), ({i: 4, v: true}), ({i: 5, v: ['a']})", v=text)
+    first, *others = cypher("MATCH (n) RETURN n.v ORDER BY n.i")
+    assert first[0] == json.loads(first[1]) == text
+    assert others == [["1", '"1"', "0"], ["1", "1", "0"], ["true", "true", "1"], ['["a"]', '["a"]', "0"]]
+    # A column that has the type TEXT is not JSON.
+    assert cypher("RETURN toString($v) AS v", v='"a"') == [['"a"', '"a"', "0"]]
 
 
 def test_changes_of_facts_are_made_in_their_order_and_found_after_a_restart(client):
@@ -481,13 +500,6 @@ def test_changes_of_facts_are_made_in_their_order_and_found_after_a_restart(clie
             node.stop()
             node.start()
             assert program.communicate("\n\n", timeout=PATIENCE_S)[0].split() == ['"f"@en', '"f"@en']
-
-
-def test_the_example_asks_in_cpp(example, broker):
-    assert run([str(example / "typed_query"), broker.bootstrap]).splitlines() == [
-        "ann is 31", "eve is 44", "ann spent 10", "bob spent 9", "eve is much older than bob", "ink is cheap",
-        "pen is cheap", "3 users are 2 now",
-    ]
 
 
 @pytest.mark.full
@@ -540,12 +552,6 @@ def test_the_example_looks_up_in_a_file_that_outlives_its_keeper(example, tmp_pa
         assert second.returncode == 0
 
 
-def test_the_example_proves_a_payment(example, broker):
-    proven, checked = run([str(example / "prove"), broker.bootstrap]).splitlines()
-    assert proven.startswith("ann pays bob 10, signed by ")
-    assert re.fullmatch(r"\d+ payments are as they were written", checked)
-
-
 def test_a_whole_log_is_compared_with_what_was_signed(client, tmp_path):
     def check(*words) -> str:
         command = [str(client.program.parent / "check"), node.bootstrap, "ledger", *map(str, words)]
@@ -572,7 +578,7 @@ def test_a_whole_log_is_compared_with_what_was_signed(client, tmp_path):
 
 
 def test_the_guide_shows_what_the_examples_do():
-    examples = [plain(path.read_text()) for path in (ROOT / "examples/client").glob("*.cc")]
+    examples = [plain(path.read_text()) for path in (ROOT / "examples/cpp").glob("*.cc")]
     guide = "".join((ROOT / f"docs/{page}.md").read_text() for page in ("client", "keyvalue", "proofs"))
     blocks = re.findall(r"^```cpp\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)
     assert len(blocks) > 10

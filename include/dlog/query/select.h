@@ -39,6 +39,11 @@ struct OrderKey {
 class Select {
   public:
     Select(std::string_view topic, std::vector<Field> fields);
+    Select(const Select& other);
+    Select(Select&& other) noexcept;
+    Select& operator=(const Select& other);
+    Select& operator=(Select&& other) noexcept;
+    ~Select();
 
     [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
 
@@ -78,6 +83,10 @@ class Select {
     /// Gives all tables new placeholder aliases, so that they differ from those of any copy of this
     /// query.
     void renew();
+    /// Applies the rewrites of `Query::optimize`.
+    void optimize();
+    /// Returns the logical plan, one operator per line.
+    [[nodiscard]] std::string plan() const;
     /// Returns the SQL. `output` has the column types; timestamps are selected as milliseconds.
     [[nodiscard]] std::string text(const std::vector<Field>& output) const;
 
@@ -89,20 +98,32 @@ class Select {
     [[nodiscard]] const std::vector<Topic>& topics() const { return topics_; }
 
   private:
+    struct Source;
+    struct Optimizer;
+
+    Select();
+    /// Makes `source` the only source, and selects all its columns.
+    void read(Source source);
+    /// Calls `visit` for this statement and all its subqueries.
+    template <class Visit>
+    void for_each_select(const Visit& visit);
     [[nodiscard]] std::string body(const std::vector<std::string>& columns) const;
+    void add_plan(std::string indent, std::string& plan) const;
+    /// Adds the plan of the join of the first `count` sources.
+    void add_join_plan(std::size_t count, const std::string& indent, std::string& plan) const;
     /// Turns the statement into a subquery of a new statement.
     void nest();
-    void nest_as(const std::string& table, std::size_t column_count);
+    /// Selects all columns of a subquery, or of the UNION ALL of several.
+    void nest_as(std::vector<Select> branches);
     /// Appends a row_number() column.
     void number_rows();
-    void adopt(const Select& other);
-    [[nodiscard]] std::string add_mark();
+    /// Cross joins the sources of `other`, and takes over its conditions.
+    void adopt(Select& other);
 
     std::vector<Topic> topics_;
-    std::vector<std::string> marks_;
-    std::string from_;
-    std::string where_;
-    std::string group_;
+    std::vector<Source> sources_;
+    std::vector<std::string> where_;
+    std::vector<std::string> group_;
     std::vector<OrderKey> order_;
     std::optional<std::uint64_t> limit_;
     std::uint64_t skip_ = 0;
@@ -115,6 +136,9 @@ class Select {
 /// has the column types.
 [[nodiscard]] Result<QueryRows> run_select(Client& client, const Select& select,
                                            const std::vector<Field>& output);
+/// Like `run_select`, but returns the node's physical plan instead of running the query.
+[[nodiscard]] Result<std::string> explain_select(Client& client, const Select& select,
+                                                 const std::vector<Field>& output);
 
 // Each parses a value in PostgreSQL's text format, and returns false if it does not fit the type.
 [[nodiscard]] bool read_value(std::string_view text, bool& value);

@@ -174,6 +174,13 @@ Query<sdk::Columns<Struct>> Query<Row>::as() const {
 }
 
 template <class Row>
+Query<Row> Query<Row>::optimize() const {
+    sdk::Select select = select_;
+    select.optimize();
+    return Query(std::move(select));
+}
+
+template <class Row>
 Result<Answer<Row>> Query<Row>::stream(Client& client) const {
     Result<QueryRows> rows = sdk::run_select(client, select_, sdk::output_of<Row>());
     if (!rows) return std::unexpected(std::move(rows).error());

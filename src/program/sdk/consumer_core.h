@@ -40,6 +40,8 @@ class ConsumerCore final : public Part {
     Result<std::int64_t> position(const TopicPartition& partition);
     Result<std::int64_t> high_watermark(const TopicPartition& partition);
     Result<void> set_paused(const TopicPartition& partition, bool is_paused);
+    /// Implements `Client::consume_from_timestamp`, on a consumer without an assignment.
+    Result<Records> read_from_time(std::string_view topic, TimePoint time, std::size_t limit);
     void close();
 
     // Reads as a member of a group.

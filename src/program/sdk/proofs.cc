@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "client/proofs.h"
+#include "proof/blake3.h"
 #include "proof/receipt.h"
 #include "sdk/convert.h"
 #include "sdk/core.h"
@@ -146,6 +147,10 @@ Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int32_t part
                        .signed_at = TimePoint{log.time.value_or(kNoTimestamp).ms},
                        .records = checked.records,
                        .missing = checked.missing};
+}
+
+std::array<std::uint8_t, 32> blake3(Bytes bytes) {
+    return proof::blake3(as_bytes(bytes.text()));
 }
 
 Result<ProvenRecord> verify(std::string_view receipt, std::string_view key) {

@@ -7,8 +7,11 @@
 
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "client/record_time.h"
 #include "client/sql_session.h"
+#include "jsonpath/text_literal.h"
+#include "port/clock.h"
 #include "sdk/convert.h"
 #include "sdk/core.h"
 #include "sdk/rows_core.h"
@@ -27,13 +30,23 @@ constexpr std::size_t kPageBytes = 256 << 10;
 constexpr Duration kIdlePatience = seconds(2);
 constexpr std::size_t kIdleSessionsMax = 4;
 
+/// A broker sends a subscription a progress row at least this often, unless a refresh is running.
+constexpr Duration kProgressInterval = seconds(5);
+/// The first batch of a subscription can take as long as its query.
+constexpr Duration kFirstBatchTimeout = seconds(600);
+constexpr Duration kResumeBackoff = milliseconds(200);
+
 constexpr std::int32_t kBytesType = 17;
+constexpr std::int32_t kJsonType = 114;
+constexpr std::int32_t kJsonbType = 3802;
 
 /// A page of rows, with copies of their values in row-major order.
 struct Page {
     std::vector<std::optional<std::string>> values;
     bool is_last = false;
     std::optional<client::SqlFailure> failure;
+    /// For a subscription: the token after these rows.
+    std::string token;
 };
 
 using Session = std::unique_ptr<client::SqlSession>;
@@ -45,17 +58,19 @@ struct Begun {
     bool is_endless = false;
 };
 
-/// For a continuous query (`is_endless`), returns as soon as the received rows are consumed.
+/// For a subscription (`is_endless`), returns a whole batch of changes or none of it.
 port::Task<client::Result<Page>> read_page(client::SqlSession* session,
                                            std::vector<QueryColumn>* columns,
                                            bool is_endless = false) {
     Page page;
-    const bool had_columns = !columns->empty();
-    for (std::size_t bytes = 0; bytes < kPageBytes;) {
-        const bool has_news = had_columns ? !page.values.empty() : !columns->empty();
-        if (is_endless && has_news && !session->has_input()) break;
+    for (std::size_t bytes = 0; is_endless || bytes < kPageBytes;) {
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
         if (const auto* const row = std::get_if<client::SqlRow>(&message)) {
+            const std::size_t count = row->values.size();
+            if (is_endless && count >= 2 && row->values[count - 2] == "progress") {
+                page.token = row->values.back().value_or("");
+                co_return page;
+            }
             for (const auto& value : row->values) {
                 page.values.emplace_back(value);
                 bytes += sizeof(page.values[0]) + (value ? value->size() : 0);
@@ -75,6 +90,7 @@ port::Task<client::Result<Page>> read_page(client::SqlSession* session,
             break;
         }
     }
+    if (is_endless) page.values.clear();
     co_return page;
 }
 
@@ -85,6 +101,7 @@ port::Task<client::Result<Begun>> begin_in(Session session, std::string statemen
     Begun begun;
     begun.is_endless = is_endless;
     begun.session = std::move(session);
+    if (is_endless) begun.session->set_read_timeout(kFirstBatchTimeout);
     DLOG_CO_TRY(co_await begun.session->ask(std::move(statement), std::move(values)));
     DLOG_CO_TRY_ASSIGN(begun.page,
                        co_await read_page(begun.session.get(), &begun.columns, is_endless));
@@ -134,16 +151,61 @@ port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statemen
     co_return *std::move(begun);
 }
 
+std::string subscribe_statement(std::string_view query, std::string_view token) {
+    const std::string option =
+        token.empty() ? "progress = true" : "resume = " + in_quotes(token, '\'');
+    return "SUBSCRIBE WITH (" + option + ") " + std::string(query);
+}
+
+/// Whether the statement may succeed on another broker, or after a failover.
+bool is_transient_failure(const client::SqlFailure& failure) {
+    const std::string& state = failure.sqlstate;
+    return state.starts_with("08") || state.starts_with("57P") ||
+           state == sqlstate::kTooManyConnections || state == sqlstate::kSerializationFailure;
+}
+
+bool is_worth_resuming(const client::Result<Page>& page) {
+    // A broker that is starting or stopping rejects the session.
+    if (!page)
+        return page.error().is_retriable() || page.error().kind == client::ErrorKind::kRefused;
+    return page->failure && is_transient_failure(*page->failure);
+}
+
+/// Reads the next batch of a subscription. After a failure it replaces the session by one that runs
+/// `resumption`.
+port::Task<client::Result<Page>> read_batch(Core* core, Session* session, std::string resumption) {
+    port::Clock& clock = core->ports().clock;
+    (*session)->set_read_timeout(core->request_timeout() + kProgressInterval);
+    std::vector<QueryColumn> columns;
+    client::Result<Page> page = co_await read_page(session->get(), &columns, true);
+    const Instant deadline = clock.now() + core->request_timeout();
+    while (is_worth_resuming(page) && clock.now() < deadline && !core->is_closed()) {
+        (*session)->close();
+        co_await port::sleep_for(clock, kResumeBackoff);
+        auto begun =
+            co_await begin(core, resumption, {}, clock.now() + core->request_timeout(), true);
+        if (begun) *session = std::move(begun->session);
+        page = begun ? client::Result<Page>(std::move(begun->page)) : unexpected(begun.error());
+    }
+    co_return page;
+}
+
 port::Task<client::Result<void>> close_session(Session session) {
     session->close();
     session.reset();
     co_return {};
 }
 
-Error sql_error(const client::SqlFailure& failure) {
+Error sql_error(const client::SqlFailure& failure, bool is_endless) {
     std::string text = failure.message;
     if (!failure.hint.empty()) text += " (" + failure.hint + ")";
-    return {.kind = ErrorKind::kBadRequest, .text = text + " [" + failure.sqlstate + "]"};
+    // Only releases without resume tokens word the error like this.
+    if (is_endless && failure.sqlstate == sqlstate::kSyntaxError && text.contains(" of SUBSCRIBE "))
+        text = "the broker is too old for subscriptions that resume; upgrade it";
+    const bool has_gap = is_endless && failure.sqlstate == sqlstate::kSnapshotTooOld;
+    return {.kind = has_gap ? ErrorKind::kCannotResume : ErrorKind::kBadRequest,
+            .is_retriable = is_endless && is_transient_failure(failure),
+            .text = text + " [" + failure.sqlstate + "]"};
 }
 
 }  // namespace
@@ -157,14 +219,19 @@ struct RowsCore {
     std::size_t next = 0;
     std::optional<Error> error;
     bool is_endless = false;
+    std::string subscribed_query;
+    std::function<void(std::string_view)> on_idle;
 
     bool advance() {
         if (columns.empty() || error) return false;
         while (next >= page.values.size()) {
-            if (page.failure) error = sql_error(*page.failure);
+            if (page.failure) error = sql_error(*page.failure, is_endless);
             if (page.is_last || page.failure) return false;
+            if (on_idle && page.values.empty()) on_idle(page.token);
             auto more = core->call<Page>([this](client::Cluster&, Instant) {
-                return read_page(session.get(), &columns, is_endless);
+                if (!is_endless) return read_page(session.get(), &columns);
+                return read_batch(core.get(), &session,
+                                  subscribe_statement(subscribed_query, page.token));
             });
             next = 0;
             page = Page();
@@ -175,7 +242,23 @@ struct RowsCore {
             page = *std::move(more);
         }
         next += columns.size();
+        unquote_strings();
         return true;
+    }
+
+    /// The current row's JSON strings as plain text, by column. Empty except for Cypher.
+    std::vector<std::optional<std::string>> unquoted;
+
+    void unquote_strings() {
+        for (std::size_t i = 0; i < unquoted.size(); ++i) {
+            const std::optional<std::string>& value = page.values[next - columns.size() + i];
+            const bool is_json = columns[i].type == kJsonType || columns[i].type == kJsonbType;
+            unquoted[i].reset();
+            if (!is_json || !value || !value->starts_with('"')) continue;
+            // JSONPath's string literals are JSON's. One that is not valid Unicode stays as it is.
+            jsonpath::StringLiteral literal = jsonpath::read_string_literal(*value);
+            if (literal.problem == nullptr) unquoted[i] = std::move(literal.text);
+        }
     }
 };
 
@@ -187,7 +270,8 @@ Values values_of(std::initializer_list<SqlValue> parameters) {
     return values;
 }
 
-Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
+Result<QueryRows> rows_of(Core* owner, Result<Begun> begun, std::string_view subscribed_query = {},
+                          std::function<void(std::string_view)> on_idle = {}) {
     if (!begun) return std::unexpected(std::move(begun).error());
     auto core = std::make_unique<RowsCore>();
     core->core = Ref<Core>(owner);
@@ -195,11 +279,13 @@ Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
     core->columns = std::move(begun->columns);
     core->page = std::move(begun->page);
     core->is_endless = begun->is_endless;
+    core->subscribed_query = subscribed_query;
+    core->on_idle = std::move(on_idle);
     // Report a failure before the first row as an error of the call itself.
     std::optional<client::SqlFailure> failure;
     if (core->page.values.empty()) failure = core->page.failure;
     QueryRows rows(core.release());
-    if (failure) return std::unexpected(sql_error(*failure));
+    if (failure) return std::unexpected(sql_error(*failure, begun->is_endless));
     return rows;
 }
 
@@ -258,7 +344,17 @@ const Error& QueryRows::error() const {
     return core_->error ? *core_->error : none;
 }
 
+std::string_view QueryRows::token() const {
+    return core_->next == core_->page.values.size() ? core_->page.token : std::string_view();
+}
+
 std::optional<std::string_view> QueryRows::text(std::size_t column) const {
+    const bool is_unquoted = column < core_->unquoted.size() && core_->unquoted[column];
+    if (is_unquoted && core_->next > 0) return *core_->unquoted[column];
+    return raw(column);
+}
+
+std::optional<std::string_view> QueryRows::raw(std::size_t column) const {
     const std::size_t count = core_->columns.size();
     if (column >= count || core_->next < count) return std::nullopt;
     return core_->page.values[core_->next - count + column];
@@ -278,9 +374,15 @@ Result<QueryRows> Client::query_sql(std::string_view statement,
 }
 
 Result<QueryRows> Client::stream_sql(std::string_view query) {
-    return sdk::rows_of(core_, core_->call<sdk::Begun>([&](client::Cluster&, Instant deadline) {
-        return sdk::begin(core_, "SUBSCRIBE " + std::string(query), {}, deadline, true);
-    }));
+    return stream_sql(query, {});
+}
+
+Result<QueryRows> Client::stream_sql(std::string_view query, StreamOptions options) {
+    auto begun = core_->call<sdk::Begun>([&](client::Cluster&, Instant deadline) {
+        return sdk::begin(core_, sdk::subscribe_statement(query, options.resume), {}, deadline,
+                          true);
+    });
+    return sdk::rows_of(core_, std::move(begun), query, std::move(options.on_idle));
 }
 
 Result<QueryBytes> Client::query_arrow(std::string_view statement,
@@ -292,11 +394,12 @@ Result<QueryBytes> Client::query_arrow(std::string_view statement,
     return QueryBytes(*std::move(pieces));
 }
 
-Result<QueryRows> Client::query_cypher(std::string_view graph, std::string_view query,
-                                       std::string_view parameters) {
-    return query_sql(
-        "CALL cypher(" + in_quotes(graph, '\'') + ", " + in_quotes(query, '\'') + ", $1)",
-        {parameters});
+Result<QueryRows> Client::query_cypher(std::string_view query, CypherOptions options) {
+    Result<QueryRows> rows = query_sql(
+        "CALL cypher(" + in_quotes(options.graph, '\'') + ", " + in_quotes(query, '\'') + ", $1)",
+        {options.parameters});
+    if (rows) rows->core_->unquoted.resize(rows->columns().size());
+    return rows;
 }
 
 Result<QueryRows> Client::query_jsonpath(std::string_view topic, std::string_view path) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ class RecordsCore final : public Shared {
     std::vector<Buffer> frames;
     std::vector<std::vector<std::uint8_t>> decompressed;
     std::vector<std::shared_ptr<const std::string>> topics;
+    /// Owns the memory if the records were collected from several polls.
+    std::set<std::shared_ptr<const Records>> polls;
 };
 
 }  // namespace dlog::sdk

@@ -132,10 +132,7 @@ std::string struct_key(const Select::Topic& topic) {
     return key;
 }
 
-}  // namespace
-
-Result<QueryRows> run_select(Client& client, const Select& select,
-                             const std::vector<Field>& output) {
+Result<void> check_structs(Client& client, const Select& select) {
     Core& core = ClientAccess::core_of(client);
     for (const Select::Topic& topic : select.topics()) {
         std::string key = struct_key(topic);
@@ -143,7 +140,25 @@ Result<QueryRows> run_select(Client& client, const Select& select,
         DLOG_TRY(check_struct(client, topic));
         core.note(std::move(key));
     }
+    return {};
+}
+
+}  // namespace
+
+Result<QueryRows> run_select(Client& client, const Select& select,
+                             const std::vector<Field>& output) {
+    DLOG_TRY(check_structs(client, select));
     return client.query_sql(select.text(output));
+}
+
+Result<std::string> explain_select(Client& client, const Select& select,
+                                   const std::vector<Field>& output) {
+    DLOG_TRY(check_structs(client, select));
+    DLOG_TRY_ASSIGN(QueryRows rows, client.query_sql("EXPLAIN " + select.text(output)));
+    std::string plan;
+    while (rows.next()) plan += rows.get<std::string>(rows.columns().size() - 1);
+    if (!rows.is_complete()) return std::unexpected(rows.error());
+    return plan;
 }
 
 }  // namespace dlog::sdk

@@ -9,10 +9,12 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/hex.h"
 #include "base/testing_deadline.h"
 #include "client/fake_broker.h"
 #include "dlog/client.h"
 #include "dlog/future.h"
+#include "dlog/proof.h"
 #include "port/clock.h"
 #include "record/reader.h"
 #include "sasl/testing_users.h"
@@ -85,6 +87,12 @@ TEST_CASE("spans and points of <chrono> convert, and the farthest stay in bounds
     const std::chrono::system_clock::time_point epoch;
     CHECK(TimePoint(epoch + 1500ms) == TimePoint(1500));
     CHECK(!TimePoint().is_set());
+}
+
+TEST_CASE("blake3 matches the official test vectors") {
+    CHECK(hex(blake3("")) == "af1349b9f5f9a1a6a0404dea36dcc9499bcb25c9adc112b7cc9a93cae41f3262");
+    CHECK(hex(blake3(Bytes("\0", 1))) ==
+          "2d3adedff11b61f14c886e35afa036736dcd87a74d27b5c1510225d0f592e213");
 }
 
 TEST_CASE("bytes tell null from empty, whatever they are made of") {

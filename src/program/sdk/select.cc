@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <iterator>
 #include <unordered_map>
 #include <utility>
 
@@ -10,25 +11,16 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "dlog/query/functions.h"
+#include "sdk/select_tree.h"
 #include "sdk/time_travel.h"
 
 namespace dlog::sdk {
 
 namespace {
 
-// These control characters never occur in literals or names (see `literal`, `quoted_name`).
-constexpr char kMarkBegin = '\x01';  ///< followed by a number
-constexpr char kMarkEnd = '\x02';
-constexpr char kTimeSlot = '\x03';  ///< follows a topic that has no AT clause yet
-
 /// The maximum length of a column expression that later steps copy inline. A longer one first
 /// becomes a column of a subquery.
 constexpr std::size_t kCopiedMax = 200;
-
-std::string new_mark() {
-    static std::atomic<std::uint64_t> last = 0;
-    return kMarkBegin + std::to_string(++last) + kMarkEnd;
-}
 
 std::string quoted_name(std::string_view name) {
     std::string quoted = in_quotes(name, '"');
@@ -39,39 +31,69 @@ std::string quoted_name(std::string_view name) {
     return quoted;
 }
 
-std::string order_text(const std::vector<OrderKey>& keys) {
-    if (keys.empty()) return "";
-    return "ORDER BY " + joined(keys, ", ", [](const OrderKey& key) {
-               return key.sql + (key.is_descending ? " DESC" : "");
-           });
+/// SQL reads a bare integer in GROUP BY or ORDER BY as the position of a column.
+std::string key_text(const std::string& sql) {
+    return sql.find_first_not_of("-0123456789") == std::string::npos ? "(" + sql + " + 0)" : sql;
 }
 
-/// Replaces each placeholder table alias in the string with the result of `rename`.
-template <class Rename>
-std::string renamed(std::string_view text, Rename rename) {
-    std::string all;
-    while (true) {
-        const std::size_t begin = text.find(kMarkBegin);
-        all += text.substr(0, begin);
-        if (begin == std::string_view::npos) return all;
-        const std::size_t end = text.find(kMarkEnd, begin);
-        DLOG_ASSERT(end != std::string_view::npos, begin);
-        all += rename(std::string(text.substr(begin, end + 1 - begin)));
-        text.remove_prefix(end + 1);
-    }
+std::string keys_text(const std::vector<OrderKey>& keys) {
+    return joined(keys, ", ", [](const OrderKey& key) {
+        return key_text(key.sql) + (key.is_descending ? " DESC" : "");
+    });
+}
+
+std::string order_text(const std::vector<OrderKey>& keys) {
+    return keys.empty() ? "" : "ORDER BY " + keys_text(keys);
+}
+
+std::string limit_text(std::optional<std::uint64_t> limit, std::uint64_t skip) {
+    return (limit ? " LIMIT " + std::to_string(*limit) : "") +
+           (skip > 0 ? " OFFSET " + std::to_string(skip) : "");
+}
+
+/// Replaces the placeholders with t1, t2 and so on, in the order of their first use.
+std::string without_placeholders(std::string_view text) {
+    std::unordered_map<std::string, std::string> names;
+    std::string plain = renamed(text, [&names](const std::string& mark) {
+        return names.try_emplace(mark, "t" + std::to_string(names.size() + 1)).first->second;
+    });
+    std::erase(plain, kOpaque);
+    return plain;
 }
 
 }  // namespace
 
+std::string new_mark() {
+    static std::atomic<std::uint64_t> last = 0;
+    return kMarkBegin + std::to_string(++last) + kMarkEnd;
+}
+
+Select::Select() = default;
+Select::Select(const Select& other) = default;
+Select::Select(Select&& other) noexcept = default;
+Select& Select::operator=(const Select& other) = default;
+Select& Select::operator=(Select&& other) noexcept = default;
+Select::~Select() = default;
+
 Select::Select(std::string_view topic, std::vector<Field> fields) {
-    const std::string mark = add_mark();
-    from_ = quoted_name(topic) + " AS " + mark + kTimeSlot;
-    for (const Field& field : fields) columns_.push_back(mark + "." + quoted_name(field.name));
+    std::vector<std::string> names;
+    for (const Field& field : fields) names.push_back(quoted_name(field.name));
+    read({.mark = new_mark(), .names = std::move(names), .topic = quoted_name(topic)});
     topics_.push_back({.name = std::string(topic), .fields = std::move(fields)});
 }
 
-std::string Select::add_mark() {
-    return marks_.emplace_back(new_mark());
+void Select::read(Source source) {
+    DLOG_ASSERT(sources_.empty() && columns_.empty(), sources_.size(), columns_.size());
+    for (const std::string& name : source.names) columns_.push_back(source.mark + "." + name);
+    sources_.push_back(std::move(source));
+}
+
+template <class Visit>
+void Select::for_each_select(const Visit& visit) {
+    visit(*this);
+    for (Source& source : sources_) {
+        for (Select& branch : source.branches) branch.for_each_select(visit);
+    }
 }
 
 void Select::open_columns() {
@@ -90,7 +112,7 @@ void Select::open_order() {
 }
 
 void Select::where(std::string_view condition) {
-    where_.append(where_.empty() ? "" : " AND ").append(condition);
+    where_.emplace_back(condition);
 }
 
 void Select::order(std::vector<OrderKey> keys) {
@@ -100,7 +122,7 @@ void Select::order(std::vector<OrderKey> keys) {
 void Select::group(const std::vector<std::string>& keys, std::vector<std::string> columns) {
     DLOG_ASSERT(!is_grouped_ && !is_distinct_ && !limit_, keys.size());
     is_grouped_ = true;
-    group_ = joined(keys);
+    group_ = keys;
     columns_ = std::move(columns);
     order_.clear();
 }
@@ -122,9 +144,11 @@ void Select::make_distinct() {
 
 void Select::set_time(TimePoint time) {
     const std::string at = " AT (TIMESTAMP => " + travel_time_sql(time) + ")";
-    for (std::size_t slot = 0; (slot = from_.find(kTimeSlot, slot)) != std::string::npos;) {
-        from_.replace(slot, 1, at);
-    }
+    for_each_select([&at](Select& select) {
+        for (Source& source : select.sources_) {
+            if (source.branches.empty() && source.at.empty()) source.at = at;
+        }
+    });
 }
 
 void Select::join(Select right) {
@@ -132,8 +156,6 @@ void Select::join(Select right) {
     right.open_rows();
     right.renew();
     adopt(right);
-    from_ += " CROSS JOIN " + right.from_;
-    if (!right.where_.empty()) where(right.where_);
     columns_.insert(columns_.end(), right.columns_.begin(), right.columns_.end());
 }
 
@@ -142,17 +164,17 @@ void Select::join_left(Select right) {
     right.renew();
     right.nest();
     adopt(right);
-    from_ += " LEFT JOIN " + right.from_;
+    sources_.back().join = Source::Join::kLeft;
     columns_.insert(columns_.end(), right.columns_.begin(), right.columns_.end());
 }
 
 void Select::on(std::string_view condition) {
-    from_.append(" ON ").append(condition);
+    sources_.back().on.emplace_back(condition);
 }
 
 void Select::number_rows() {
     if (is_grouped_ || is_distinct_ || limit_ || skip_ > 0) nest();
-    columns_.push_back("row_number() OVER (" + order_text(order_) + ")");
+    columns_.push_back(kOpaque + ("row_number() OVER (" + order_text(order_) + ")"));
     order_.clear();
     nest();
 }
@@ -164,7 +186,7 @@ void Select::zip(Select right) {
     const std::string number = columns_.back();
     columns_.pop_back();
     adopt(right);
-    from_ += " JOIN " + right.from_;
+    sources_.back().join = Source::Join::kInner;
     on("(" + number + " = " + right.columns_.back() + ")");
     columns_.insert(columns_.end(), right.columns_.begin(), right.columns_.end() - 1);
     order_ = {{.sql = number}};
@@ -173,81 +195,93 @@ void Select::zip(Select right) {
 void Select::expand(Select inner) {
     inner.open_rows();
     adopt(inner);
-    from_ += " CROSS JOIN " + inner.from_;
-    if (!inner.where_.empty()) where(inner.where_);
     columns_ = std::move(inner.columns_);
 }
 
 void Select::append(Select other) {
     other.renew();
-    const std::string both =
-        "((" + body(columns_) + ") UNION ALL (" + other.body(other.columns_) + "))";
-    order_.clear();
-    adopt(other);
-    nest_as(both, columns_.size());
+    std::vector<Select> branches;
+    branches.push_back(std::exchange(*this, Select()));
+    branches.push_back(std::move(other));
+    nest_as(std::move(branches));
 }
 
-void Select::adopt(const Select& other) {
+void Select::adopt(Select& other) {
     topics_.insert(topics_.end(), other.topics_.begin(), other.topics_.end());
-    marks_.insert(marks_.end(), other.marks_.begin(), other.marks_.end());
+    std::ranges::move(other.sources_, std::back_inserter(sources_));
+    where_.insert(where_.end(), other.where_.begin(), other.where_.end());
     // If this query is sorted, the other query's sort keys break its ties.
     if (!order_.empty()) order_.insert(order_.end(), other.order_.begin(), other.order_.end());
 }
 
 void Select::nest() {
-    std::vector<std::string> inside = columns_;
-    for (const OrderKey& key : order_) inside.push_back(key.sql);
     const std::size_t count = columns_.size();
+    for (const OrderKey& key : order_) columns_.push_back(key.sql);
     // The outer statement sorts. With LIMIT or OFFSET the inner one does too.
     std::vector<OrderKey> order = order_;
     if (!limit_ && skip_ == 0) order_.clear();
-    nest_as("(" + body(inside) + ")", inside.size());
+    std::vector<Select> inner;
+    inner.push_back(std::exchange(*this, Select()));
+    nest_as(std::move(inner));
     for (std::size_t i = 0; i < order.size(); ++i) order[i].sql = columns_[count + i];
     columns_.resize(count);
     order_ = std::move(order);
 }
 
-void Select::nest_as(const std::string& table, std::size_t column_count) {
-    const std::string mark = add_mark();
+void Select::nest_as(std::vector<Select> branches) {
     std::vector<std::string> names;
-    columns_.clear();
-    for (std::size_t i = 1; i <= column_count; ++i) {
+    for (std::size_t i = 1; i <= branches[0].columns_.size(); ++i) {
         names.push_back("c" + std::to_string(i));
-        columns_.push_back(mark + "." + names.back());
     }
-    from_ = table + " AS " + mark + "(" + joined(names) + ")";
-    where_.clear();
-    group_.clear();
-    limit_.reset();
-    skip_ = 0;
-    is_distinct_ = is_grouped_ = false;
+    for (Select& branch : branches) {
+        std::ranges::move(std::exchange(branch.topics_, {}), std::back_inserter(topics_));
+    }
+    read({.mark = new_mark(), .names = std::move(names), .branches = std::move(branches)});
 }
 
 void Select::renew() {
     std::unordered_map<std::string, std::string> fresh;
-    for (std::string& mark : marks_) mark = fresh[mark] = new_mark();
+    for_each_select([&fresh](Select& select) {
+        for (const Source& source : select.sources_) fresh[source.mark] = new_mark();
+    });
     const auto renew_text = [&fresh](std::string& text) {
         text = renamed(text, [&fresh](const std::string& mark) {
             const auto found = fresh.find(mark);
             return found == fresh.end() ? mark : found->second;
         });
     };
-    renew_text(from_);
-    renew_text(where_);
-    renew_text(group_);
-    for (std::string& column : columns_) renew_text(column);
-    for (OrderKey& key : order_) renew_text(key.sql);
+    for_each_select([&renew_text](Select& select) {
+        for (Source& source : select.sources_) {
+            renew_text(source.mark);
+            std::ranges::for_each(source.on, renew_text);
+        }
+        std::ranges::for_each(select.where_, renew_text);
+        std::ranges::for_each(select.group_, renew_text);
+        std::ranges::for_each(select.columns_, renew_text);
+        for (OrderKey& key : select.order_) renew_text(key.sql);
+    });
 }
 
 std::string Select::body(const std::vector<std::string>& columns) const {
-    std::string text = is_distinct_ ? "SELECT DISTINCT " : "SELECT ";
-    text += joined(columns) + " FROM " + from_;
-    if (!where_.empty()) text += " WHERE " + where_;
-    if (!group_.empty()) text += " GROUP BY " + group_;
+    constexpr std::string_view kJoins[] = {" CROSS JOIN ", " JOIN ", " LEFT JOIN "};
+    std::string text = (is_distinct_ ? "SELECT DISTINCT " : "SELECT ") + joined(columns);
+    for (const Source& source : sources_) {
+        text += &source == sources_.data() ? " FROM " : kJoins[std::to_underlying(source.join)];
+        if (source.branches.empty()) {
+            text += source.topic + " AS " + source.mark + source.at;
+        } else {
+            const std::string all = joined(source.branches, " UNION ALL ", [](const Select& one) {
+                return "(" + one.body(one.columns_) + ")";
+            });
+            text += source.branches.size() > 1 ? "(" + all + ")" : all;
+            text += " AS " + source.mark + "(" + joined(source.names) + ")";
+        }
+        if (!source.on.empty()) text += " ON " + joined(source.on, " AND ");
+    }
+    if (!where_.empty()) text += " WHERE " + joined(where_, " AND ");
+    if (!group_.empty()) text += " GROUP BY " + joined(group_, ", ", key_text);
     if (!order_.empty()) text += " " + order_text(order_);
-    if (limit_) text += " LIMIT " + std::to_string(*limit_);
-    if (skip_ > 0) text += " OFFSET " + std::to_string(skip_);
-    return text;
+    return text + limit_text(limit_, skip_);
 }
 
 std::string Select::text(const std::vector<Field>& output) const {
@@ -256,17 +290,52 @@ std::string Select::text(const std::vector<Field>& output) const {
     for (std::size_t i = 0; i < output.size(); ++i) {
         if (output[i].kind == FieldKind::kTime) columns[i] = "epoch_ms(" + columns[i] + ")";
     }
-    std::unordered_map<std::string, std::string> names;
-    std::string text = renamed(body(columns), [&names](const std::string& mark) {
-        return names.try_emplace(mark, "t" + std::to_string(names.size() + 1)).first->second;
-    });
-    std::erase(text, kTimeSlot);
-    return text;
+    return without_placeholders(body(columns));
+}
+
+void Select::add_plan(std::string indent, std::string& plan) const {
+    const auto add = [&](const std::string& line) {
+        plan += indent + line + "\n";
+        indent += "  ";
+    };
+    if (limit_ || skip_ > 0) {
+        add("Limit " + (limit_ ? std::to_string(*limit_) : "all") + limit_text({}, skip_));
+    }
+    if (!order_.empty()) add("Sort " + keys_text(order_));
+    if (is_distinct_) add("Distinct");
+    add((is_grouped_ ? "Aggregate " : "Project ") + joined(columns_) +
+        (group_.empty() ? "" : " GROUP BY " + joined(group_)));
+    if (!where_.empty()) add("Filter " + joined(where_, " AND "));
+    add_join_plan(sources_.size(), indent, plan);
+}
+
+void Select::add_join_plan(std::size_t count, const std::string& indent, std::string& plan) const {
+    constexpr const char* kJoins[] = {"Cross join", "Join ", "Left join "};
+    const Source& source = sources_[count - 1];
+    const std::string inner = count > 1 ? indent + "  " : indent;
+    if (count > 1) {
+        plan += indent + kJoins[std::to_underlying(source.join)] + joined(source.on, " AND ");
+        plan += "\n";
+        add_join_plan(count - 1, inner, plan);
+    }
+    if (source.branches.empty()) {
+        plan += inner + "Scan " + source.topic + " AS " + source.mark + source.at + "\n";
+        return;
+    }
+    plan += inner + (source.branches.size() > 1 ? "Union all " : "Subquery ") + source.mark + "(" +
+            joined(source.names) + ")\n";
+    for (const Select& branch : source.branches) branch.add_plan(inner + "  ", plan);
+}
+
+std::string Select::plan() const {
+    std::string plan;
+    add_plan("", plan);
+    return without_placeholders(plan);
 }
 
 std::string function_name(std::string_view name) {
     const bool is_name = !name.empty() && std::ranges::all_of(name, is_name_character);
-    return is_name ? std::string(name) : quoted_name(name);
+    return kOpaque + (is_name ? std::string(name) : quoted_name(name));
 }
 
 }  // namespace dlog::sdk

@@ -138,6 +138,70 @@ TEST_CASE("repeated steps do not make the statement grow without bounds") {
     CHECK(numbers.sql().size() < 20'000);
 }
 
+TEST_CASE("a constant key is not the position of a column") {
+    const auto tagged = kPeople.map([](auto p) { return row(p.name, 1); });
+    CHECK(tagged.order_by([](auto /*name*/, auto tag) { return tag; })
+              .sql()
+              .ends_with("ORDER BY (1 + 0)"));
+}
+
+TEST_CASE("optimize turns a filtered cross join into a join of filtered, pruned scans") {
+    const auto query =
+        kPeople
+            .join(kOrders, [](auto p, auto o) { return p.id == o[&Order::user_id] && p.age > 25; })
+            .map([](auto p, auto o) { return row(p.id, o[&Order::amount]); });
+    CHECK(query.explain() == R"(Project t1."id", t2."amount"
+  Filter ((t1."id" = t2."user_id") AND (t1."age" > 25))
+    Cross join
+      Scan "people" AS t1
+      Scan "orders" AS t2
+)");
+    CHECK(query.optimize().explain() == R"(Project t1."id", t2."amount"
+  Join (t1."id" = t2."user_id")
+    Subquery t1("id")
+      Project t3."id"
+        Filter (t3."age" > 25)
+          Scan "people" AS t3
+    Scan "orders" AS t2
+)");
+    CHECK(query.optimize().optimize().sql() == query.optimize().sql());
+    CHECK(query.optimize().as_of(TimePoint(1)).sql() == query.as_of(TimePoint(1)).optimize().sql());
+}
+
+TEST_CASE("optimize filters keys before grouping, and limits the branches of a union") {
+    const auto ages = kPeople.group_by([](auto p) { return p.age; }).map([](auto age, auto /*p*/) {
+        return row(age, count());
+    });
+    CHECK(ages.filter([](auto age, auto n) { return age > 3 && n > 1; }).optimize().sql() ==
+          R"(SELECT t1.c1, t1.c2 FROM (SELECT t2."age", count(*) FROM "people" AS t2 )"
+          R"(WHERE (t2."age" > 3) GROUP BY t2."age") AS t1(c1, c2) WHERE (t1.c2 > 1))");
+    const auto ids = kPeople.concat(kPeople).map([](auto p) { return p.id; });
+    CHECK(ids.skip(2).limit(3).optimize().sql() ==
+          R"(SELECT t1.c1 FROM ((SELECT t2."id" FROM "people" AS t2 LIMIT 5) UNION ALL )"
+          R"((SELECT t3."id" FROM "people" AS t3 LIMIT 5)) AS t1(c1) LIMIT 3 OFFSET 2)");
+}
+
+TEST_CASE("optimize leaves a query alone if a rewrite would change its rows") {
+    const auto is_kept = [](const auto& query) { return query.optimize().sql() == query.sql(); };
+    const auto adult = [](auto p) { return p.age > 25; };
+    CHECK(is_kept(kPeople.limit(3).filter(adult)));
+    CHECK(is_kept(kPeople.skip(3).filter(adult)));
+    CHECK(is_kept(kPeople.concat(kPeople).filter(adult).limit(3)));
+    CHECK(is_kept(kPeople.concat(kPeople).distinct().limit(3)));
+    CHECK(is_kept(kPeople.distinct().map([](auto p) { return p.age; })));
+    CHECK(is_kept(kPeople.zip(kPeople).filter([](auto a, auto /*b*/) { return a.age > 25; })));
+    CHECK(is_kept(kPeople.left_join(kPeople, [](auto a, auto b) { return a.id < b.id; })
+                      .filter([](auto /*a*/, auto b) { return is_null(b.age); })));
+    const auto total = kPeople.aggregate([](auto /*p*/) { return row(1, count()); });
+    CHECK(is_kept(
+        total.filter([](auto one, auto /*n*/) { return one > 1; }).map([](auto one, auto /*n*/) {
+            return one;
+        })));
+    CHECK(is_kept(kPeople.distinct().filter([](auto p) { return call<bool>("f", p.age); })));
+    CHECK(is_kept(kPeople.limit(3).filter([](auto p) { return p.name == "(a AND b"; })));
+    CHECK(is_kept(kPeople.filter([](auto p) { return (p.id > 1 && p.id < 4) || p.age > 2; })));
+}
+
 TEST_CASE("types follow from the columns") {
     const auto named = kPeople.map([](auto p) { return row(p.name, p.age * 2); }).as<Spent>();
     static_assert(std::same_as<decltype(named)::Value, Spent>);

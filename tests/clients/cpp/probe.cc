@@ -11,6 +11,8 @@
 //   probe keys BOOTSTRAP TOPIC PARTITIONING: a key a line of input; prints
 //     "partition<TAB>offset<TAB>key"
 //   probe since BOOTSTRAP TOPIC MILLIS COUNT: prints the same, of all partitions
+//   probe first BOOTSTRAP TOPIC MILLIS LIMIT: prints the values of Client::consume_from_timestamp
+//   probe cypher BOOTSTRAP GRAPH QUERY PARAMETERS: prints the first column as text, raw and bool
 //   probe walk BOOTSTRAP TOPIC COUNT: seeks, pauses, resumes over partition 0 of COUNT records
 //   probe group BOOTSTRAP TOPIC GROUP [SETTING=VALUE...]: a member, as member.py and its kind; a
 //     TOPIC that begins with ^ is a pattern
@@ -22,6 +24,7 @@
 #include <dlog/admin.h>
 #include <dlog/client.h>
 #include <dlog/future.h>
+#include <dlog/sql.h>
 
 #include <atomic>
 #include <chrono>
@@ -267,6 +270,21 @@ void since(dlog::Client& client, const Arguments& words) {
     });
 }
 
+void first(dlog::Client& client, const Arguments& words) {
+    const dlog::TimePoint time(std::stoll(words.at(1)));
+    const auto all = need(client.consume_from_timestamp(words[0], time, std::stoul(words.at(2))));
+    for (const dlog::Record& record : all) std::cout << record.value.text() << '\n';
+}
+
+void cypher(dlog::Client& client, const Arguments& words) {
+    auto rows =
+        need(client.query_cypher(words.at(1), {.graph = words[0], .parameters = words.at(2)}));
+    while (rows.next()) {
+        std::cout << rows.get<std::string>(0) << '\t' << rows.raw(0).value_or("") << '\t'
+                  << rows.get<bool>(0) << '\n';
+    }
+}
+
 struct Held final : dlog::RebalanceObserver {
     std::map<std::string, std::set<std::int32_t>> held;
 
@@ -400,7 +418,8 @@ int main(int argc, char** argv) {
     static const std::map<std::string, void (*)(dlog::Client&, const Arguments&)> kCases = {
         {"produce", produce}, {"consume", consume}, {"restart", restart}, {"topics", topics},
         {"times", times},     {"keys", keys},       {"since", since},     {"walk", walk},
-        {"group", group},     {"flow", flow},       {"grown", grown},     {"committed", committed}};
+        {"group", group},     {"flow", flow},       {"grown", grown},     {"committed", committed},
+        {"first", first},     {"cypher", cypher}};
     if (argc < 4 || !kCases.contains(argv[1])) fail("usage: probe CASE BOOTSTRAP TOPIC ...");
     Arguments words(argv + 3, argv + argc);
     dlog::ClientOptions options;

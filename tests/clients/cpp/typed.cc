@@ -69,6 +69,9 @@ void expect(std::string_view what, const Query& query,
     const auto found = query.run(*client);
     if (!found) return fail(what, found.error().text);
     if (*found != rows) fail(what, "other rows than expected by " + query.sql());
+    const auto again = query.optimize().collect(*client);
+    if (!again) return fail(what, again.error().text);
+    if (*again != rows) fail(what, "other rows than expected by " + query.optimize().sql());
 }
 
 template <class Query>
@@ -130,7 +133,11 @@ void check_several_tables() {
                           [](auto u, auto o) { return u[&User::id] == o[&Order::user_id]; })
                .order_by([](auto u, auto /*o*/) { return u[&User::id]; }),
            {{ann, ink}, {bob, std::nullopt}, {eve, std::nullopt}});
+    const auto plan = users.zip(orders).explain(*client);
+    if (!plan || !plan->contains("JOIN")) fail("explain", plan ? *plan : plan.error().text.view());
     expect("zip", users.zip(orders), {{ann, pen}, {bob, ink}});
+    expect("limited concat", users.concat(users).map([](auto /*u*/) { return 7; }).skip(4).limit(1),
+           {7});
     expect("concat", users.limit(1).concat(users.skip(2)).order_by(&User::id), {ann, eve});
     expect("the dearest order of each", users.flat_map([](auto u) {
         return orders.filter([=](auto o) { return o[&Order::user_id] == u[&User::id]; })
@@ -147,6 +154,11 @@ void check_several_tables() {
 }
 
 void check_groups() {
+    expect("a constant key",
+           orders.group_by([](auto /*o*/) { return 9; }).map([](auto nine, auto /*o*/) {
+               return nine + count();
+           }),
+           {11});
     expect("totals",
            orders.group_by([](auto o) { return o[&Order::user_id]; }).map([](auto user, auto o) {
                return row(user, sum(o[&Order::price]), count(), max(o[&Order::paid]));
@@ -187,7 +199,7 @@ Sample changed(const Sample& from, Query<Column<std::int64_t>> query, Change cha
 Sample with_step(const Sample& from, const Sample& all, std::mt19937& random) {
     const auto some = static_cast<std::int64_t>(random() % 7 + 1);
     const auto count = static_cast<std::size_t>(some);
-    switch (random() % 9) {
+    switch (random() % 11) {
         case 0:
             return changed(from, from.query.filter([=](auto n) { return n % 5 != some % 5; }),
                            [=](auto n, auto& rows) {
@@ -245,6 +257,31 @@ Sample with_step(const Sample& from, const Sample& all, std::mt19937& random) {
             }
             return next;
         }
+        case 8: {
+            const auto pairs =
+                from.query.join(all.query, [=](auto a, auto b) { return a > b && b != some; });
+            Sample next{pairs.map([](auto a, auto b) { return a - b; }), {}, false};
+            for (const std::int64_t a : from.rows) {
+                for (const std::int64_t b : all.rows) {
+                    if (a > b && b != some) next.rows.push_back(a - b);
+                }
+            }
+            return next;
+        }
+        case 9: {
+            const auto groups =
+                from.query.group_by([](auto n) { return n; }).map([](auto n, auto /*n*/) {
+                    return row(n, dlog::query::count());
+                });
+            Sample next{groups.filter([=](auto n, auto times) { return n != some && times < 3; })
+                            .map([](auto n, auto /*times*/) { return n; }),
+                        {},
+                        false};
+            for (const std::int64_t n : std::set(from.rows.begin(), from.rows.end())) {
+                if (n != some && std::ranges::count(from.rows, n) < 3) next.rows.push_back(n);
+            }
+            return next;
+        }
         default: {
             Sample next{
                 from.query.group_by([](auto n) { return n % 4; }).map([](auto rest, auto n) {
@@ -275,13 +312,13 @@ void check_random_steps() {
             sample = with_step(sample, all, random);
             if (sample.rows.size() > 300) sample = all;
         }
-        auto found = sample.query.run(*client);
-        if (!found) return fail(sample.query.sql(), found.error().text);
-        if (!sample.is_ordered) {
-            std::ranges::sort(*found);
-            std::ranges::sort(sample.rows);
+        if (!sample.is_ordered) std::ranges::sort(sample.rows);
+        for (const auto& query : {sample.query, sample.query.optimize()}) {
+            auto found = query.run(*client);
+            if (!found) return fail(query.sql(), found.error().text);
+            if (!sample.is_ordered) std::ranges::sort(*found);
+            if (*found != sample.rows) fail("other rows than expected", query.sql());
         }
-        if (*found != sample.rows) fail("other rows than expected", sample.query.sql());
     }
 }
 

@@ -1,6 +1,6 @@
 // arrow BOOTSTRAP STATEMENT: writes the query result to standard output as an Arrow IPC stream.
 
-#include <dlog/query.h>
+#include <dlog/sql.h>
 
 #include <cstdio>
 

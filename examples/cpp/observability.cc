@@ -1,6 +1,8 @@
-// observe BOOTSTRAP: writes an order, and queries its trace from a node started with --observe.
+// observability [BOOTSTRAP]: writes an order, queries its trace, and verifies that the traces are
+// unmodified. Start the node with --observe --observe-verification.
 
-#include <dlog/query.h>
+#include <dlog/proof.h>
+#include <dlog/sql.h>
 
 #include <chrono>
 #include <cstdio>
@@ -12,7 +14,7 @@ using namespace std::chrono_literals;
 namespace {
 
 int fail(const dlog::Error& error) {
-    std::fprintf(stderr, "observe: %s\n", error.text.c_str());
+    std::fprintf(stderr, "observability: %s\n", error.text.c_str());
     return 1;
 }
 
@@ -28,12 +30,8 @@ constexpr const char* kTrace = R"(
 }  // namespace
 
 int main(int argc, char** argv) {
-    if (argc != 2) {
-        std::fprintf(stderr, "usage: observe BOOTSTRAP\n");
-        return 2;
-    }
-    dlog::Result<dlog::Client> client =
-        dlog::Client::new_with_observability({.bootstrap = argv[1], .service = "shop"});
+    const char* const bootstrap = argc > 1 ? argv[1] : "127.0.0.1:9092";
+    auto client = dlog::Client::new_with_observability({.bootstrap = bootstrap, .service = "shop"});
     if (!client) return fail(client.error());
 
     const long long began_ms = std::chrono::system_clock::now().time_since_epoch() / 1ms;
@@ -41,23 +39,25 @@ int main(int argc, char** argv) {
     if (!producer) return fail(producer.error());
     const auto sent = producer->send({.topic = "orders", .key = "42", .value = "paid"});
     if (!sent) return fail(sent.error());
-    const auto flushed = producer->flush(30s);
-    if (!flushed) return fail(flushed.error());
+    if (const auto flushed = producer->flush(30s); !flushed) return fail(flushed.error());
 
     // The client and the node each write their spans once a second.
-    for (int tries = 0; tries < 60; ++tries) {
-        std::this_thread::sleep_for(500ms);
+    for (int tries = 0, spans = 0; spans == 0; ++tries) {
+        if (tries == 120) return fail({.text = "no spans; was the node started with --observe?"});
+        std::this_thread::sleep_for(250ms);
         auto rows = client->query_sql(kTrace, {began_ms});
         if (!rows) return fail(rows.error());
-        int count = 0;
-        for (; rows->next(); ++count) {
+        for (; rows->next(); ++spans) {
             std::printf("%s: %s took %.3f ms\n", rows->get<std::string>(0).c_str(),
                         rows->get<std::string>(1).c_str(), rows->get<double>(2));
         }
         if (!rows->is_complete()) return fail(rows->error());
-        if (count > 0) return 0;
     }
-    std::fprintf(stderr,
-                 "observe: the node has written no spans; was it started with --observe?\n");
-    return 1;
+    // → ...shop: send orders took ... ms
+
+    // This reads the partition, and compares each record with the one that was signed.
+    const auto verified = client->verify_log("dlog_traces", /*partition=*/0);
+    if (!verified) return fail(verified.error());
+    std::printf("%lld spans are unmodified\n", static_cast<long long>(verified->records));
+    // → ... spans are unmodified
 }
