@@ -25,6 +25,7 @@ enum class ErrorKind : std::uint8_t {
     kWouldBlock,    ///< The call would block: in `try_send`, or on the client thread.
     kSignIn,        ///< SASL authentication or TLS verification failed.
     kConflict,      ///< `Table::put_if` or `erase_if`: the key has a different version.
+    kCannotResume,  ///< A subscription would have a gap. Discard its rows, and subscribe again.
 };
 
 /// A failure, with flags that indicate how to recover from it.

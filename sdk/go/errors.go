@@ -38,6 +38,8 @@ var (
 	ErrAlreadyExists = errors.New("already exists")
 	// ErrRejected means that the node rejected a statement, record or request for another reason.
 	ErrRejected = errors.New("rejected")
+	// ErrCannotResume means that a subscription would have a gap. Discard its rows, and subscribe without a token.
+	ErrCannotResume = errors.New("cannot resume")
 	// ErrVerification means that a receipt is malformed, forged, signed by an untrusted key, or for other content.
 	ErrVerification = errors.New("verification failed")
 	// ErrReceiptUnavailable means that the record was written, but that its receipt could not be fetched. Pass

@@ -83,7 +83,7 @@ func TestASubscriptionYieldsRowsAndThenChanges(t *testing.T) {
 	must(client.Exec(ctx, "CREATE TABLE t (id BIGINT PRIMARY KEY, s VARCHAR); INSERT INTO t VALUES (1, 'it''s')"))
 	next := puller(t, client.StreamSQL(ctx, "SELECT id FROM t WHERE s = $1", "it's"))
 	first := must(next())
-	equal(t, first, dlog.Change{Key: first.Key, Row: map[string]any{"id": int64(1)}})
+	equal(t, first, dlog.Change{Key: first.Key, Row: map[string]any{"id": int64(1)}, Token: first.Token})
 	must(client.Exec(ctx, "DELETE FROM t"))
 	second := must(next())
 	equal(t, []any{second.Key, second.Deleted}, []any{first.Key, true})

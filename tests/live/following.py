@@ -58,9 +58,11 @@ def records(bootstrap: str, topic: str) -> list[confluent_kafka.Message]:
 class Events:
     """A subscription by `GET /v1/subscribe`."""
 
-    def __init__(self, node: Node, query: str, **options: str):
+    def __init__(self, node: Node, query: str, last_id: str = "", **options: str):
         self.connection = http.client.HTTPConnection(node.host, node.http_port, timeout=PATIENCE_S * 10)
-        self.connection.request("GET", "/v1/subscribe?" + urllib.parse.urlencode({"query": query, **options}))
+        path = "/v1/subscribe?" + urllib.parse.urlencode({"query": query, **options})
+        self.connection.request("GET", path, headers={"Last-Event-ID": last_id} if last_id else {})
+        self.last_id = last_id
         self.socket = self.connection.sock
         self.response = self.connection.getresponse()
         assert self.response.status == 200, self.response.read()
@@ -71,6 +73,8 @@ class Events:
     def read(self) -> None:
         try:
             for line in self.response:
+                if line.startswith(b"id: "):
+                    self.last_id = line[4:].decode().strip()
                 if line.startswith(b"data: ") and line.endswith(b"\n"):  # `close` may truncate the last line.
                     self.events.put(json.loads(line[6:]))
         except (OSError, http.client.HTTPException):

@@ -530,6 +530,21 @@ def test_each_client_gets_a_subscription_as_it_comes_and_can_end_it(node, sql):
         assert events.next()["sqlstate"] == "42P01"
 
 
+def test_server_sent_events_resume_after_the_last_event_id(node, sql):
+    sql.execute("CREATE TABLE beats (n INT); INSERT INTO beats VALUES (1)")
+    with Events(node, "beats", progress="true") as first:
+        assert first.next()["n"] == 1
+        assert first.next() == {"n": None, "_change": "progress", "_row": first.last_id}
+    sql.execute("INSERT INTO beats VALUES (2)")
+    with Events(node, "beats", resume=first.last_id) as second:
+        assert [second.next()["n"], second.next()["_change"]] == [2, "progress"]
+    sql.execute("INSERT INTO beats VALUES (3)")
+    with Events(node, "beats", second.last_id, resume=first.last_id) as third:
+        assert third.next()["n"] == 3
+        # The last of these repeats the token of an idle subscription.
+        assert [third.next()["_change"] for _ in range(2)] == ["progress"] * 2
+
+
 def test_subscriptions_that_wait_hold_no_thread_and_do_not_keep_the_node_from_stopping():
     with Node(settings={"sql-statements-max": "2"}) as node, connect(node) as sql:
         sql.execute("CREATE TABLE rare (n INT)")

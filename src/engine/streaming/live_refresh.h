@@ -50,7 +50,8 @@ struct RefreshOptions {
     bool only_appends = false;
     /// With `only_appends`: the maximum number of offsets read from one log.
     std::int64_t records_max = 1'000'000;
-    /// With `only_appends`: marks the existing records as read without processing them.
+    /// With `only_appends` or EMIT FINAL: marks the existing records as read without processing
+    /// them.
     bool skips_records = false;
     /// Whether the result must keep its windows when records are deleted, or else fail.
     bool is_stored = false;

@@ -257,8 +257,8 @@ Result<std::vector<std::int64_t>> PinnedLog::first_at(const TopicPtr& topic,
 }
 
 std::unique_ptr<contract::Cursor> PinnedLog::read(contract::Scan scan) {
-    // A live query continues at the new start of the log, as a consumer does.
-    scan.must_be_complete = false;
+    // By default, a live query continues at the new start of the log, as a consumer does.
+    scan.must_be_complete &= requires_complete_reads_;
     if (const auto part = parts_.find(scan.topic->name); part != parts_.end()) {
         if (part->second.rows) {
             const auto rows = std::make_shared<const Rows>(part->second.rows, scan);

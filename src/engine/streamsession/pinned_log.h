@@ -42,6 +42,9 @@ class PinnedLog final : public contract::Log {
     /// Whether any of the planned topics has been dropped or redefined. Throws on error.
     [[nodiscard]] bool is_outdated();
 
+    /// From now on, a scan fails with 72000 if its records are deleted before it reads them.
+    void require_complete_reads() { requires_complete_reads_ = true; }
+
     /// Makes the topic visible to statements, limited to these offset ranges.
     void pin(const contract::TopicPtr& topic, Ranges ranges);
     /// Both overloads expose records as a virtual topic with the columns of `topic` and no primary
@@ -117,6 +120,7 @@ class PinnedLog final : public contract::Log {
     const std::shared_ptr<contract::Log> log_;
     bool is_planning_ = false;
     bool has_time_travel_ = false;
+    bool requires_complete_reads_ = false;
     /// Keyed by the name that a statement looked up.
     std::map<std::string, contract::TopicPtr, std::less<>> found_;
     /// These three maps are keyed by topic name.

@@ -167,7 +167,12 @@ class EventWriter final : public BodyWriter {
         pauses_ = rows->row_count == 0 ? pauses_ + 1 : 0;
         if (pauses_ % kSilentPausesMax == kSilentPausesMax - 1) output.text(kComment);
         for (std::size_t row = 0; row < rows->row_count; ++row) {
-            std::string line = printer_->row(texts_->of(*rows, row));
+            const rows::Values& values = texts_->of(*rows, row);
+            // A client that reconnects sends the last id, a resume token, as Last-Event-ID.
+            if (values.size() >= 2 && values[values.size() - 2] == "progress")
+                output.text("event: progress\nid: " + std::string(values.back().value_or("")) +
+                            '\n');
+            std::string line = printer_->row(values);
             line.pop_back();
             // A JSON value may contain newlines, but only as whitespace between tokens.
             std::ranges::replace_if(line, [](char c) { return c == '\n' || c == '\r'; }, ' ');

@@ -78,14 +78,22 @@ port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Cor
 port::Task<http::Response> subscribe(supervisor::Service* service, const port::Ports* home,
                                      http::Request request, access::Caller caller) {
     const std::string* const query = request.head.parameter("query");
-    const std::string* const snapshot = request.head.parameter("snapshot");
     if (query == nullptr) {
         co_return http::say(400, "name a table or a SELECT, as in /v1/subscribe?query=orders");
     }
-    if (snapshot != nullptr && *snapshot != "true" && *snapshot != "false") {
-        co_return http::say(400, "snapshot must be true or false");
+    std::string options;
+    // After a reconnection, the header is newer than a token in the URL.
+    const std::string* token = request.head.header("last-event-id");
+    if (token == nullptr || token->empty()) token = request.head.parameter("resume");
+    if (token != nullptr) options = "WITH (resume = " + in_quotes(*token, '\'') + ") ";
+    for (const char* const name : {"snapshot", "progress"}) {
+        const std::string* const value = request.head.parameter(name);
+        if (value == nullptr) continue;
+        if (*value != "true" && *value != "false") {
+            co_return http::say(400, std::string(name) + " must be true or false");
+        }
+        options += "WITH (" + std::string(name) + " = " + *value + ") ";
     }
-    const std::string options = snapshot == nullptr ? "" : "WITH (snapshot = " + *snapshot + ") ";
     auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
                                        wire::HttpStatement{.text = "SUBSCRIBE " + options + *query,
                                                            .format = wire::RowFormat::kEvents},

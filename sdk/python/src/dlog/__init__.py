@@ -17,6 +17,7 @@ from ._tree import VerifiedLog
 from .errors import (
     AlreadyExistsError,
     AuthenticationError,
+    CannotResumeError,
     ConflictError,
     Error,
     FencedError,
@@ -37,6 +38,7 @@ __all__ = [
     "Admin",
     "AlreadyExistsError",
     "AuthenticationError",
+    "CannotResumeError",
     "Change",
     "Client",
     "ConflictError",

@@ -175,6 +175,12 @@ class Stream(_Closing[_resource.Stream[T]]):
 class Subscription(Stream[dlog.Change]):
     """See `dlog.Subscription`."""
 
+    sync: dlog.Subscription
+
+    @property
+    def token(self) -> str | None:
+        return self.sync.token
+
 
 class Watch(Stream[dlog.Entry]):
     """See `dlog.Watch`."""

@@ -57,6 +57,10 @@ class AlreadyExistsError(RequestError):
     """The topic or table already exists."""
 
 
+class CannotResumeError(RequestError):
+    """A subscription would have a gap. Discard its rows, and subscribe again without a token."""
+
+
 class VerificationError(Error):
     """A receipt is malformed, forged, signed by an untrusted key, or about other content."""
 

@@ -66,6 +66,11 @@ public abstract sealed class DLogException extends RuntimeException {
         Rejected(String message) { super(message); }
     }
 
+    /** A subscription would have a gap. Discard its rows, and subscribe again without a token. */
+    public static final class CannotResume extends DLogException {
+        CannotResume(String message) { super(message); }
+    }
+
     /** A receipt is malformed, forged, signed by an untrusted key, or for other content. */
     public static final class Verification extends DLogException {
         Verification(String message) { super(message); }

@@ -77,7 +77,7 @@ class QueriesTest extends Support {
         client.execute("INSERT INTO t VALUES (1, 'it''s')");
         var changes = client.streamSql("SELECT id FROM t WHERE s = ?", "it's");
         Change first = changes.next();
-        assertEquals(new Change(first.key(), false, Map.of("id", 1L)), first);
+        assertEquals(new Change(first.key(), false, Map.of("id", 1L), first.token()), first);
         client.execute("DELETE FROM t");
         Change second = changes.next();
         assertEquals(List.of(first.key(), true), List.of(second.key(), second.deleted()));

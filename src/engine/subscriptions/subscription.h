@@ -1,6 +1,8 @@
-/// `SUBSCRIBE [WITH (snapshot = false)] {table | query}` streams the rows of a query and then their
+/// `SUBSCRIBE [WITH (options)] {table | query}` streams the rows of a query and then their
 /// changes, indefinitely. Each row has two extra columns: `_change` is "upsert" or "delete", and
-/// `_row` identifies the earlier row that it replaces.
+/// `_row` identifies the earlier row that it replaces. With `progress = true`, each batch of
+/// changes ends with a "progress" row. Its `_row` is a token for the option `resume`
+/// (`resumption.h`).
 #pragma once
 
 #include <memory>

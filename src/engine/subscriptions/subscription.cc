@@ -1,9 +1,7 @@
-#include "streaming/subscription.h"
+#include "subscriptions/subscription.h"
 
 #include <algorithm>
-#include <atomic>
-#include <deque>
-#include <unordered_map>
+#include <optional>
 #include <utility>
 
 #include "base/ascii.h"
@@ -15,142 +13,25 @@
 #include "duck/vectors.h"
 #include "schema/sql_parts.h"
 #include "streaming/live_refresh.h"
+#include "subscriptions/memory_store.h"
+#include "subscriptions/resumption.h"
 #include "types/json_fields.h"
 #include "types/values.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Memory limits for the rows of one subscription, and of all subscriptions in this process.
-constexpr std::int64_t kSubscriptionBytesMax = std::int64_t{64} << 20;
-constexpr std::int64_t kAllSubscriptionsBytesMax = std::int64_t{192} << 20;
-/// The approximate overhead of a map entry, excluding its strings.
-constexpr std::int64_t kRowBytes = 128;
 /// The number of records per refresh of an append-only subscription. Reduced if they are large.
 constexpr std::int64_t kAddedMax = 16'384;
-
-struct Change {
-    std::string key;
-    std::string value;
-    bool is_deletion = false;
-};
-
-/// Holds the rows already sent that may still be replaced, and the changes not yet sent.
-class MemoryStore final : public LiveStore {
-  public:
-    MemoryStore() = default;
-    MemoryStore(const MemoryStore&) = delete;
-    MemoryStore& operator=(const MemoryStore&) = delete;
-    ~MemoryStore() override { all_bytes() -= bytes_; }
-
-    /// Starts a refresh. Rows that are put from now on are tagged with its number.
-    void begin(std::int64_t refresh, bool keeps_rows, bool tells) {
-        refresh_ = refresh;
-        keeps_rows_ = keeps_rows;
-        tells_ = tells;
-    }
-
-    std::vector<RowImage> find(const std::vector<std::string>& keys) override {
-        std::vector<RowImage> found;
-        for (const std::string& key : keys)
-            if (const auto row = rows_.find(key); row != rows_.end())
-                found.push_back(
-                    {.key = key, .value = row->second.value, .offset = row->second.number});
-        return found;
-    }
-
-    void keep_only(const std::vector<std::int64_t>& offsets, const KeyFilter& among) override {
-        std::vector<RowImage> gone;
-        for (const auto& [key, row] : rows_)
-            if (row.refresh != refresh_ && !std::ranges::binary_search(offsets, row.number) &&
-                among(key))
-                gone.push_back({.key = key, .value = row.value});
-        remove(std::move(gone));
-    }
-
-    void put(std::vector<contract::NewRecord> records) override {
-        for (contract::NewRecord& record : records) {
-            if (keeps_rows_) {
-                const auto [row, is_new] = rows_.try_emplace(*record.key);
-                count(size_of(*record.key, *record.value) -
-                      (is_new ? 0 : size_of(row->first, row->second.value)));
-                row->second = {
-                    .value = *record.value, .number = ++last_number_, .refresh = refresh_};
-            }
-            tell({.key = *std::move(record.key), .value = *std::move(record.value)});
-        }
-    }
-
-    void remove(std::vector<RowImage> rows) override {
-        for (RowImage& row : rows) {
-            rows_.erase(row.key);
-            count(-size_of(row.key, row.value));
-            tell({.key = std::move(row.key), .value = std::move(row.value), .is_deletion = true});
-        }
-    }
-
-    /// A subscription drops late records.
-    void set_aside(std::vector<contract::NewRecord> /*rows*/) override {}
-
-    /// Evicts the rows that were last changed in or before `refresh`.
-    void forget_until(std::int64_t refresh) {
-        std::erase_if(rows_, [&](const auto& entry) {
-            if (entry.second.refresh <= refresh) count(-size_of(entry.first, entry.second.value));
-            return entry.second.refresh <= refresh;
-        });
-    }
-
-    [[nodiscard]] bool has_changes() const { return !changes_.empty(); }
-    Change take_change() {
-        Change change = std::move(changes_.front());
-        changes_.pop_front();
-        count(-size_of(change.key, change.value));
-        return change;
-    }
-
-  private:
-    struct Row {
-        std::string value;
-        std::int64_t number = 0;
-        std::int64_t refresh = 0;
-    };
-
-    static std::atomic<std::int64_t>& all_bytes() {
-        static std::atomic<std::int64_t> bytes = 0;
-        return bytes;
-    }
-    static std::int64_t size_of(const std::string& key, const std::string& value) {
-        return kRowBytes + std::ssize(key) + std::ssize(value);
-    }
-
-    void tell(Change change) {
-        if (!tells_) return;
-        changes_.push_back(std::move(change));
-        count(size_of(changes_.back().key, changes_.back().value));
-    }
-
-    void count(std::int64_t more) {
-        bytes_ += more;
-        const std::int64_t all = all_bytes() += more;
-        if (more > 0 && (bytes_ > kSubscriptionBytesMax || all > kAllSubscriptionsBytesMax))
-            raise(sqlstate::kProgramLimitExceeded,
-                  "the rows of the subscription exceed its memory limit",
-                  "EMIT CHANGES WITHIN INTERVAL '1' HOUR evicts old windows. A materialized view "
-                  "has no size limit, and Kafka clients can consume it.");
-    }
-
-    std::unordered_map<std::string, Row> rows_;
-    std::deque<Change> changes_;
-    std::int64_t bytes_ = 0;
-    std::int64_t last_number_ = 0;
-    std::int64_t refresh_ = 0;
-    bool keeps_rows_ = true;
-    bool tells_ = true;
-};
+/// A subscription without changes repeats its progress row after this time. The SDKs count on one
+/// within 5 seconds, which leaves room for `kPauseIdleMs`.
+constexpr std::int64_t kHeartbeatMs = 2000;
 
 struct SubscribeCommand {
     live::Definition definition;
     bool has_snapshot = true;
+    bool has_progress = false;
+    std::optional<std::string> resume = {};
 };
 
 duckdb::vector<duckdb::LogicalType> types_of(const LivePlan& plan) {
@@ -167,30 +48,60 @@ class SubscriptionRows final : public contract::Rows {
           plan_(plan_live(session_, asked.definition)),
           types_(types),
           view_(types, deep_lists),
-          reader_(session_.context()) {
+          reader_(session_.context()),
+          has_progress_(asked.has_progress),
+          store_(has_progress_ ? [this](std::string_view key) { return window_end_in(key); }
+                               : MemoryStore::WindowEnd()) {
         check_columns();
-        refresh_once(asked.has_snapshot);
+        if (asked.resume) {
+            token_ = read_token(plan_, *asked.resume);
+            token_text_ = *asked.resume;
+            must_rebuild_ = true;
+        }
+        if (has_progress_ && plan_.only_adds()) session_.pinned().require_complete_reads();
+        refresh_once(asked.has_snapshot || asked.resume);
+        is_progress_due_ = has_progress_;
     }
 
     contract::Result<const contract::Chunk*> next() override {
         try {
             session_.check_interrupt();
-            if (!store_.has_changes() && std::exchange(has_paused_, false)) refresh_once(true);
-            if (store_.has_changes()) return &view_.show(session_.context(), take_changes());
-            has_paused_ = true;
+            if (std::exchange(has_paused_, false)) {
+                if (steady_ms() >= rest_until_ms_) refresh_once(true);
+                is_progress_due_ = has_progress_ && (store_.has_changes() ||
+                                                     steady_ms() >= progress_at_ms_ + kHeartbeatMs);
+            }
+            if (store_.has_changes() || is_progress_due_)
+                return &view_.show(session_.context(), take_changes());
+            begin_pause();
             return &no_rows_;
         } catch (const std::exception& thrown) {
             return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
         }
     }
     std::uint64_t affected() const override { return 0; }
-    const contract::Pause* pause() const override { return &pace_.pause(); }
+    const contract::Pause* pause() const override { return &pause_; }
 
   private:
     void check_columns() const {
         if (types_of(plan_) != types_)
             raise(sqlstate::kObjectNotInPrerequisiteState,
                   "the columns of the subscription's query have changed");
+    }
+
+    std::int64_t window_end_in(std::string_view key) const {
+        if (!plan_.definition.closes_windows()) return INT64_MAX;
+        const std::int64_t start = window_start_in(key, plan_);
+        return std::min(start, -live::kNoTime) + plan_.window->size_us;
+    }
+
+    /// Divides the long pause after a slow refresh, so that the progress rows continue.
+    void begin_pause() {
+        has_paused_ = true;
+        pause_ = pace_.pause();
+        if (!has_progress_ || pause_.least_ms <= kHeartbeatMs) return;
+        if (std::exchange(has_refreshed_, false)) rest_until_ms_ = steady_ms() + pause_.least_ms;
+        pause_.least_ms = std::clamp<std::int64_t>(rest_until_ms_ - steady_ms(), 0, kHeartbeatMs);
     }
 
     /// Plans again if DDL commits between the check of the definitions and the cuts.
@@ -218,31 +129,65 @@ class SubscriptionRows final : public contract::Rows {
                 raise(sqlstate::kObjectNotInPrerequisiteState,
                       "the PRIMARY KEY of an input of the subscription has changed");
         }
+        if (must_rebuild_) rebuild_rows();
         if (pace_.is_idle(session_)) return;
         const bool only_adds = plan_.only_adds();
-        store_.begin(++refresh_count_, !only_adds && !plan_.definition.is_final, tells);
+        store_.begin(++refresh_count_, keeps_rows(plan_), tells);
         const RefreshOptions options{.only_appends = only_adds,
                                      .records_max = added_max_,
                                      .skips_records = only_adds && !tells};
+        InputCuts cuts;
+        bool is_checking = false;
         try {
-            Refreshed refreshed =
-                refresh(session_, plan_, current_cuts(session_, plan_), progress_, store_, options);
+            cuts = current_cuts(session_, plan_);
+            // Other results follow their inputs, so a loss of records leaves no gap in them.
+            is_checking = !token_text_.empty() && (!keeps_rows(plan_) || plan_.keeps_windows());
+            if (is_checking) check_logs(session_, plan_, token_, cuts);
+            is_checking = false;
+            Refreshed refreshed = refresh(session_, plan_, cuts, progress_, store_, options);
             pace_.after(plan_, refreshed, steady_ms() - began_ms);
             progress_ = std::move(refreshed.progress);
         } catch (const std::exception& thrown) {
-            // A table's history expired during the read. The next refresh reads a later state.
-            const bool is_late = plan_.is_timed
-                                     ? sqlstate_of(thrown) == sqlstate::kSerializationFailure
-                                     : has_lost_race(thrown);
-            if (is_late && !only_adds && refresh_count_ > 1) return;
-            if (!only_adds || added_max_ == 1 ||
-                sqlstate_of(thrown) != sqlstate::kProgramLimitExceeded)
-                throw;
-            while (store_.has_changes()) (void)store_.take_change();
-            added_max_ /= 4;
-            return refresh_once(tells);
+            if (is_checking || !recover(thrown, tells)) throw;
+            return;
         }
+        has_refreshed_ = true;
+        if (std::exchange(must_resend_, false)) store_.resend_unchanged();
         if (!plan_.definition.within.empty() && !plan_.definition.is_final) forget_closed_windows();
+        if (has_progress_) renew_token(cuts);
+    }
+
+    /// Returns false if the error of a refresh ends the subscription.
+    bool recover(const std::exception& thrown, bool tells) {
+        const std::string state = sqlstate_of(thrown);
+        // A table's history expired during the read. The next refresh reads a later state.
+        if (!plan_.only_adds())
+            return refresh_count_ > 1 && (plan_.is_timed ? state == sqlstate::kSerializationFailure
+                                                         : has_lost_race(thrown));
+        while (store_.has_changes()) (void)store_.take_change();
+        // Records were deleted during the read. The next refresh fails if they were unread.
+        if (state == sqlstate::kSnapshotTooOld) return !token_text_.empty();
+        if (added_max_ == 1 || state != sqlstate::kProgramLimitExceeded) return false;
+        added_max_ /= 4;
+        refresh_once(tells);
+        return true;
+    }
+
+    void rebuild_rows() {
+        store_.begin(++refresh_count_, keeps_rows(plan_), false);
+        Rebuilt rebuilt = rebuild(session_, plan_, token_, store_);
+        progress_ = std::move(rebuilt.progress);
+        must_resend_ = rebuilt.must_resend;
+        must_rebuild_ = false;
+    }
+
+    void renew_token(const InputCuts& cuts) {
+        token_ = make_token(plan_, cuts, progress_, store_, token_);
+        token_text_ = live::token_text(token_);
+        if (token_text_.size() > live::kTokenBytesMax)
+            raise(sqlstate::kProgramLimitExceeded,
+                  "the inputs have too many partitions and open transactions for a resume token",
+                  "Subscribe to a materialized view of the query.");
     }
 
     /// Evicts closed windows. A window that a refresh changed ends at most one window size after
@@ -264,11 +209,18 @@ class SubscriptionRows final : public contract::Rows {
         for (std::size_t i = 0; i < plan_.names.size(); ++i)
             columns.push_back({plan_.names[i], types_[i], &rows->data[i]});
         duckdb::idx_t row = 0;
-        for (; row < STANDARD_VECTOR_SIZE && store_.has_changes(); ++row) {
-            const Change change = store_.take_change();
-            reader_.read(change.value, columns, row, nullptr);
-            set_text(rows->data[columns.size()], row, change.is_deletion ? "delete" : "upsert");
-            set_text(rows->data[columns.size() + 1], row, change.key);
+        const auto add = [&](std::string_view value, std::string_view kind, std::string_view key) {
+            reader_.read(value, columns, row, nullptr);
+            set_text(rows->data[columns.size()], row, kind);
+            set_text(rows->data[columns.size() + 1], row++, key);
+        };
+        while (row < STANDARD_VECTOR_SIZE && store_.has_changes()) {
+            const PendingChange change = store_.take_change();
+            add(change.value, change.is_deletion ? "delete" : "upsert", change.key);
+        }
+        if (row < STANDARD_VECTOR_SIZE && std::exchange(is_progress_due_, false)) {
+            add("{}", "progress", token_text_);
+            progress_at_ms_ = steady_ms();
         }
         rows->SetCardinality(row);
         return rows;
@@ -279,6 +231,7 @@ class SubscriptionRows final : public contract::Rows {
     const duckdb::vector<duckdb::LogicalType> types_;
     ChunkView view_;
     JsonFields reader_;
+    const bool has_progress_;
     MemoryStore store_;
     live::Progress progress_;
     std::int64_t refresh_count_ = 0;
@@ -287,7 +240,17 @@ class SubscriptionRows final : public contract::Rows {
     /// windows up to that time have closed.
     std::optional<std::pair<std::int64_t, std::int64_t>> forgettable_;
     Pace pace_;
+    contract::Pause pause_;
     bool has_paused_ = false;
+    bool has_refreshed_ = false;
+    std::int64_t rest_until_ms_ = 0;
+    /// The token for the changes so far. Its text is empty without `has_progress_`.
+    live::ResumeToken token_;
+    std::string token_text_;
+    bool must_rebuild_ = false;
+    bool must_resend_ = false;
+    bool is_progress_due_ = false;
+    std::int64_t progress_at_ms_ = 0;
     const contract::Chunk no_rows_;
 };
 
@@ -325,31 +288,43 @@ class Subscription final : public contract::Statement {
     std::vector<contract::Column> columns_;
 };
 
-void read_options(SqlReader& reader, SubscribeCommand& asked) {
+std::optional<bool> take_flag_option(live::NamedValues& given, const std::string& name) {
+    const auto entry = given.extract(name);
+    if (!entry) return std::nullopt;
+    const std::string value = lower_ascii(entry.mapped());
+    if (value != "true" && value != "false")
+        raise(sqlstate::kSyntaxError, "the option " + name + " must be true or false");
+    return value == "true";
+}
+
+/// Returns false if there is no list of options. A later list cannot undo the `progress` and
+/// `resume` that a client library has put before it.
+bool read_options(SqlReader& reader, SubscribeCommand& asked) {
     SqlReader ahead = reader;
     const auto text = ahead.take({"with"}) ? schema::take_bracketed(ahead) : std::nullopt;
-    if (!text) return;
+    if (!text) return false;
     live::NamedValues given = value_or_raise(live::parse_named_values(*text));
     live::Options& options = asked.definition.options;
     options = value_or_raise(live::take_options(given, options));
     if (options.skips_errors)
         reject("a subscription cannot skip records, because it has no table to list them in",
                "Use TRY or TRY_CAST in the query, or subscribe to a materialized view.");
-    const auto snapshot = given.extract("snapshot");
-    const std::string value = snapshot ? lower_ascii(snapshot.mapped()) : "true";
-    if (!given.empty() || !options.key.empty() || (value != "true" && value != "false"))
+    asked.has_snapshot = take_flag_option(given, "snapshot").value_or(asked.has_snapshot);
+    if (const auto token = given.extract("resume"); token && !asked.resume)
+        asked.resume = token.mapped();
+    asked.has_progress |= take_flag_option(given, "progress").value_or(false) || asked.resume;
+    if (!given.empty() || !options.key.empty())
         raise(sqlstate::kSyntaxError,
-              "the options of SUBSCRIBE are snapshot = false and idle_timeout");
-    if (snapshot) asked.has_snapshot = value == "true";
+              "SUBSCRIBE has only the options snapshot, progress, resume and idle_timeout");
     reader = ahead;
+    return true;
 }
 
 SubscribeCommand read_subscription(SqlReader reader) {
     SubscribeCommand asked{.definition = {.query = ""}};
-    reader.take({"to"});
-    read_options(reader, asked);
-    // `stream_sql` and the HTTP endpoint prepend SUBSCRIBE, so the keyword may appear twice.
-    if (reader.take({"subscribe"})) read_options(reader, asked);
+    // `stream_sql` and the HTTP endpoint prepend SUBSCRIBE and options, so both may appear twice.
+    while (reader.take({"to"}) || read_options(reader, asked) || reader.take({"subscribe"})) {
+    }
     std::string query(ddl::rest_of(reader));
     // As in Materialize, the options may follow a name or a parenthesized query.
     SqlReader ahead = reader;
