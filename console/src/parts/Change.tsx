@@ -1,7 +1,7 @@
 /// A dialog that applies a change in two steps: a dry run on the node, then exactly the validated change. Without
 /// `check` it has only the second step.
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Refusal } from '../node';
 import { Command, Trouble } from './small';
 
@@ -55,7 +55,8 @@ export function Change<Checked>({
     }
     setBusy(false);
   };
-  useEffect(() => {
+  // A plain effect runs after the next paint, and keys typed until then would be lost.
+  useLayoutEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
     dialog.current!.showModal();
     if (!children) goOn();

@@ -1,5 +1,5 @@
 /// The import dialog. A dry run previews the file's columns and bad rows, and runs again when an option changes.
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Refusal } from '../node';
 import { to } from '../route';
 import type { Imported } from '../shapes';
@@ -153,7 +153,7 @@ export function Import({ file, others, close }: { file: File; others: number; cl
     sample: 'all',
   };
   const { preview, error, isCurrent, share } = usePreview(file, options);
-  useEffect(() => {
+  useLayoutEffect(() => {
     dialog.current!.showModal();
     return () => running.abort();
   }, []);

@@ -1,5 +1,5 @@
 /// The Ctrl K command palette: opens any page, topic, group or trace, and runs global actions.
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { to } from '../route';
 import { traceIdIn } from '../text';
 
@@ -24,7 +24,7 @@ export function Palette({ choices, close }: { choices: Choice[]; close: () => vo
   const dialog = useRef<HTMLDialogElement>(null);
   const [typed, setTyped] = useState('');
   const [active, setActive] = useState(0);
-  useEffect(() => dialog.current!.showModal(), []);
+  useLayoutEffect(() => dialog.current!.showModal(), []);
 
   // Names that begin with the typed text come first.
   const begins = ({ name }: Choice) => +!name.toLowerCase().startsWith(typed.toLowerCase());
