@@ -153,8 +153,9 @@ def test_a_reset_commits_exactly_its_preview_or_nothing(node):
 def test_a_user_name_with_a_zero_byte_is_rejected(node):
     local = Visitor(node)
     edit = {"action": "create-user", "user": "a\0b", "password": "open sesame"}
-    response = local.ask("PATCH", "/v1/access?force=true", edit)
-    assert response.status >= 400 and "zero byte" in str(response.json)
+    for option in ("force", "dry_run"):
+        response = local.ask("PATCH", f"/v1/access?{option}=true", edit)
+        assert response.status == 400 and "zero byte" in str(response.json)
     assert [user["name"] for user in local.get("/v1/access")["users"]] == ["ann"]
 
 

@@ -30,7 +30,7 @@ bool is_dual(const ScramCredentialRecord& one) {
 
 bool is_acceptable(const ScramCredentialRecord& one) {
     const std::size_t key_bytes = is_dual(one) ? sasl::kDualKeyBytes : key_bytes_of(one.mechanism);
-    return key_bytes > 0 && !one.is_removed && !one.user.empty() &&
+    return key_bytes > 0 && !one.is_removed && !one.user.empty() && !one.user.contains('\0') &&
            one.user.size() <= kUserNameBytesMax && !one.salt.empty() &&
            one.salt.size() <= kSaltBytesMax && one.stored_key.size() == key_bytes &&
            one.server_key.size() == key_bytes &&

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "digest/hash.h"
 #include "metadata/features.h"
+#include "metadata/imported_secrets.h"
 #include "metadata/testing_cluster.h"
 #include "sasl/saslprep.h"
 
@@ -78,6 +79,21 @@ TEST_CASE_FIXTURE(UsersFixture, "a user has a password for each mechanism, and l
           Codes{{"ann", ErrorCode::kNone}});
     CHECK(mechanisms_of("ann") == 0);
     CHECK(mechanisms_of("bob") == 1);
+}
+
+TEST_CASE_FIXTURE(UsersFixture, "an import rejects a user name with a zero byte") {
+    const auto code_of = [&](std::string user) {
+        ScramCredentialRecord record;
+        record.user = std::move(user);
+        record.mechanism = kSha256;
+        record.iterations = sasl::kScramIterationsMin;
+        record.salt = record.stored_key = record.server_key = std::string(32, 'k');
+        ImportSecrets request;
+        request.credentials.push_back(std::move(record));
+        return cluster.ask(request).at(0).code;
+    };
+    CHECK(code_of("ab") == ErrorCode::kNone);
+    CHECK(code_of(std::string("a\0b", 3)) == ErrorCode::kUnacceptableCredential);
 }
 
 TEST_CASE_FIXTURE(UsersFixture,

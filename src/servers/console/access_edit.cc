@@ -106,6 +106,8 @@ std::expected<AccessEdit, std::string> parse_access_edit(const sasl::Json& body)
         }
         case EditAction::kDeleteUser: {
             DLOG_TRY_ASSIGN(edit.user, required_text(body, "user", access::kNameBytesMax));
+            if (edit.action != EditAction::kDeleteUser && edit.user.contains('\0'))
+                return unexpected("user must not contain a zero byte.");
             return edit;
         }
         case EditAction::kGrantRole:
