@@ -289,10 +289,7 @@ port::Task<std::expected<void, std::string>> Broker::enroll(Services services) {
         auto entry = kafka::service_entry(service, listener, self.shared.listeners);
         if (entry) registration.listeners.push_back(*std::move(entry));
     };
-    if (self.postgres_address) {
-        services.postgres->listen = *self.postgres_address;
-        advertise("postgres", *services.postgres);
-    }
+    if (services.postgres) advertise("postgres", *services.postgres);
     if (services.http) {
         advertise(is_encrypted(services.http->protocol) ? "https" : "http", *services.http);
     }
@@ -325,8 +322,7 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     DLOG_CO_TRY(co_await self.controller->open());
     if (self.shared.dir.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
     DLOG_CO_TRY(co_await listen());
-    // The registration needs the bound port, and must not name a port that another program has.
-    if (services.postgres) co_await bind_sql(services.sql, services.postgres);
+    if (services.postgres) co_await claim_postgres_port(&services);
     if (self.shared.dir.meta.is_refilling) co_await control::end_refill_if_new(&home);
     DLOG_CO_TRY(co_await enroll(std::move(services)));
     if (home.stopping.is_raised())
@@ -355,6 +351,25 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     co_return {};
 }
 
+/// Sets the port that the registration needs, or removes the listener if its port is in use.
+port::Task<void> Broker::claim_postgres_port(Services* services) {
+    Impl& self = *impl_;
+    port::Endpoint& address = services->postgres->listen;
+    if (self.cluster != nullptr && address.port != 0) {
+        // The port stays closed during recovery, or else clients would wait here instead of trying
+        // another node.
+        const auto probe = co_await self.controller_core().ports.net.listen(address);
+        if (!probe) services->postgres.reset();
+        co_return;
+    }
+    co_await bind_sql(services->sql, services->postgres);
+    if (self.postgres_address) {
+        address = *self.postgres_address;
+    } else {
+        services->postgres.reset();
+    }
+}
+
 port::Task<void> Broker::bind_sql(supervisor::Service* service,
                                   std::optional<node::Listener> listener) {
     Impl& self = *impl_;
@@ -379,7 +394,7 @@ port::Task<void> Broker::bind_sql(supervisor::Service* service,
 port::Task<std::optional<port::Endpoint>> Broker::serve_sql(
     supervisor::Service* service, std::optional<node::Listener> listener) {
     Impl& self = *impl_;
-    DLOG_ASSERT(self.is_ready && (self.postgres == nullptr || !listener));
+    DLOG_ASSERT(self.is_ready);
     node::Core& home = self.controller_core();
     if (self.postgres == nullptr) co_await bind_sql(service, std::move(listener));
     for (const auto& each : self.cores) {

@@ -33,7 +33,7 @@ namespace dlog::broker {
 /// The listeners that the node advertises beside Kafka's.
 struct Services {
     supervisor::Service* sql = nullptr;  ///< Required with `postgres`.
-    /// `Broker::start` binds it, and `Broker::serve_sql` accepts its connections.
+    /// `Broker::serve_sql` must get it too.
     std::optional<node::Listener> postgres = std::nullopt;
     std::optional<node::Listener> http = std::nullopt;  ///< Already bound.
 };
@@ -57,10 +57,10 @@ class Broker {
     /// listeners. Returns once clients are served. The error is a message for the operator.
     [[nodiscard]] port::Task<std::expected<void, std::string>> start(Services services = {});
 
-    /// Enables SQL on Kafka connections, and on the PostgreSQL listener that was given to `start`
-    /// or else, without advertising it, here. Call it after `start`. `service` must remain usable
-    /// until `stop` has finished. Returns the listener's address. If the address is in use, logs a
-    /// warning and returns nothing; the node keeps running.
+    /// Enables SQL on Kafka connections, and on the PostgreSQL listener if one is given. Call it
+    /// after `start`. `service` must remain usable until `stop` has finished. Returns the
+    /// listener's address. If the address is in use, logs a warning and returns nothing; the node
+    /// keeps running.
     [[nodiscard]] port::Task<std::optional<port::Endpoint>> serve_sql(
         supervisor::Service* service, std::optional<node::Listener> postgres);
 
@@ -95,6 +95,7 @@ class Broker {
     [[nodiscard]] port::Task<std::expected<void, std::string>> join_cluster();
     [[nodiscard]] port::Task<std::expected<void, std::string>> listen();
     [[nodiscard]] port::Task<std::expected<void, std::string>> enroll(Services services);
+    [[nodiscard]] port::Task<void> claim_postgres_port(Services* services);
     [[nodiscard]] port::Task<void> bind_sql(supervisor::Service* service,
                                             std::optional<node::Listener> listener);
 

@@ -226,7 +226,7 @@ class Server {
         broker::Services services{.sql = &sql_, .postgres = security_.postgres};
         if (security_.http) services.http = security_.http->listener;
         DLOG_CO_TRY(co_await node_.start(std::move(services)));
-        postgres_ = co_await node_.serve_sql(&sql_, std::nullopt);
+        postgres_ = co_await node_.serve_sql(&sql_, security_.postgres);
         cores_[0].spawn.spawn(sql_.clean_up());
         sql_.keep_topics();
         telemetry_.start();
