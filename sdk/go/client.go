@@ -40,6 +40,7 @@ type Client struct {
 	lifetime          context.Context
 	cancel            context.CancelFunc
 	closing           sync.Once
+	clusterID         string
 	discovered        atomic.Pointer[map[string]string]
 	postgresHosts     atomic.Pointer[[]address] // The pools open new connections to these.
 
@@ -93,6 +94,9 @@ func (c *Client) open(ctx context.Context) (err error) {
 	})
 	if err != nil {
 		return err
+	}
+	if cluster.ClusterID != nil {
+		c.clusterID = *cluster.ClusterID
 	}
 	for _, broker := range cluster.Brokers {
 		if each := (address{host: broker.Host, port: uint16(broker.Port)}); !slices.Contains(c.config.kafka, each) {

@@ -3,7 +3,9 @@ package dlog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -57,6 +59,15 @@ func (c *Client) addresses(ctx context.Context, kind listener) (_ []address, err
 			found[service+".error"], kind)
 	}
 	return parseAddresses(found[service], false)
+}
+
+// checkCluster rejects another server, to which a node's port may lead behind a tunnel or an unknown port mapping.
+func (c *Client) checkCluster(kind listener, at fmt.Stringer, clusterID string) error {
+	if c.givenAddresses(kind) != nil || clusterID == c.clusterID {
+		return nil
+	}
+	return newError(ErrUnavailable, "the discovered listener %v does not belong to the cluster %s; set --%s-advertise "+
+		"on the node, or connect again if the cluster was replaced", at, c.clusterID, strings.ToLower(string(kind)))
 }
 
 // using repeats a failed attempt once if the cluster now has other addresses.

@@ -53,15 +53,21 @@ func TestAListenerThatCannotBeDiscoveredIsAUsageError(t *testing.T) {
 	is(t, errorOf(client.LogKeys(t.Context(), "t", 0)), dlog.ErrUsage)
 }
 
-func TestDiscoveredAddressesAreRefreshed(t *testing.T) {
+func TestDiscoveredAddressesAreRefreshedButNotToAnotherCluster(t *testing.T) {
 	ctx, old := t.Context(), start(t, map[string]string{"postgres.advertise": nowhere})
 	client := old.Connect()
 	is(t, errorOf(client.Exec(ctx, "SELECT 1")), dlog.ErrUnavailable)
 	old.Kill()
 	start(t, map[string]string{"listen": old.Config.Address})
-	for deadline := time.Now().Add(patience); errorOf(client.Exec(ctx, "SELECT 1")) != nil; {
+	for deadline := time.Now().Add(patience); ; {
+		err := errorOf(client.Exec(ctx, "SELECT 1"))
+		is(t, err, dlog.ErrUnavailable)
+		if strings.Contains(err.Error(), "--postgres-advertise") {
+			break
+		}
 		equal(t, time.Now().Before(deadline), true)
 	}
+	is(t, errorOf(client.LogKeys(ctx, "t", 0)), dlog.ErrUnavailable)
 }
 
 func TestAWriteWithoutItsReceiptReportsItsPosition(t *testing.T) {

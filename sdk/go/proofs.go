@@ -57,6 +57,11 @@ func (c *Client) get(ctx context.Context, from address, path string, timeout tim
 		return "", translate(err, action, reads)
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK || response.StatusCode == http.StatusNotFound {
+		if err := c.checkCluster(httpListener, from, response.Header.Get("DLog-Cluster-Id")); err != nil {
+			return "", err
+		}
+	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, receiptBytesMax+1))
 	if err != nil || response.StatusCode == http.StatusOK {
 		return string(body), translate(err, action, reads)

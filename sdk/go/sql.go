@@ -75,10 +75,13 @@ func (c *Client) newPool(effect effect, size int32, anyNode bool) (*pgxpool.Pool
 	if c.config.RecordTime {
 		own.RuntimeParams["time_travel_by"] = "record_time"
 	}
+	own.ValidateConnect = func(_ context.Context, opened *pgconn.PgConn) error { // An error selects the next host.
+		return c.checkCluster(postgresListener, opened.Conn().RemoteAddr(), opened.ParameterStatus("dlog_cluster_id"))
+	}
 	// A cached statement would fail after ALTER TABLE.
 	own.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec
 	config.MinConns, config.MinIdleConns = 0, 0 // The hosts are unknown until the first call of acquire.
-	config.MaxConns, config.BeforeConnect, config.AfterConnect = size, c.setHosts, c.prepareConnection
+	config.MaxConns, config.BeforeConnect, config.AfterConnect = size, c.setHosts, prepareConnection
 	if anyNode {
 		config.BeforeConnect = func(ctx context.Context, own *pgx.ConnConfig) error {
 			defer shuffleHosts(own)
@@ -106,22 +109,13 @@ func (c *Client) setHosts(_ context.Context, own *pgx.ConnConfig) error {
 	return nil
 }
 
-func (c *Client) prepareConnection(ctx context.Context, connection *pgx.Conn) error {
+func prepareConnection(_ context.Context, connection *pgx.Conn) error {
 	types := connection.TypeMap()
 	types.RegisterType(&pgtype.Type{Name: "json", OID: pgtype.JSONOID,
 		Codec: &pgtype.JSONCodec{Marshal: json.Marshal, Unmarshal: decodeJSON}})
 	types.RegisterType(&pgtype.Type{Name: "jsonb", OID: pgtype.JSONBOID,
 		Codec: &pgtype.JSONBCodec{Marshal: json.Marshal, Unmarshal: decodeJSON}})
-	if c.config.Postgres != "" {
-		return nil
-	}
-	// Behind a port mapping that the node does not know, its port may lead to PostgreSQL itself.
-	var version string
-	err := connection.QueryRow(ctx, "SELECT version()").Scan(&version)
-	if err == nil && !strings.Contains(version, "DLog") {
-		return newError(ErrUsage, "the discovered PostgreSQL listener is not DLog; set --postgres-advertise")
-	}
-	return err
+	return nil
 }
 
 func (c *Client) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {

@@ -3,10 +3,11 @@
 import socket
 
 import dlog
+import psycopg
 import pytest
 from certificates import Authority
 from dlog.testing import Node
-from node import BINARY, free_port
+from node import BINARY, NodeCluster, answers, free_port
 from secure_nodes import PASSWORD, SecureCluster, add_ann, secure_settings
 from waiting import PATIENCE_S, eventually
 
@@ -48,6 +49,34 @@ def test_an_advertised_address_replaces_the_bound_one():
     with start(settings) as node, node.connect(timeout=PATIENCE_S) as client:
         found = client.admin.settings("dlog:listeners")
         assert (found["postgres"], found["http"]) == (f"127.0.0.1:{port}", "db.example.org:80")
+
+
+def test_a_discovered_listener_of_another_cluster_is_rejected_or_skipped(node):
+    settings = {"postgres.advertise": node.postgres, "http.advertise": node.http}
+    with start(settings) as mapped, mapped.connect(timeout=PATIENCE_S) as client:
+        for call in (lambda: client.execute("SELECT 1"), client.postgres, lambda: client.log_keys("t")):
+            with pytest.raises(dlog.UnavailableError, match=r"does not belong to the cluster.*-advertise"):
+                call()
+        client._config.known.listeners = {
+            "postgres": f"{node.postgres},{mapped.postgres}",
+            "http": f"{node.http},{mapped.http}",
+        }
+        client.execute("CREATE TABLE here (n INT) WITH (verification = true)")
+        assert client.write_with_proof("here", {"n": 1}).offset == 0
+
+
+@pytest.mark.full
+def test_the_postgres_port_is_closed_until_a_cluster_node_serves(tmp_path):
+    """Otherwise libpq would wait at this node instead of trying the next host."""
+    with NodeCluster(tmp_path) as cluster:
+        for each in cluster.nodes.values():
+            each.kill()
+        first = cluster.nodes[1]
+        first.start(0)
+        eventually(lambda: answers(first.port), "it waits for a quorum")
+        with pytest.raises(psycopg.OperationalError) as error:
+            psycopg.connect(host=first.host, port=first.postgres_port, connect_timeout=PATIENCE_S)
+        assert not isinstance(error.value, psycopg.errors.ConnectionTimeout)
 
 
 @pytest.mark.parametrize("address", ["0.0.0.0:5432", "tls://db:5432", "a,b", "db:port"])

@@ -241,6 +241,26 @@ def test_each_protocol_rejects_a_wrong_password_or_certificate(secure, tmp_path,
         assert config.settings["sasl.password"] not in str(error.value)
 
 
+@pytest.mark.full
+def test_a_client_certificate_authenticates_on_all_three_protocols(tmp_path):
+    authority = Authority(tmp_path)
+    listeners = dict.fromkeys(["listen", "postgres", "http"], "tls://127.0.0.1:0")
+    trust = {"ssl.truststore.location": authority.certificate, "ssl.client.auth": "requested"}
+    settings = listeners | trust | secure_settings(authority) | {"super-users": "User:CN=ann"}
+    with Node(settings, program=BINARY, timeout=PATIENCE_S) as node:
+        ann, bob = (
+            node.connect(ca=authority.certificate, timeout=PATIENCE_S, settings={"ssl.certificate.location": str(file)})
+            for file in map(authority.issue, ["ann", "bob"])
+        )
+        ann.notarize(b"x")
+        assert ann.query_sql("SELECT current_user").scalar() == "CN=ann"
+        ann.execute('GRANT SELECT ON notary TO "User:CN=bob"')
+        assert bob.prove("notary", 0, 0).value == dlog.blake3(b"x")
+        assert len(list(bob.consume("notary"))) == 1
+        with pytest.raises(dlog.PermissionDeniedError):
+            bob.produce("notary", "x")
+
+
 def test_a_user_can_do_only_what_was_granted(secure, run):
     with dlog.connect(**secure) as ann:
         ann.admin.create_user("bob", PASSWORD)
@@ -271,7 +291,7 @@ def test_a_user_can_do_only_what_was_granted(secure, run):
             ):
                 with pytest.raises(dlog.PermissionDeniedError):
                     call()
-            bob._config = dataclasses.replace(bob._config, timeout=1)
+            object.__setattr__(bob._config, "timeout", 1)
             with pytest.raises(dlog.ReceiptUnavailableError) as error:
                 bob.write_with_proof("inbox", "written")
         assert ann.prove(*error.value.position).value == b"written"

@@ -169,6 +169,11 @@ class StartupPhase {
         }
         wire::Output output;
         write_authentication(output, Authentication::kOk, {});
+        // This ParameterStatus lets a client verify a discovered address (decision 0049).
+        output.begin('S');
+        output.c_string("dlog_cluster_id");
+        output.c_string(guard_.core.shared.dir.meta.cluster_id);
+        output.end();
         co_return co_await send(&output);
     }
 

@@ -270,13 +270,21 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     });
 }
 
+/// The cluster id lets a client verify a discovered address (decision 0049).
+Task<Response> handle_proof_naming_cluster(node::Core* home, http::Request request,
+                                           access::Caller caller) {
+    Response response = co_await handle_proof(home, std::move(request), std::move(caller));
+    response.headers.emplace_back("DLog-Cluster-Id", home->shared.dir.meta.cluster_id);
+    co_return response;
+}
+
 }  // namespace
 
 Route proof_route(node::Core& home) {
     return {.method = "GET",
             .path = std::string(kProofsPath),
             .answer = [&home](http::Request request, access::Caller caller) {
-                return handle_proof(&home, std::move(request), std::move(caller));
+                return handle_proof_naming_cluster(&home, std::move(request), std::move(caller));
             }};
 }
 

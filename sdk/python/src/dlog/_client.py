@@ -32,7 +32,7 @@ from ._sql import Parameters, Session, SqlTransaction, literal, open_connection
 from ._subscription import Subscription
 from ._table import Table
 from ._terms import Term
-from ._tree import Tree, VerifiedLog, leaf_of
+from ._tree import Tree, VerifiedLog, marker_leaves, record_leaves
 
 if TYPE_CHECKING:
     import polars
@@ -107,7 +107,7 @@ class Client(Resource):
         self.admin = Admin(self, config, self._sessions)
         try:
             with self._writers.borrow() as writer:
-                writer.wait_until_connected(config.bootstrap)
+                config.known.cluster_id = writer.wait_until_connected(config.bootstrap)
         except BaseException:
             self.close()
             raise
@@ -219,9 +219,14 @@ class Client(Resource):
 
     def consume(self, topic: str, *, start: Start | Mapping[int, int] = "beginning") -> Iterator[Record]:
         """Yields the records that are committed when iteration begins, and then ends. Each partition is in order."""
-        starts, ends = self._start_offsets(topic, start), self.admin.offsets(topic)
+        yield from self._consume(topic, self._start_offsets(topic, start), self.admin.offsets(topic), "read_committed")
+
+    def _consume(
+        self, topic: str, starts: Mapping[int, int], ends: Mapping[int, int], isolation: str
+    ) -> Iterator[Record]:
         unread = {partition: offset for partition, offset in starts.items() if offset < ends[partition]}
-        with Consumer(self, self._config, None, {"enable.partition.eof": True, "fetch.wait.max.ms": 10}) as consumer:
+        settings = {"enable.partition.eof": True, "fetch.wait.max.ms": 10, "isolation.level": isolation}
+        with Consumer(self, self._config, None, settings) as consumer:
             consumer._assign(topic, unread)
             deadline = time.monotonic() + self._config.timeout
             # The last offset may be a transaction marker, so the end of a partition is also detected by its EOF event.
@@ -390,19 +395,25 @@ class Client(Resource):
         return receipt
 
     def _signed_tree(self, topic: str, partition: int, size: int, keys: Keys) -> Tree:
-        """Waits for a checkpoint of `size` leaves, because a follower may lag. At the timeout, returns the latest."""
+        """Waits for a checkpoint of `size` leaves from any node. Only the leader can tell a lag from a truncation."""
+        attempt = 0
 
         def fetch(resource: str) -> bytes:
             self._check()
-            return get_proof(self._config, topic, partition, resource)
+            return get_proof(self._config, topic, partition, resource, attempt)
 
         deadline = time.monotonic() + self._config.timeout
         while True:
             checkpoint = open_checkpoint(fetch("checkpoint"), fetch("keys"), keys)
             if checkpoint.origin.split("/")[1:3] != [topic, str(partition)]:
                 raise errors.VerificationError(f"requested the log {topic}:{partition}, but got {checkpoint.origin}")
-            if checkpoint.size >= size or time.monotonic() > deadline:
+            if checkpoint.size >= size:
                 return Tree(checkpoint, fetch)
+            if time.monotonic() > deadline:
+                if self.admin._high_watermark(topic, partition) < size:
+                    raise errors.VerificationError(f"{checkpoint.origin} has been truncated: it had {size} offsets")
+                raise errors.UnavailableError(f"a replica of {topic!r} lags at offset {checkpoint.size} of {size}")
+            attempt += 1
             time.sleep(WAKE_INTERVAL_S)
 
     def verify_record(self, receipt: Receipt | str, *, content: Content | None = None) -> Receipt:
@@ -418,7 +429,7 @@ class Client(Resource):
         older = checkpoint_of(proven)
         # The node must not choose the key.
         if not self._signed_tree(topic, int(partition), older.size, self._log_keys or proven.signer).extends(older):
-            raise errors.VerificationError(f"{proven.log} has been replaced, rewritten or truncated since the receipt")
+            raise errors.VerificationError(f"{proven.log} has been replaced or rewritten since the receipt")
         return proven
 
     def verify_log(
@@ -429,24 +440,21 @@ class Client(Resource):
         `end` defaults to the end of the log. `partition` is required if the topic has several.
         """
         self._require_provable(topic)
-        ends = self.admin.offsets(topic)
-        if partition is None and len(ends) > 1:
-            raise errors.UsageError(f"{topic!r} has {len(ends)} partitions; verify each with partition=")
-        partition = partition or 0
-        tree = self._signed_tree(topic, partition, ends.get(partition, 0), self._log_keys)
+        firsts = self.admin.offsets(topic, "beginning")
+        if partition is None and len(firsts) > 1:
+            raise errors.UsageError(f"{topic!r} has {len(firsts)} partitions; verify each with partition=")
+        if (partition := partition or 0) not in firsts:
+            raise errors.NotFoundError(f"topic {topic!r} has no partition {partition}")
+        tree = self._signed_tree(topic, partition, self.admin._high_watermark(topic, partition), self._log_keys)
         signed = tree.checkpoint
-        if signed.size < ends.get(partition, 0):
-            raise errors.UnavailableError(f"the node has signed only {signed.size} of {ends[partition]} offsets")
         end = signed.size if end is None else end
         if not 0 <= start <= end <= signed.size:
             raise errors.UsageError(f"cannot verify the offsets {start} to {end}: the log has {signed.size}")
-        count = 0
-        first = max(start, self.admin.offsets(topic, "beginning")[partition])
-        records: Iterator[Any] = self.consume(topic, start={partition: first})
-        for record in itertools.takewhile(lambda record: record.offset() < end, records):
-            if leaf_of(record) != tree.node(0, record.offset()):
-                raise errors.VerificationError(f"{signed.origin}@{record.offset()} differs from the signed record")
-            count += 1
+        first = max(start, firsts[partition])
+        records = self._consume(topic, {partition: first}, {partition: end}, "read_uncommitted")
+        count = tree.compare(record_leaves(records), first)
+        if count < end - first:
+            count += tree.compare(marker_leaves(tree.fetch, first, end), first)
         trusted = self._log_keys is not None
         return VerifiedLog(signed.origin, signed.size, count, end - start - count, trusted, signed.time_ms)
 

@@ -104,6 +104,7 @@ class Known:
     """What a client has learned about its cluster."""
 
     def __init__(self) -> None:
+        self.cluster_id = ""
         self.listeners: dict[str, str] = {}
         self.brokers: list[str] = []
         # A weak reference to a function that gets the brokers from an open connection, within a timeout.

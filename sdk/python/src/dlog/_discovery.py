@@ -63,6 +63,16 @@ def addresses(config: Config, listener: str) -> list[Address]:
     return [address._replace(scheme=None) for address in parse_addresses(found[service])]
 
 
+def check_cluster(config: Config, listener: str, address: Address, cluster_id: str | None) -> None:
+    """Behind a tunnel or a port mapping that the node does not know, its port may lead to another server."""
+    if not config.listeners[listener] and cluster_id != config.known.cluster_id:
+        raise errors.UnavailableError(
+            f"the discovered listener {address.host}:{address.port} does not belong to the cluster "
+            f"{config.known.cluster_id}; set --{listener}-advertise on the node, or connect again if the cluster "
+            "was replaced"
+        )
+
+
 def using(config: Config, listener: str, attempt: Callable[[list[Address]], T]) -> T:
     """Repeats a failed `attempt` once if the cluster now has other addresses."""
     known = addresses(config, listener)

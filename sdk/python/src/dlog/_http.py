@@ -41,6 +41,8 @@ def _get(config: Config, address: Address, path: str, timeout: float) -> bytes:
         raise (errors.TlsError if is_tls else errors.UnavailableError)(
             f"cannot get {path} from {host}:{port}: {error}"
         ) from error
+    if response.status in (200, 404):
+        _discovery.check_cluster(config, "http", address, response.getheader("DLog-Cluster-Id"))
     if response.status != 200:
         kind = _CLASSES.get(response.status, errors.UnavailableError if response.status >= 500 else errors.RequestError)
         reason = body[:500].decode(errors="replace").strip()
@@ -48,9 +50,15 @@ def _get(config: Config, address: Address, path: str, timeout: float) -> bytes:
     return body
 
 
-def get_proof(config: Config, topic: str, partition: int, resource: str) -> bytes:
+def get_proof(config: Config, topic: str, partition: int, resource: str, attempt: int = 0) -> bytes:
+    """Each `attempt` begins with another node."""
     path = f"/v1/proofs/{quote(topic, safe='')}/{partition}/{resource}"
-    return _discovery.using(config, "http", lambda addresses: _get_from_any(config, addresses, path))
+
+    def get(addresses: list[Address]) -> bytes:
+        first = attempt % len(addresses)
+        return _get_from_any(config, addresses[first:] + addresses[:first], path)
+
+    return _discovery.using(config, "http", get)
 
 
 def _get_from_any(config: Config, addresses: list[Address], path: str) -> bytes:

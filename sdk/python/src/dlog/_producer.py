@@ -184,14 +184,14 @@ class Writer(Producer):
     def __init__(self, parent: Resource, config: Config, settings: Mapping[str, Any]) -> None:
         super().__init__(parent, config, {**settings, "linger.ms": 0, "delivery.report.only.error": False})
 
-    def wait_until_connected(self, address: str) -> None:
-        """Fails as soon as the cause is known, whereas librdkafka would retry forever."""
+    def wait_until_connected(self, address: str) -> str:
+        """Returns the cluster ID. Fails as soon as the cause is known, whereas librdkafka would retry forever."""
         deadline = time.monotonic() + self._timeout
         seen = self._reports.connection_errors
         while time.monotonic() < deadline and all(error.code() != KafkaError._ALL_BROKERS_DOWN for error in seen):
             with contextlib.suppress(KafkaException):
-                if self.kafka.cluster_id(WAKE_INTERVAL_S):
-                    return
+                if cluster_id := self.kafka.cluster_id(WAKE_INTERVAL_S):
+                    return str(cluster_id)
             with translating(f"connect to {address}"):
                 self.kafka.poll(0)
             for error in seen:

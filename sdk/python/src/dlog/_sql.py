@@ -100,6 +100,20 @@ def open_connection(kind: type[Connection], config: Config, **options: Any) -> C
 
 
 def _open_any(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
+    connection = _connect(kind, config, addresses, options)
+    reached = Address(connection.info.host, connection.info.port)
+    try:
+        _discovery.check_cluster(config, "postgres", reached, connection.info.parameter_status("dlog_cluster_id"))
+    except errors.UnavailableError:
+        connection.close()
+        others = [address for address in addresses if address != reached]
+        if not 0 < len(others) < len(addresses):
+            raise
+        return _open_any(kind, config, others, options)
+    return connection
+
+
+def _connect(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
     try:
         return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(addresses), **options)
     except psycopg.Error as error:
@@ -184,11 +198,11 @@ class Session(Poolable):
         options = "-c default_transaction_read_only=on" if read_only else ""
         order = "random" if any_node else None
         self.connection = open_connection(_GuardedConnection, config, options=options, load_balance_hosts=order)
-        super().__init__(parent)
-        # Behind a port mapping that the node does not know, its port may lead to PostgreSQL itself.
-        if not config.listeners["postgres"] and "DLog" not in self.look_up("SELECT version()")[0][0]:
-            self.close()
-            raise errors.UsageError("the discovered PostgreSQL listener is not DLog; set --postgres-advertise")
+        try:
+            super().__init__(parent)
+        except errors.UsageError:  # Another thread has closed the parent meanwhile.
+            self.connection.close()
+            raise
 
     def _release(self) -> None:
         self.connection.interrupted = True
@@ -324,14 +338,17 @@ class Session(Poolable):
         transaction = SqlTransaction(self)
         try:
             yield transaction
-            self._check()
-            if self.status != TransactionStatus.INTRANS:
-                raise errors.UsageError("cannot commit: a statement in the block has failed or ended the transaction")
-            with self.using(commits=True):
-                self.connection.execute("COMMIT")
+            with transaction._exclusive():
+                transaction.close()
+                if self.status != TransactionStatus.INTRANS:
+                    raise errors.UsageError("cannot commit: a statement has failed or ended the transaction")
+                with self.using(commits=True):
+                    self.connection.execute("COMMIT")
         finally:
             transaction.close()
-            if self.status != TransactionStatus.IDLE:
+            if transaction._lock.locked():  # Another thread is in a statement, as after the cancellation of a task.
+                self.close()
+            elif self.status != TransactionStatus.IDLE:
                 with contextlib.suppress(errors.Error), self.using(timeout=self._config.timeout):
                     self.connection.execute("ROLLBACK")
 
@@ -342,20 +359,37 @@ class SqlTransaction(Resource):
     def __init__(self, session: Session) -> None:
         super().__init__(session)
         self._session = session
+        self._lock = threading.Lock()
+        self._thread: int | None = None
+
+    @contextlib.contextmanager
+    def _exclusive(self) -> Iterator[Session]:
+        """Runs one statement at a time. Another one would wait forever for psycopg's lock between two steps of COPY."""
+        self._check()
+        timeout = min(self._session._config.query_timeout, threading.TIMEOUT_MAX)
+        if self._thread == threading.get_ident() or not self._lock.acquire(timeout=timeout):
+            raise errors.UsageError("the transaction is running another statement; a write's source cannot use it")
+        try:
+            self._thread = threading.get_ident()
+            self._check()
+            yield self._session
+        finally:
+            self._thread = None
+            self._lock.release()
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         """Like `Client.execute`."""
-        self._check()
-        return self._session.execute(statement, parameters)
+        with self._exclusive() as session:
+            return session.execute(statement, parameters)
 
     def query_sql(self, query: str, parameters: Parameters = None) -> Result:
         """Like `Client.query_sql`, but reads the whole result, so that the next statement can run."""
-        self._check()
-        result = Result(self._session.read_arrow(query, parameters))
-        result.to_arrow()
-        return result
+        with self._exclusive() as session:
+            result = Result(session.read_arrow(query, parameters))
+            result.to_arrow()
+            return result
 
     def write(self, topic: str, frame: Frame, *, key: Columns = None) -> int:
         """Like `Client.write`. The rows, and a new table, become visible when the transaction commits."""
-        self._check()
-        return self._session.write(topic, frame, key)
+        with self._exclusive() as session:
+            return session.write(topic, frame, key)

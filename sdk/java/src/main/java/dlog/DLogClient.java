@@ -121,6 +121,7 @@ public final class DLogClient implements AutoCloseable {
         probe(action);
         admin = new Admin(this);
         try {
+            discovery.clusterId = admin.request(action, READS, () -> admin.kafka().describeCluster().clusterId());
             config.brokers = admin.request(action, READS, () -> admin.kafka().describeCluster().nodes()).stream()
                     .map(node -> new Config.Address(null,
                             node.host().contains(":") ? "[" + node.host() + "]" : node.host(), node.port())).toList();
@@ -353,7 +354,7 @@ public final class DLogClient implements AutoCloseable {
     }
 
     /**
-     * Is like {@link #streamSql}, but returns only the changes after a token, which may come from another process.
+     * Like {@link #streamSql}, but returns only the changes after a token, which may come from another process.
      *
      * @param token a {@link Change#token} of the same query and parameters, or null to start anew
      * @param onIdle unless it is null, receives a current token every few seconds while the cursor waits for a change

@@ -16,6 +16,7 @@ final class Discovery {
 
     private final DLogClient client;
     volatile Map<String, String> known = Map.of();
+    volatile String clusterId;
 
     Discovery(DLogClient client) { this.client = client; }
 
@@ -42,6 +43,13 @@ final class Discovery {
         check(found.containsKey(service), "cannot discover a listener: " + found.get(service + ".error")
                 + "; change that, or call " + listener + "() on the builder");
         return Config.parse(found.get(service), false);
+    }
+
+    /** Behind a tunnel or a port mapping that the node does not know, its port may lead to another server. */
+    void checkCluster(String listener, Object address, String foundId) {
+        if (given(listener) != null || clusterId.equals(foundId)) return;
+        throw new Unavailable("the discovered listener " + address + " does not belong to the cluster " + clusterId
+                + "; set --" + listener + "-advertise on the node, or connect again if the cluster was replaced");
     }
 
     /** Repeats a failed attempt once if the cluster now has other addresses. */

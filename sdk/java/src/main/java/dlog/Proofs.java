@@ -20,7 +20,8 @@ final class Proofs {
 
     private Proofs() {}
 
-    private static String get(Config config, Config.Address from, String path, int count) throws IOException {
+    private static String get(DLogClient client, Config.Address from, String path, int count) throws IOException {
+        Config config = client.config;
         String scheme = from.scheme() != null ? from.scheme() : config.tls ? "https" : "http";
         var connection = (HttpURLConnection) URI.create(scheme + "://" + from + path).toURL()
                 .openConnection(Proxy.NO_PROXY);
@@ -39,6 +40,9 @@ final class Proofs {
         connection.setReadTimeout(connection.getConnectTimeout());
         int status = connection.getResponseCode();
         try (var input = status < 400 ? connection.getInputStream() : connection.getErrorStream()) {
+            if (status == 200 || status == 404) {
+                client.discovery.checkCluster("http", from, connection.getHeaderField("DLog-Cluster-Id"));
+            }
             byte[] body = input == null ? new byte[0] : input.readNBytes(status == 200 ? Receipt.BYTES_MAX + 1 : 500);
             if (status == 200) {
                 if (body.length < Math.min(connection.getContentLengthLong(), Receipt.BYTES_MAX)) {
@@ -59,16 +63,16 @@ final class Proofs {
     static String fetch(DLogClient client, String topic, int partition, String resource) {
         client.checkOpen();
         String path = "/v1/proofs/" + URLEncoder.encode(topic, UTF_8) + "/" + partition + "/" + resource;
-        return client.discovery.using("http", hosts -> getFromAny(client.config, hosts, path));
+        return client.discovery.using("http", hosts -> getFromAny(client, hosts, path));
     }
 
     /** Tries each node in turn, because a node may be down, lag behind, or hold no replica. */
-    private static String getFromAny(Config config, List<Config.Address> hosts, String path) {
+    private static String getFromAny(DLogClient client, List<Config.Address> hosts, String path) {
         DLogException failure = null;
         for (var from : hosts) {
             try {
                 return Errors.call("get " + path + " from " + from, Errors.Effect.READS,
-                        () -> get(config, from, path, hosts.size()));
+                        () -> get(client, from, path, hosts.size()));
             } catch (Unavailable | NotFound error) {
                 if (!(failure instanceof NotFound)) failure = error;
             }

@@ -39,7 +39,21 @@ final class Session implements AutoCloseable {
     }
 
     static Connection connect(DLogClient client, Map<String, String> options) {
-        return client.discovery.using("postgres", hosts -> connect(client.config, hosts, options));
+        return client.discovery.using("postgres", hosts -> connectToAny(client, hosts, options));
+    }
+
+    private static Connection connectToAny(DLogClient client, List<Config.Address> hosts, Map<String, String> options) {
+        var connection = (BaseConnection) connect(client.config, hosts, options);
+        String reached = connection.getQueryExecutor().getHostSpec().toString();
+        try {
+            client.discovery.checkCluster("postgres", reached, connection.getParameterStatus("dlog_cluster_id"));
+            return connection;
+        } catch (DLogException.Unavailable foreign) {
+            connection.getQueryExecutor().abort();
+            var others = hosts.stream().filter(each -> !each.toString().equals(reached)).toList();
+            if (others.isEmpty() || others.size() == hosts.size()) throw foreign;
+            return connectToAny(client, others, options);
+        }
     }
 
     private static Connection connect(Config config, List<Config.Address> hosts, Map<String, String> options) {
@@ -51,17 +65,6 @@ final class Session implements AutoCloseable {
         }
         return Errors.call("connect to the PostgreSQL listener", READS, () -> {
             Connection connection = new org.postgresql.Driver().connect(url, properties);
-            // Behind a port mapping that the node does not know, its port may lead to PostgreSQL itself.
-            if (config.postgres == null) {
-                try (var statement = connection.createStatement();
-                        var rows = statement.executeQuery("SELECT version()")) {
-                    Errors.check(rows.next() && rows.getString(1).contains("DLog"),
-                            "the discovered PostgreSQL listener is not DLog; set --postgres-advertise");
-                } catch (SQLException | DLogException error) {
-                    connection.abort(Runnable::run);
-                    throw error;
-                }
-            }
             connection.setNetworkTimeout(Runnable::run, Config.millis(config.queryTimeout));
             return connection;
         });

@@ -59,6 +59,20 @@ class FaultsTest extends Support {
     }
 
     @Test
+    void aDiscoveredListenerOfAnotherClusterIsSkipped(DLogClient other) {
+        var foreign = other.admin().settings("dlog:listeners");
+        try (var node = TestNode.start(Map.of("http.advertise", foreign.get("http")));
+                var client = node.client().timeout(PATIENCE).connect()) {
+            String own = client.admin().settings("dlog:listeners").get("postgres");
+            client.discovery.known = Map.of("postgres", foreign.get("postgres") + "," + own);
+            client.execute("CREATE TABLE here (n INT)");
+            client.admin().settings("here");
+            assertTrue(assertThrows(Unavailable.class, () -> client.logKeys("here", 0)).getMessage()
+                    .contains("--http-advertise"));
+        }
+    }
+
+    @Test
     void discoveredAddressesAreRefreshed(DLogClient client) {
         client.discovery.known = Map.of("postgres", NOWHERE);
         for (long begin = System.nanoTime(); ; ) {
