@@ -84,6 +84,22 @@ def test_nanoseconds_and_digits_are_not_dropped_silently(session):
     assert "38 digits" in outcome(session, parquet(pyarrow.array([decimal.Decimal(10**39)])))
 
 
+def test_an_arrow_type_that_sql_lacks_is_named(session):
+    union = pyarrow.UnionArray.from_sparse(pyarrow.array([0], pyarrow.int8()), [pyarrow.array([1])])
+    tensor = pyarrow.fixed_shape_tensor(pyarrow.int8(), [1])
+    tensors = pyarrow.ExtensionArray.from_storage(tensor, pyarrow.array([[1]], tensor.storage_type))
+    for column, message in (
+        (union, "has a union"),
+        (tensors, "has the extension type arrow.fixed_shape_tensor"),
+        (stored(pyarrow.decimal128(5, -2), 1), "a decimal with a negative scale"),
+        (pyarrow.array([{}], pyarrow.struct([])), "a struct without members"),
+        (stored(pyarrow.duration("s"), 2**62), "outside the range of its SQL type"),
+    ):
+        assert message in outcome(session, arrow(column))
+        assert message in outcome(session, arrow(nested(column)))
+    assert outcome(session, arrow(tensors), ", TYPES ('a', 'INT[]')") == "1"
+
+
 def test_the_framing_of_arrow_is_checked(session):
     stream, file = arrow(range(77)), arrow(range(77), pyarrow.ipc.new_file)
     assert "continues after the end" in outcome(session, stream + stream)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <span>
 
 #include <duckdb/function/table/arrow.hpp>
 
@@ -37,7 +38,7 @@ class ColumnarReader : public FileReader {
             auto& declared = inference.column(names[i]).declared;
             if (std::ranges::count(declared, types_[i]) == 0) declared.push_back(types_[i]);
         }
-        return {.names = names, .allows_positions = true};
+        return {.names = names, .allows_positions = true, .has_schema = true};
     }
 
     duckdb::vector<LogicalType> start(const std::vector<ColumnPlan>& columns) override {
@@ -87,6 +88,9 @@ class ColumnarReader : public FileReader {
             if (cause.Type() == duckdb::ExceptionType::NOT_IMPLEMENTED)
                 file_.fail("the file uses an unsupported type or encoding",
                            "Write such columns as text or DOUBLE.", printable(cause.RawMessage()));
+            if (cause.Type() == duckdb::ExceptionType::CONVERSION)
+                file_.fail("the file has a value outside the range of its SQL type",
+                           "Write its column as text.", printable(cause.RawMessage()));
             file_.fail(std::string("the file is corrupt or is not ") + format_ + " file",
                        "Check that the file is complete, and that its format is the one named.",
                        printable(error_from(cause, {}).message));
@@ -102,7 +106,7 @@ class ColumnarReader : public FileReader {
     [[noreturn]] void fail_lost_nanoseconds(const ColumnPlan& column) const {
         const std::string type = column_type_text(types_[column.position]);
         fail_column(column, "nanoseconds, which " + printable(type.substr(0, 100)) + " cannot hold",
-                    "To allow rounding, name its type with --type COLUMN=TYPE.");
+                    "To allow rounding, name its type with --type COLUMN=TYPE (in COPY: TYPES).");
     }
 
     const UploadedFile& file_;
@@ -195,6 +199,44 @@ class ParquetFileReader final : public ColumnarReader {
     std::optional<ParquetFile::Reader> reader_;
 };
 
+std::span<ArrowSchema* const> arrow_children(const ArrowSchema& schema) {
+    return {schema.children, static_cast<std::size_t>(schema.n_children)};
+}
+
+using ArrowTypeTest = std::optional<std::string> (*)(const ArrowSchema&);
+
+/// Returns the first description that `test` gives of the type or of a type within it.
+std::optional<std::string> find_arrow_part(const ArrowSchema& schema, ArrowTypeTest test) {
+    if (auto found = test(schema)) return found;
+    for (const ArrowSchema* const child : arrow_children(schema))
+        if (auto found = find_arrow_part(*child, test)) return found;
+    return schema.dictionary == nullptr ? std::nullopt : find_arrow_part(*schema.dictionary, test);
+}
+
+/// DuckDB fails on these valid types as it does on corruption.
+std::optional<std::string> unreadable_arrow_type(const ArrowSchema& schema) {
+    const std::string_view format = schema.format;
+    if (format == "+s" && schema.n_children == 0) return "a struct without members";
+    if (format.starts_with("d:") && format.contains(",-")) return "a decimal with a negative scale";
+    return std::nullopt;
+}
+
+/// A union would lose its tags, and a pandas period would become its ordinal number.
+std::optional<std::string> inexact_arrow_type(const ArrowSchema& schema) {
+    if (std::string_view(schema.format).starts_with("+u")) return "a union";
+    ArrowStringView found{};
+    if (ArrowMetadataGetValue(schema.metadata, ArrowCharView("ARROW:extension:name"), &found) !=
+            NANOARROW_OK ||
+        found.data == nullptr)
+        return std::nullopt;
+    const std::string name(found.data, static_cast<std::size_t>(found.size_bytes));
+    // DuckDB writes its own types, such as HUGEINT, as opaque ones.
+    if (name == "arrow.uuid" || name == "arrow.json" || name == "arrow.bool8" ||
+        name == "arrow.opaque")
+        return std::nullopt;
+    return "the extension type " + printable(name.substr(0, 100));
+}
+
 /// An Arrow file is a stream between a magic number and a footer, so both are read sequentially.
 class ArrowFileReader final : public ColumnarReader {
   public:
@@ -209,11 +251,30 @@ class ArrowFileReader final : public ColumnarReader {
         guarded([&] {
             call([&] { return ArrowIpcArrayStreamReaderInit(&stream(), &input, nullptr); });
             call([&] { return stream().get_schema(&stream(), &schema_.arrow_schema); });
+            for (const ArrowSchema* const column : arrow_children(schema_.arrow_schema))
+                if (const auto part = find_arrow_part(*column, unreadable_arrow_type))
+                    file_.fail(
+                        "column " +
+                            in_quotes(printable(column->name == nullptr ? "" : column->name), '"') +
+                            " has " + *part + ", which is not supported",
+                        "Cast the column to another type, or leave it out of the file.");
             duckdb::ArrowTableFunction::PopulateArrowTableSchema(connection_.context(), table_,
                                                                  schema_.arrow_schema);
         });
         names_ = table_.GetNames();
         types_ = table_.GetTypes();
+    }
+
+    duckdb::vector<LogicalType> start(const std::vector<ColumnPlan>& columns) override {
+        for (const ColumnPlan& column : columns) {
+            const ArrowSchema& schema = *arrow_children(schema_.arrow_schema)[column.position];
+            if (const auto part = find_arrow_part(schema, inexact_arrow_type);
+                part && !column.is_cast)
+                fail_column(column, *part + ", which no SQL type holds exactly",
+                            "To convert the stored values, name a type with --type COLUMN=TYPE (in "
+                            "COPY: TYPES).");
+        }
+        return ColumnarReader::start(columns);
     }
 
   private:

@@ -452,9 +452,10 @@ RowFault misfit_fault(std::string_view value, const std::string& type) {
         .reason = in_quotes(printable(shortened(std::string(value))), '"') +
                   " does not fit the type " + shortened(type),
         .hint = moment && !moment->is_year_first
-                    ? "Give the order of day and month with --date-order."
+                    ? "Give the order of day and month with --date-order (in COPY: DATE_ORDER)."
                     : "To infer a new table's types from all rows, use --sample all. To choose a "
-                      "type, and allow rounding to it, use --type COLUMN=TYPE.",
+                      "type, and allow rounding to it, use --type COLUMN=TYPE. In COPY, these are "
+                      "SAMPLE 0 and TYPES.",
         .sqlstate = sqlstate::kInvalidTextRepresentation};
 }
 

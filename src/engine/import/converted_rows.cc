@@ -70,9 +70,10 @@ void ConvertedRows::reject_row(std::size_t row) {
     raise({.sqlstate = fault.sqlstate,
            .message = printable(place + ": " + fault.reason),
            .detail = command_.keeps_rejects ? "The rejected rows exceed 128 MiB." : "",
-           .hint = command_.keeps_rejects ? fault.hint
-                                          : fault.hint + (fault.hint.empty() ? "" : " ") +
-                                                "To set bad rows aside, use --rejects FILE."});
+           .hint = command_.keeps_rejects
+                       ? fault.hint
+                       : fault.hint + (fault.hint.empty() ? "" : " ") +
+                             "To set bad rows aside, use --rejects FILE (in COPY: REJECTS)."});
 }
 
 std::string ConvertedRows::record_of(std::size_t row) {

@@ -205,14 +205,14 @@ class CsvFileReader final : public FileReader {
     std::optional<contract::Error> header_doubt(const std::vector<ValueShape*>& shapes) const {
         if (!dialect_.has_header)
             return {{.message = "the first row was read as data",
-                     .hint = "If it names the columns, use --header true."}};
+                     .hint = "If it names the columns, use --header true (in COPY: HEADER true)."}};
         for (std::size_t i = 0; i < shapes.size(); ++i)
             if (shapes[i]->kinds != 0 && (shapes[i]->kinds & ValueShape::kText) == 0 &&
                 !is_null_marker(first_row_[i]) &&
                 std::ranges::none_of(first_row_, is_number_or_date))
                 return std::nullopt;
         return {{.message = "the first row was read as the names of the columns",
-                 .hint = "If it is data, use --header false."}};
+                 .hint = "If it is data, use --header false (in COPY: HEADER false)."}};
     }
 
     /// As in PostgreSQL, a quoted empty field is an empty string.
@@ -249,10 +249,12 @@ class CsvFileReader final : public FileReader {
             if (!row_.empty() || names_.size() == 1) break;
         }
         if (!fault_ && !names_.empty() && field_count_ != names_.size())
-            fault_ = {.column = field_count_ < names_.size() ? names_[field_count_] : "",
-                      .reason = "expected " + plural(names_.size(), "field") + ", found " +
-                                std::to_string(field_count_),
-                      .hint = "Check the row, or give the delimiter with --delimiter."};
+            fault_ = {
+                .column = field_count_ < names_.size() ? names_[field_count_] : "",
+                .reason = "expected " + plural(names_.size(), "field") + ", found " +
+                          std::to_string(field_count_),
+                .hint =
+                    "Check the row, or give the delimiter with --delimiter (in COPY: DELIMITER)."};
         if (!fault_ && (fault_ = encoding_fault(row_))) {
             const auto bad = std::ranges::find_if_not(fields_, is_utf8, &Field::text);
             const auto position = static_cast<std::size_t>(bad - fields_.begin());

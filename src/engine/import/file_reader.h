@@ -56,6 +56,8 @@ struct FileColumns {
     /// The columns may be matched by position if their names differ from the table's. That would
     /// lose the first row of a CSV file if it was mistaken for a header.
     bool allows_positions = false;
+    /// The file's schema names the columns, as in Parquet and Arrow.
+    bool has_schema = false;
     /// The first row of a CSV file, if it was detected to be data and not a header.
     std::vector<std::string> first_row = {};
     /// The JSON members that only some rows have.

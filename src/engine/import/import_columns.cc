@@ -87,7 +87,7 @@ std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file
         target.kind == ImportTarget::Kind::kTopicOfRawValues
             ? "The topic declares no columns. Add them with ALTER TABLE ... ADD COLUMN."
             : "Add it with ALTER TABLE, or list the columns to take: COPY t (a, b) FROM ... "
-              "If a CSV file has no header, use --header false.");
+              "If a CSV file has no header, use --header false (in COPY: HEADER false).");
 }
 
 std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in_file,

@@ -232,11 +232,15 @@ class ImportRun {
             std::ranges::all_of(described.first_row,
                                 [&](const auto& text) { return text.empty() || is_name(text); }))
             file.fail("the first row may be a header or data",
-                      "Use --header true or --header false.");
+                      "Use --header true or --header false (in COPY: HEADER).");
         FilePlan plan{.file = &file, .columns = {}};
         const auto names = table_column_names(described.names, target_.declared);
+        // With CREATE, a schema's names would be those of a new table, so they must also be those
+        // of an existing one.
+        const bool needs_names =
+            is_new_ || (described.has_schema && command_.create != ImportCommand::Create::kNever);
         for (const ImportedColumn& match : naming_file(file, [&] {
-                 return match_columns(target_, names, described.allows_positions && !is_new_);
+                 return match_columns(target_, names, described.allows_positions && !needs_names);
              })) {
             ColumnPlan& column = plan.columns.emplace_back();
             column.position = match.in_file;

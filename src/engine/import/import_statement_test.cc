@@ -106,6 +106,7 @@ TEST_CASE("an import matches columns by position if their names are others") {
     Importer in;
     CHECK(in.copy("t", "SELECT 1 AS a, 'one' AS b") == "1");
     CHECK(in.copy("t (s, n)", "SELECT 'two' AS a, 2 AS b") == "1");
+    CHECK(in.create("t", in.file_of("SELECT 3 AS a, 'three' AS b")).starts_with("42703"));
     CHECK(in.sql("FROM t") == "1|one\n2|two\n");
 }
 

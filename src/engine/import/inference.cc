@@ -131,7 +131,8 @@ ValueShape& TypeInference::column(std::string_view name) {
     if (columns_.size() == kColumnsMax || name.size() > kInferredNameBytesMax)
         raise(sqlstate::kBadCopyFileFormat,
               "an import can have at most 1600 columns, with names of at most 1024 bytes",
-              "If the rows are inside a JSON document, name their array with --path.");
+              "If the rows are inside a JSON document, name their array with --path (in COPY: "
+              "PATH).");
     return columns_[std::string(name)];
 }
 

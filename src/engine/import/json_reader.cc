@@ -117,7 +117,7 @@ std::optional<contract::Error> path_doubt(const std::vector<std::string>& names,
         if (shapes[i]->element && shapes[i]->element->kinds == ValueShape::kObject)
             return {{.message = "the whole document is one row",
                      .hint = "For a row for each element of its array, use --path " +
-                             printable(names[i]) + "."}};
+                             printable(names[i]) + " (in COPY: PATH)."}};
     return std::nullopt;
 }
 

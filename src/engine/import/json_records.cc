@@ -12,7 +12,7 @@ namespace dlog::duck {
 namespace {
 
 constexpr const char* kJsonPathHint =
-    "If the rows are inside a document, name their array with --path.";
+    "If the rows are inside a document, name their array with --path (in COPY: PATH).";
 constexpr const char* kTruncatedJsonHint = "Check that the file is complete.";
 constexpr std::string_view kJsonSpaces = " \t\r\n";
 
