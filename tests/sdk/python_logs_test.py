@@ -1,6 +1,8 @@
 """Reading a log from a time, and verifying it against its signed Merkle tree."""
 
+import itertools
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import dlog
 import pytest
@@ -58,7 +60,7 @@ def test_an_unmodified_log_is_verified(node, client, receipts):
 def test_a_forged_response_is_detected(client, receipts, monkeypatch, forged):
     def get_proof(*arguments):
         data = bytearray(dlog._http.get_proof(*arguments))
-        data[-10] ^= arguments[-1] == forged
+        data[-10] ^= arguments[3] == forged
         return bytes(data)
 
     monkeypatch.setattr("dlog._client.get_proof", get_proof)
@@ -69,13 +71,60 @@ def test_a_forged_response_is_detected(client, receipts, monkeypatch, forged):
 
 def test_a_modified_record_or_history_is_detected(client, receipts, monkeypatch):
     records = list(client.consume("signed"))
+    monkeypatch.setattr(client, "_consume", lambda *_: iter(records))
+    withheld = records.pop(7)
+    assert client.verify_log("signed").missing == 1
+    records.insert(7, records[6])
+    with pytest.raises(dlog.VerificationError, match="@6 is duplicated"):
+        client.verify_log("signed")
+    records[7] = withheld
     records[300].set_value(b"forged")
-    monkeypatch.setattr(client, "consume", lambda *_, **__: iter(records))
     with pytest.raises(dlog.VerificationError, match="@300 differs"):
         client.verify_log("signed")
     monkeypatch.setattr("dlog._client.checkpoint_of", lambda r: dlog._receipt.checkpoint_of(r)._replace(size=2))
     with pytest.raises(dlog.VerificationError, match="rewritten"):
         client.verify_record(receipts[1])
+
+
+def test_aborted_records_and_markers_are_verified_and_not_missing(client, name, monkeypatch):
+    client.admin.create_topic(name, settings={"verification": True})
+    with pytest.raises(ZeroDivisionError), client.transaction() as transaction:
+        transaction.send(name, "aborted")
+        transaction.flush()
+        raise ZeroDivisionError
+    eventually(lambda: client.admin.offsets(name) == {0: 2})
+    client.produce_transactional(name, "committed")
+    whole, part = client.verify_log(name), client.verify_log(name, 1, 3)
+    assert (whole.records, whole.missing, part.records, part.missing) == (4, 0, 2, 0)
+
+    def get_proof(*arguments):
+        data = bytearray(dlog._http.get_proof(*arguments))
+        data[-2] ^= arguments[3] == "records/0"  # The value of the last marker.
+        return bytes(data)
+
+    monkeypatch.setattr("dlog._client.get_proof", get_proof)
+    with pytest.raises(dlog.VerificationError, match="@3 differs"):
+        client.verify_log(name)
+
+
+def test_a_lagging_replica_is_not_taken_for_a_truncated_log(client, receipts, monkeypatch):
+    old = receipts[0].text.partition("\n\n")[2].encode()
+    lagging_attempts = 1
+
+    def get_proof(config, topic, partition, resource, attempt):
+        lags = resource == "checkpoint" and attempt < lagging_attempts
+        return old if lags else dlog._http.get_proof(config, topic, partition, resource, attempt)
+
+    clock = itertools.count(step=PATIENCE_S / 3)
+    monkeypatch.setattr("dlog._client.time", SimpleNamespace(monotonic=lambda: next(clock), sleep=lambda _: None))
+    monkeypatch.setattr("dlog._client.get_proof", get_proof)
+    assert client.verify_record(receipts[2]) == receipts[2]
+    lagging_attempts = 10
+    with pytest.raises(dlog.UnavailableError, match="lags"):
+        client.verify_record(receipts[2])
+    monkeypatch.setattr(client.admin, "_high_watermark", lambda *_: 1)
+    with pytest.raises(dlog.VerificationError, match="truncated"):
+        client.verify_record(receipts[2])
 
 
 def test_verification_follows_a_key_rotation_and_rejects_another_key(own_node, client, receipts, run):

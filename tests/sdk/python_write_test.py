@@ -127,6 +127,7 @@ def test_a_rejected_row_writes_nothing(client, name):
         ([{"id": 3}, {"id": 1}], None, "duplicate key"),
         ([{"id": 3}, {"id": 4.5}], None, "row 2, column id"),
         ([{"id": 3, "other": 1}], None, "other"),
+        ([{"zip": 3, "city": "Oslo"}], None, 'no column "zip"'),
         ([{"id": 3, "s": ""}], ["id", "s"], "has the primary key"),
     ]:
         with pytest.raises(dlog.RequestError, match=message) as error:
@@ -158,6 +159,36 @@ def test_a_write_commits_with_its_transaction(client, name):
         with pytest.raises(dlog.NotFoundError):
             read(client, name)
     assert read(client, name) == ROWS
+
+
+def test_a_transaction_runs_one_statement_at_a_time(client, name):
+    def query(transaction):
+        yield from transaction.query_sql("SELECT 1::BIGINT AS id").batches()
+
+    with pytest.raises(dlog.UsageError, match="running another statement"), client.sql_transaction() as transaction:
+        transaction.write(name, stream(query(transaction)))
+    with client.sql_transaction() as transaction, ThreadPoolExecutor(4) as threads:
+        list(threads.map(lambda _: (transaction.write(name, ROWS), read(transaction, name)), range(4)))
+    assert len(read(client, name)) == 8
+
+
+def test_a_transaction_rolls_back_while_another_thread_writes(client, name):
+    """This is what happens if an asyncio task is cancelled during the write."""
+    started, left = threading.Event(), threading.Event()
+
+    def batches():
+        yield pa.record_batch({"id": [1]})
+        started.set()
+        left.wait(PATIENCE_S)
+
+    with ThreadPoolExecutor(1) as threads:
+        with pytest.raises(ZeroDivisionError), client.sql_transaction() as transaction:
+            writing = threads.submit(transaction.write, name, stream(batches()))
+            assert started.wait(PATIENCE_S)
+            raise ZeroDivisionError
+        left.set()
+        assert isinstance(writing.exception(), dlog.UsageError)
+    assert name not in client.admin.topics()
 
 
 def test_a_lost_connection_is_unknown_only_after_the_last_row(node, name, monkeypatch):

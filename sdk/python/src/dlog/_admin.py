@@ -171,13 +171,22 @@ class Admin(Resource):
         spec = OffsetSpec.earliest() if at == "beginning" else OffsetSpec.latest()
         return self._list_offsets(topic, [partition.id for partition in self.partitions(topic)], spec)
 
-    def _list_offsets(self, topic: str, partitions: list[int], spec: OffsetSpec) -> dict[int, int]:
+    def _high_watermark(self, topic: str, partition: int) -> int:
+        return self._list_offsets(topic, [partition], OffsetSpec.latest(), IsolationLevel.READ_UNCOMMITTED)[partition]
+
+    def _list_offsets(
+        self,
+        topic: str,
+        partitions: list[int],
+        spec: OffsetSpec,
+        isolation: IsolationLevel = IsolationLevel.READ_COMMITTED,
+    ) -> dict[int, int]:
         request = {TopicPartition(topic, partition): spec for partition in partitions}
         found = self._request(
             f"list the offsets of {topic!r}",
             self.kafka.list_offsets,
             request,
-            isolation_level=IsolationLevel.READ_COMMITTED,
+            isolation_level=isolation,
         )
         return {partition: result.offset for partition, result in zip(partitions, found, strict=True)}
 
