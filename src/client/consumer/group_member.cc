@@ -283,7 +283,10 @@ port::Task<Result<void>> GroupMember::leave(Instant deadline) {
     }
     co_await close();
     if (member_id_.empty() || comes_back()) co_return Result<void>();
-    auto outcome = co_await send_leave(deadline);
+    // Connecting has a timeout of its own, which must not begin after the deadline.
+    Result<void> outcome =
+        unexpected(Error{.kind = ErrorKind::kTimedOut, .detail = "leaving group " + config_.group});
+    if (clock.now() < deadline) outcome = co_await send_leave(deadline);
     // Without an epoch, the member cannot know whether the coordinator has it. A final rejection
     // then means that it does not.
     const bool is_rejected =

@@ -281,6 +281,15 @@ TEST_CASE("a member that leaves at any step of its join does not stay in the gro
     }
 }
 
+TEST_CASE("a member does not connect to leave once its deadline has passed") {
+    Setup setup(GroupProtocol::kConsumer);
+    Reader& reader = setup.join();
+    REQUIRE(setup.share({&reader}, {6}));
+    const auto left = setup.wait(reader.member.leave(setup.node.client.ports().clock.now()));
+    REQUIRE(!left.has_value());
+    CHECK(left.error().detail == "leaving group g");
+}
+
 TEST_CASE("a member that is not polled gives its partitions up, and joins again when it is") {
     for (const GroupProtocol protocol : {GroupProtocol::kClassic, GroupProtocol::kConsumer}) {
         Setup setup(protocol);
