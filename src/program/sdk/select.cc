@@ -99,7 +99,7 @@ void Select::for_each_select(const Visit& visit) {
 void Select::open_columns() {
     const bool has_long = std::ranges::any_of(
         columns_, [](const std::string& column) { return column.size() > kCopiedMax; });
-    if (is_grouped_ || is_distinct_ || has_long) nest();
+    if (is_grouped_ || is_distinct_ || has_long || has_opaque(columns_)) nest();
 }
 
 void Select::open_rows() {
@@ -108,7 +108,7 @@ void Select::open_rows() {
 }
 
 void Select::open_order() {
-    if (is_distinct_ || limit_ || skip_ > 0) nest();
+    if (is_distinct_ || limit_ || skip_ > 0 || has_opaque(columns_)) nest();
 }
 
 void Select::where(std::string_view condition) {
@@ -173,7 +173,7 @@ void Select::on(std::string_view condition) {
 }
 
 void Select::number_rows() {
-    if (is_grouped_ || is_distinct_ || limit_ || skip_ > 0) nest();
+    open_rows();
     columns_.push_back(kOpaque + ("row_number() OVER (" + order_text(order_) + ")"));
     order_.clear();
     nest();

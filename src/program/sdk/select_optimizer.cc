@@ -20,10 +20,6 @@ namespace {
 /// Pushdown copies column expressions into a condition, which could double it at each level.
 constexpr std::size_t kPushedBytesMax = 2'000;
 
-bool is_opaque(const std::string& sql) {
-    return sql.contains(kOpaque);
-}
-
 /// Appends the operands of "(a AND b)", recursively, or else the whole condition. The builder puts
 /// each operator in parentheses of its own.
 void add_conjuncts(std::string_view sql, std::vector<std::string>& conjuncts) {
@@ -89,7 +85,7 @@ struct Select::Optimizer {
             is_correlated |= std::ranges::find(used, mark, &Source::mark) == used.end();
             return mark;
         });
-        if (used.empty() || is_correlated || is_opaque(condition)) return false;
+        if (used.empty() || is_correlated || condition.contains(kOpaque)) return false;
         Source& last = *used.back();
         // Below an outer join, a row that fails the condition would come back padded with NULL.
         if (last.join == Source::Join::kLeft) return false;
@@ -120,7 +116,7 @@ struct Select::Optimizer {
         const Select& inner = source.branches[0];
         const bool is_one_group = inner.is_grouped_ && inner.group_.empty();
         if (inner.limit_ || inner.skip_ > 0 || is_one_group) return std::nullopt;
-        if (std::ranges::any_of(inner.columns_, is_opaque)) return std::nullopt;
+        if (has_opaque(inner.columns_)) return std::nullopt;
         for (std::size_t i = 0; i < source.names.size(); ++i) {
             const std::string column = source.mark + "." + source.names[i];
             const std::string& sql = inner.columns_[i];
@@ -137,8 +133,7 @@ struct Select::Optimizer {
     static void push_limit(Select& select) {
         const bool is_plain = select.sources_.size() == 1 && select.where_.empty() &&
                               select.order_.empty() && !select.is_grouped_ &&
-                              !select.is_distinct_ &&
-                              std::ranges::none_of(select.columns_, is_opaque);
+                              !select.is_distinct_ && !has_opaque(select.columns_);
         if (!select.limit_ || !is_plain || select.sources_[0].branches.size() < 2) return;
         constexpr std::uint64_t kRowsMax = std::numeric_limits<std::int64_t>::max();
         if (select.skip_ > kRowsMax || *select.limit_ > kRowsMax - select.skip_) return;
@@ -154,7 +149,7 @@ struct Select::Optimizer {
             // DISTINCT compares all columns. Without GROUP BY, only the aggregates make one row.
             const auto needs_column = [i](const Select& branch) {
                 return branch.is_distinct_ || (branch.is_grouped_ && branch.group_.empty()) ||
-                       is_opaque(branch.columns_[i]);
+                       branch.columns_[i].contains(kOpaque);
             };
             if (std::ranges::any_of(source.branches, needs_column)) continue;
             if (find_reference(sql, source.mark + "." + source.names[i]) != sql.npos) continue;

@@ -1,6 +1,7 @@
 /// The FROM clause of a `Select`, and the placeholders in its expressions.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -14,9 +15,14 @@ namespace dlog::sdk {
 // These control characters never occur in literals or names (see `literal`, `quoted_name`).
 inline constexpr char kMarkBegin = '\x01';  ///< followed by a number
 inline constexpr char kMarkEnd = '\x02';
-/// Precedes a function that may be volatile, or may depend on or change the number of rows. The
-/// optimizer neither moves nor removes such a call.
+/// Precedes a function that may be volatile, or may depend on or change the number of rows. Later
+/// steps do not copy such a call, and the optimizer neither moves nor removes it.
 inline constexpr char kOpaque = '\x03';
+
+[[nodiscard]] inline bool has_opaque(const std::vector<std::string>& columns) {
+    return std::ranges::any_of(columns,
+                               [](const std::string& sql) { return sql.contains(kOpaque); });
+}
 
 /// A topic or a subquery, and its join to the sources before it.
 struct Select::Source {

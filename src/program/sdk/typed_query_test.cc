@@ -145,6 +145,16 @@ TEST_CASE("a constant key is not the position of a column") {
               .ends_with("ORDER BY (1 + 0)"));
 }
 
+TEST_CASE("later steps do not evaluate a volatile column again") {
+    const auto drawn = kPeople.map([](auto /*p*/) { return call<double>("random"); });
+    const std::string from = R"( FROM (SELECT random() FROM "people" AS t2) AS t1(c1))";
+    CHECK(drawn.filter([](auto x) { return x > 0; }).optimize().sql() ==
+          "SELECT t1.c1" + from + " WHERE (t1.c1 > 0)");
+    CHECK(drawn.map([](auto x) { return x - x; }).sql() == "SELECT (t1.c1 - t1.c1)" + from);
+    CHECK(drawn.order_by([](auto x) { return x * 2; }).sql() ==
+          "SELECT t1.c1" + from + " ORDER BY (t1.c1 * 2)");
+}
+
 TEST_CASE("optimize turns a filtered cross join into a join of filtered, pruned scans") {
     const auto query =
         kPeople
