@@ -55,8 +55,8 @@ int main(int argc, char** argv) {
     }
     // → ...shop: send orders took ... ms
 
-    // This reads the partition, and compares each record with the one that was signed.
-    const auto verified = client->verify_log("dlog_traces", /*partition=*/0);
+    // This reads the log, and compares each record with the one that was signed.
+    const auto verified = client->verify_log("dlog_traces");
     if (!verified) return fail(verified.error());
     std::printf("%lld spans are unmodified\n", static_cast<long long>(verified->records));
     // → ... spans are unmodified

@@ -86,6 +86,16 @@ struct CypherOptions {
     std::string_view parameters = "{}";
 };
 
+/// Options for `Client::verify_log`. The views must be valid during the call.
+struct VerifyLogOptions {
+    /// Required if the topic has several partitions.
+    std::int32_t partition = -1;
+    /// The log's public key, as for `dlog::verify`.
+    std::string_view key = {};
+    /// The first name of a renamed table, under which its log still signs.
+    std::string_view first_name = {};
+};
+
 /// Owns the connections to one cluster and the I/O thread ("the client thread") that its producers,
 /// consumers and admins share. Thread-safe. Calls that contact a broker block; on the client
 /// thread, for example in a delivery callback, they fail with kWouldBlock.
@@ -182,14 +192,12 @@ class Client {
     [[nodiscard]] Result<ProvenRecord> verify_record(const Receipt& receipt,
                                                      std::string_view key = {},
                                                      std::string_view first_name = {});
-    /// Reads the offsets [`first`, `end`) and compares each record with the hash that the log has
-    /// signed. A negative `end` means the log end. `key` is described at `verify`. Fails with
-    /// kCorrupt on a mismatch, and with kBadRequest for an invalid range or an encrypted topic.
-    /// A log signs under its first name: for a renamed table, pass that as `first_name`.
-    [[nodiscard]] Result<VerifiedLog> verify_log(std::string_view topic, std::int32_t partition,
-                                                 std::int64_t first = 0, std::int64_t end = -1,
-                                                 std::string_view key = {},
-                                                 std::string_view first_name = {});
+    /// Reads the offsets [`start`, `end`) and compares each record with the hash that the log has
+    /// signed. A negative `end` means the log end. Fails with kCorrupt on a mismatch, and with
+    /// kBadRequest for an invalid range, an encrypted topic or an ambiguous partition.
+    [[nodiscard]] Result<VerifiedLog> verify_log(std::string_view topic, std::int64_t start = 0,
+                                                 std::int64_t end = -1,
+                                                 VerifyLogOptions options = {});
     /// Proves that data with this BLAKE3 hash exists now, by writing the hash to the topic
     /// `notary`, which it creates if necessary. Fails with kBadRequest unless `hash` has 32 bytes.
     /// `dlog::blake3` computes the hash.

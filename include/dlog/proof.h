@@ -5,7 +5,7 @@
 ///     if (!receipt) return fail(receipt.error().text.c_str());
 ///     auto proven = dlog::verify(receipt->text, key);  // anywhere, at any time
 ///     if (!proven) return fail(proven.error().text.c_str());
-///     auto whole = client.verify_log("audit", 0);  // reads and checks every record
+///     auto whole = client.verify_log("audit");  // reads and checks every record
 #pragma once
 
 #include <array>

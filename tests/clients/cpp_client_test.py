@@ -575,6 +575,10 @@ def test_a_whole_log_is_compared_with_what_was_signed(client, tmp_path):
         assert "the record at offset 7 is not the one that was signed" in check()
         done("topic", "erase", "ledger", "--before", 5_000, "--bootstrap", node.bootstrap)
         assert check() == "15000 of 20000, 5000 missing\n"
+        admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
+        admin.create_partitions([confluent_kafka.admin.NewPartitions("ledger", 2)])["ledger"].result(PATIENCE_S)
+        eventually(lambda: "ledger has 2 partitions; verify each" in check(8_000, 9_000))
+        assert check(8_000, 9_000, 0) == "1000 of 20000, 0 missing\n"
 
 
 def test_the_guide_shows_what_the_examples_do():

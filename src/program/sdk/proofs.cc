@@ -69,6 +69,17 @@ ProvenRecord public_record(const proof::ProvenRecord& proven) {
                         .value = std::string(as_text(record.value.value_or(ByteView())))};
 }
 
+port::Task<client::Result<void>> require_one_partition(client::Cluster* cluster, std::string topic,
+                                                       Instant deadline) {
+    cluster->forget_topic(topic);  // It may have grown.
+    DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster->shape_of(topic, deadline));
+    if (info->partitions.size() == 1) co_return {};
+    std::string detail = topic + " has " + std::to_string(info->partitions.size()) +
+                         " partitions; verify each with the option .partition";
+    co_return std::unexpected(
+        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(detail)});
+}
+
 }  // namespace
 
 Result<Receipt> Client::prove(std::string_view topic, std::int32_t partition, std::int64_t offset) {
@@ -122,19 +133,24 @@ Result<ProvenRecord> Client::verify_record(const Receipt& receipt, std::string_v
     return public_record(proven);
 }
 
-Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int32_t partition,
-                                       std::int64_t first, std::int64_t end, std::string_view key,
-                                       std::string_view first_name) {
-    DLOG_TRY_ASSIGN(proof::Trust trust, trust_in(key));
-    if (first < 0) {
+Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int64_t start, std::int64_t end,
+                                       VerifyLogOptions options) {
+    DLOG_TRY_ASSIGN(proof::Trust trust, trust_in(options.key));
+    if (start < 0) {
         return std::unexpected(
-            sdk::error_of(ErrorKind::kBadRequest, "verify_log: the first offset is negative"));
+            sdk::error_of(ErrorKind::kBadRequest, "verify_log: the start offset is negative"));
+    }
+    if (options.partition < 0) {
+        DLOG_TRY(core_->call<void>([&](client::Cluster& cluster, Instant deadline) {
+            return require_one_partition(&cluster, std::string(topic), deadline);
+        }));
+        options.partition = 0;
     }
     const sdk::LogPart part{.topic = std::string(topic),
-                            .partition = partition,
-                            .first = Offset{first},
+                            .partition = options.partition,
+                            .first = Offset{start},
                             .end = end < 0 ? kNoOffset : Offset{end},
-                            .first_name = std::string(first_name)};
+                            .first_name = std::string(options.first_name)};
     DLOG_TRY_ASSIGN(
         const sdk::CheckedLog checked,
         without_retry(core_->call<sdk::CheckedLog>([&](client::Cluster& cluster, Instant) {
