@@ -38,6 +38,7 @@ DIFFERENCES = {
     "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",
     "lower upper": "Support all Unicode letters, although strings sort in byte order.",
+    "sha256": "Also accepts `text`, and then returns hexadecimal `text`, as in DuckDB.",
     "string_agg": "Does not accept `bytea`.",
     "array_fill": "Creates only one-dimensional arrays.",
     "array_to_json row_to_json": "There is no second argument for line breaks.",
