@@ -32,6 +32,9 @@ std::uint64_t columns_fingerprint(const LivePlan& plan) {
     std::string text = keeps_rows(plan) ? "changes" : "appends";
     for (std::size_t i = 0; i < plan.names.size(); ++i)
         text += '\n' + plan.names[i] + ' ' + plan.types[i].ToString();
+    // No change could correct the rows that an earlier version of a stored view has produced.
+    if (!keeps_rows(plan))
+        for (const schema::LiveInput& relation : plan.named) text += relation.view_hash;
     return live::fingerprint_of(text);
 }
 
@@ -51,7 +54,8 @@ bool has_diverged(LiveSession& session, const contract::TopicPtr& topic, std::si
 }
 
 void check_token_input(LiveSession& session, const contract::TopicPtr& topic,
-                       const live::TokenInput& read, const PinnedLog::Ranges& cuts) {
+                       const live::TokenInput& read, const PinnedLog::Ranges& cuts,
+                       bool is_resuming) {
     const std::string name = ddl::quoted(topic->name);
     // A restored or mirrored topic has another id. Its epochs could not show a divergence.
     if (read.topic != live::fingerprint_of(topic->id) || read.cuts.size() > cuts.size())
@@ -60,9 +64,10 @@ void check_token_input(LiveSession& session, const contract::TopicPtr& topic,
         const contract::OffsetRange earlier = cut_in(read, i);
         const live::InputLoss loss = live::find_loss(earlier, cuts[i]);
         if (loss == live::InputLoss::kDeleted)
-            reject_resumption("records of " + name + " were deleted before it read them",
-                              " The topic's retention.ms limits how long a token is valid.");
-        if (loss == live::InputLoss::kCompacted)
+            reject_resumption(
+                "records of " + name + " were deleted before it read them",
+                " The topic's retention limits how far a subscription can fall behind.");
+        if (loss == live::InputLoss::kCompacted && is_resuming)
             reject_resumption(
                 "compaction has removed history of " + name + " that it needs",
                 " The topic's min.compaction.lag.ms limits how long a token is valid.");
@@ -73,12 +78,12 @@ void check_token_input(LiveSession& session, const contract::TopicPtr& topic,
 }
 
 void check_token_inputs(LiveSession& session, const LivePlan& plan, const live::ResumeToken& token,
-                        const InputCuts& cuts, bool checks_tables) {
+                        const InputCuts& cuts, bool is_resuming) {
     if (token.inputs.size() != plan.inputs.size())
         reject_resumption("its query now reads other topics");
     for (std::size_t i = 0; i < plan.inputs.size(); ++i)
-        if (checks_tables || !plan.inputs[i]->is_keyed())
-            check_token_input(session, plan.inputs[i], token.inputs[i], cuts[i]);
+        if (is_resuming || !plan.inputs[i]->is_keyed())
+            check_token_input(session, plan.inputs[i], token.inputs[i], cuts[i], is_resuming);
 }
 
 /// Returns the time indexes of the log that drives the watermark, or null if it has none.
@@ -164,15 +169,20 @@ live::ResumeToken make_token(const LivePlan& plan, const InputCuts& cuts,
     return token;
 }
 
+void check_definition(const LivePlan& plan, const live::ResumeToken& token) {
+    if (token.columns != columns_fingerprint(plan))
+        reject_resumption(
+            "its columns, a view that it reads, or the PRIMARY KEY of an input have changed");
+}
+
 void check_logs(LiveSession& session, const LivePlan& plan, const live::ResumeToken& token,
                 const InputCuts& cuts) {
     check_token_inputs(session, plan, token, cuts, false);
 }
 
-Rebuilt rebuild(LiveSession& session, const LivePlan& plan, live::ResumeToken& token,
+Rebuilt rebuild(LiveSession& session, const LivePlan& plan, const live::ResumeToken& token,
                 MemoryStore& store) {
-    if (token.columns != columns_fingerprint(plan))
-        reject_resumption("the columns of its query, or the PRIMARY KEY of an input, have changed");
+    check_definition(plan, token);
     InputCuts cuts = current_cuts(session, plan);
     check_token_inputs(session, plan, token, cuts, true);
     bool has_lost_records = false;
@@ -203,11 +213,6 @@ Rebuilt rebuild(LiveSession& session, const LivePlan& plan, live::ResumeToken& t
             "materialized view of the query avoids it.");
     rebuilt.must_resend = checksum != token.checksum;
     if (rebuilt.must_resend) rebuilt.progress.shape = 0;
-    for (std::size_t i = 0; i < cuts.size(); ++i) {
-        std::vector<contract::OffsetRange>& read = token.inputs[i].cuts;
-        for (std::size_t partition = 0; partition < read.size(); ++partition)
-            read[partition].first = cuts[i][partition].first;
-    }
     return rebuilt;
 }
 

@@ -36,7 +36,11 @@ live::ResumeToken make_token(const LivePlan& plan, const InputCuts& cuts,
                              const live::Progress& progress, const MemoryStore& store,
                              const live::ResumeToken& previous);
 
-/// Step 1 for the inputs without a PRIMARY KEY. A running subscription needs no more.
+// A running subscription makes these two checks of step 1 against its latest token.
+
+/// Checks the columns, and the stored views of a result that cannot be corrected.
+void check_definition(const LivePlan& plan, const live::ResumeToken& token);
+/// Checks the inputs without a PRIMARY KEY. Like a Kafka consumer, it accepts their compaction.
 void check_logs(LiveSession& session, const LivePlan& plan, const live::ResumeToken& token,
                 const InputCuts& cuts);
 
@@ -47,9 +51,8 @@ struct Rebuilt {
     bool must_resend = false;
 };
 
-/// Steps 1 to 3. The store must have begun a refresh that sends no changes. Afterwards `token`
-/// describes the records from which the rows were rebuilt.
-Rebuilt rebuild(LiveSession& session, const LivePlan& plan, live::ResumeToken& token,
+/// Steps 1 to 3. The store must have begun a refresh that sends no changes.
+Rebuilt rebuild(LiveSession& session, const LivePlan& plan, const live::ResumeToken& token,
                 MemoryStore& store);
 
 }  // namespace dlog::duck

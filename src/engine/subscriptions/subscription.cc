@@ -43,9 +43,11 @@ duckdb::vector<duckdb::LogicalType> types_of(const LivePlan& plan) {
 class SubscriptionRows final : public contract::Rows {
   public:
     SubscriptionRows(DuckSession& outer, const SubscribeCommand& asked,
+                     const std::vector<std::string>& names,
                      const duckdb::vector<duckdb::LogicalType>& types, DeepLists deep_lists)
         : session_(outer, outer.state().log),
           plan_(plan_live(session_, asked.definition)),
+          names_(names),
           types_(types),
           view_(types, deep_lists),
           reader_(session_.context()),
@@ -55,10 +57,8 @@ class SubscriptionRows final : public contract::Rows {
         check_columns();
         if (asked.resume) {
             token_ = read_token(plan_, *asked.resume);
-            token_text_ = *asked.resume;
             must_rebuild_ = true;
         }
-        if (has_progress_ && plan_.only_adds()) session_.pinned().require_complete_reads();
         refresh_once(asked.has_snapshot || asked.resume);
         is_progress_due_ = has_progress_;
     }
@@ -84,7 +84,7 @@ class SubscriptionRows final : public contract::Rows {
 
   private:
     void check_columns() const {
-        if (types_of(plan_) != types_)
+        if (plan_.names != names_ || types_of(plan_) != types_)
             raise(sqlstate::kObjectNotInPrerequisiteState,
                   "the columns of the subscription's query have changed");
     }
@@ -121,13 +121,10 @@ class SubscriptionRows final : public contract::Rows {
     void try_refresh(bool tells) {
         const std::int64_t began_ms = steady_ms();
         if (session_.pinned().is_outdated()) {
-            const bool only_added = plan_.only_adds();
             plan_ = plan_live(session_, live::Definition(plan_.definition));
             pace_ = {};
+            if (token_) check_definition(plan_, *token_);
             check_columns();
-            if (plan_.only_adds() != only_added)
-                raise(sqlstate::kObjectNotInPrerequisiteState,
-                      "the PRIMARY KEY of an input of the subscription has changed");
         }
         if (must_rebuild_) rebuild_rows();
         if (pace_.is_idle(session_)) return;
@@ -136,13 +133,15 @@ class SubscriptionRows final : public contract::Rows {
         const RefreshOptions options{.only_appends = only_adds,
                                      .records_max = added_max_,
                                      .skips_records = only_adds && !tells};
+        // Other results follow their inputs, so a loss of records leaves no gap in them.
+        const bool can_have_gap = token_ && (!keeps_rows(plan_) || plan_.keeps_windows());
+        if (only_adds || can_have_gap) session_.pinned().require_complete_reads();
         InputCuts cuts;
         bool is_checking = false;
         try {
             cuts = current_cuts(session_, plan_);
-            // Other results follow their inputs, so a loss of records leaves no gap in them.
-            is_checking = !token_text_.empty() && (!keeps_rows(plan_) || plan_.keeps_windows());
-            if (is_checking) check_logs(session_, plan_, token_, cuts);
+            is_checking = true;
+            if (can_have_gap) check_logs(session_, plan_, *token_, cuts);
             is_checking = false;
             Refreshed refreshed = refresh(session_, plan_, cuts, progress_, store_, options);
             pace_.after(plan_, refreshed, steady_ms() - began_ms);
@@ -154,7 +153,7 @@ class SubscriptionRows final : public contract::Rows {
         has_refreshed_ = true;
         if (std::exchange(must_resend_, false)) store_.resend_unchanged();
         if (!plan_.definition.within.empty() && !plan_.definition.is_final) forget_closed_windows();
-        if (has_progress_) renew_token(cuts);
+        token_ = make_token(plan_, cuts, progress_, store_, token_.value_or(live::ResumeToken()));
     }
 
     /// Returns false if the error of a refresh ends the subscription.
@@ -166,7 +165,7 @@ class SubscriptionRows final : public contract::Rows {
                                                          : has_lost_race(thrown));
         while (store_.has_changes()) (void)store_.take_change();
         // Records were deleted during the read. The next refresh fails if they were unread.
-        if (state == sqlstate::kSnapshotTooOld) return !token_text_.empty();
+        if (state == sqlstate::kSnapshotTooOld) return token_.has_value();
         if (added_max_ == 1 || state != sqlstate::kProgramLimitExceeded) return false;
         added_max_ /= 4;
         refresh_once(tells);
@@ -175,19 +174,19 @@ class SubscriptionRows final : public contract::Rows {
 
     void rebuild_rows() {
         store_.begin(++refresh_count_, keeps_rows(plan_), false);
-        Rebuilt rebuilt = rebuild(session_, plan_, token_, store_);
+        Rebuilt rebuilt = rebuild(session_, plan_, *token_, store_);
         progress_ = std::move(rebuilt.progress);
         must_resend_ = rebuilt.must_resend;
         must_rebuild_ = false;
     }
 
-    void renew_token(const InputCuts& cuts) {
-        token_ = make_token(plan_, cuts, progress_, store_, token_);
-        token_text_ = live::token_text(token_);
-        if (token_text_.size() > live::kTokenBytesMax)
+    std::string text_of_token() const {
+        std::string text = live::token_text(*token_);
+        if (text.size() > live::kTokenBytesMax)
             raise(sqlstate::kProgramLimitExceeded,
                   "the inputs have too many partitions and open transactions for a resume token",
                   "Subscribe to a materialized view of the query.");
+        return text;
     }
 
     /// Evicts closed windows. A window that a refresh changed ends at most one window size after
@@ -219,7 +218,7 @@ class SubscriptionRows final : public contract::Rows {
             add(change.value, change.is_deletion ? "delete" : "upsert", change.key);
         }
         if (row < STANDARD_VECTOR_SIZE && std::exchange(is_progress_due_, false)) {
-            add("{}", "progress", token_text_);
+            add("{}", "progress", text_of_token());
             progress_at_ms_ = steady_ms();
         }
         rows->SetCardinality(row);
@@ -228,6 +227,7 @@ class SubscriptionRows final : public contract::Rows {
 
     LiveSession session_;
     LivePlan plan_;
+    const std::vector<std::string> names_;
     const duckdb::vector<duckdb::LogicalType> types_;
     ChunkView view_;
     JsonFields reader_;
@@ -244,9 +244,8 @@ class SubscriptionRows final : public contract::Rows {
     bool has_paused_ = false;
     bool has_refreshed_ = false;
     std::int64_t rest_until_ms_ = 0;
-    /// The token for the changes so far. Its text is empty without `has_progress_`.
-    live::ResumeToken token_;
-    std::string token_text_;
+    /// The token for the changes so far. It has no checksum without `has_progress_`.
+    std::optional<live::ResumeToken> token_;
     bool must_rebuild_ = false;
     bool must_resend_ = false;
     bool is_progress_due_ = false;
@@ -262,6 +261,7 @@ class Subscription final : public contract::Statement {
           deep_lists_(session.state().client != nullptr ? DeepLists::kArrays : DeepLists::kJson) {
         LiveSession describing(session, session.state().log);
         LivePlan plan = plan_live(describing, asked_.definition);
+        names_ = plan.names;
         types_ = types_of(plan);
         plan.names.insert(plan.names.end(), {"_change", "_row"});
         for (std::size_t i = 0; i < types_.size(); ++i)
@@ -276,7 +276,8 @@ class Subscription final : public contract::Statement {
     contract::Result<std::unique_ptr<contract::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
         return guarded(session_, [&] {
-            return std::make_unique<SubscriptionRows>(session_, asked_, types_, deep_lists_);
+            return std::make_unique<SubscriptionRows>(session_, asked_, names_, types_,
+                                                      deep_lists_);
         });
     }
 
@@ -284,6 +285,7 @@ class Subscription final : public contract::Statement {
     DuckSession& session_;
     const SubscribeCommand asked_;
     const DeepLists deep_lists_;
+    std::vector<std::string> names_;
     duckdb::vector<duckdb::LogicalType> types_;
     std::vector<contract::Column> columns_;
 };

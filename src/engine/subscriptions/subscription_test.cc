@@ -18,9 +18,9 @@ class Subscriber {
         : session_(log), query_(std::move(query)) {}
 
     /// Subscribes, from the token if there is one. These functions return the error, or "".
-    std::string connect() {
+    std::string connect(const std::string& first_option = "progress = true") {
         stream_.reset();
-        const std::string option = token.empty() ? "progress = true" : "resume = '" + token + "'";
+        const std::string option = token.empty() ? first_option : "resume = '" + token + "'";
         auto statement = session_.session().prepare("SUBSCRIBE WITH (" + option + ") " + query_);
         if (!statement) return Answer{.error = statement.error()}.text();
         statement_ = *std::move(statement);
@@ -185,7 +185,8 @@ TEST_CASE_FIXTURE(SubscribedInputs, "a gap in a log fails a running and a resumi
     add(1, 1);
     add(2, 2);
     Subscriber client(log, "e");
-    REQUIRE(client.connect() == "");
+    Subscriber plain(log, "e");
+    REQUIRE(client.connect() + plain.connect("progress = false") == "");
     std::string reason;
     SUBCASE("retention") {
         add(3, 3);
@@ -203,8 +204,55 @@ TEST_CASE_FIXTURE(SubscribedInputs, "a gap in a log fails a running and a resumi
         run("CREATE TABLE e AS SELECT 1 AS k, range AS ms FROM range(5)");
         reason = "has been replaced";
     }
+    CHECK(fails_with(plain.poll(), "72000", reason));
     CHECK(fails_with(client.poll(), "72000", reason));
     CHECK(fails_with(client.connect(), "72000", reason));
+}
+
+TEST_CASE_FIXTURE(SubscribedInputs, "a subscription fails if its rows would change their meaning") {
+    run("CREATE TABLE pairs (a INT, b INT)");
+    run("CREATE VIEW ones AS SELECT ms FROM e WHERE k = 1");
+    std::string table;
+    std::vector<std::string> statements;
+    SUBCASE("other columns of the same types") {
+        table = "pairs";
+        statements = {"ALTER TABLE pairs ADD COLUMN c INT", "ALTER TABLE pairs DROP COLUMN a"};
+    }
+    SUBCASE("a replaced view") {
+        table = "ones";
+        statements = {"CREATE OR REPLACE VIEW ones AS SELECT ms FROM e WHERE k = 2"};
+    }
+    Subscriber client(log, table);
+    REQUIRE(client.connect() == "");
+    for (const std::string& statement : statements) run(statement);
+    CHECK(fails_with(client.poll(), "72000", "have changed"));
+    CHECK(fails_with(client.connect(), "72000", "have changed"));
+}
+
+TEST_CASE_FIXTURE(SubscribedInputs, "a running subscription accepts the compaction of a log") {
+    Subscriber client(log, "e");
+    REQUIRE(client.connect() == "");
+    for (const std::string value : {R"({"k":1,"ms":1})", R"({"k":1,"ms":2})"})
+        log->append("e", 0, {{.key = "one", .value = value}});
+    log->compact("e", 0, 2);
+    REQUIRE(client.poll() == "");
+    CHECK(client.text() == "1|2\n");
+}
+
+TEST_CASE_FIXTURE(SubscribedInputs, "a resumption does not forget that a window has lost records") {
+    run("INSERT INTO t VALUES (1, 1)");
+    for (const int ms : {100, 100}) add(1, ms);
+    Subscriber client(
+        log,
+        "SELECT max(ms + n) AS m FROM e JOIN t ON k = id GROUP BY TUMBLE(ms, INTERVAL '1' SECOND)");
+    REQUIRE(client.connect() == "");
+    expire(1);
+    REQUIRE(client.connect() == "");
+    run("UPDATE t SET n = 2");
+    add(1, 5000);
+    REQUIRE(client.poll() == "");
+    CHECK(client.text() == "101\n5002\n");
+    CHECK(fails_with(client.connect(), "72000", "open windows"));
 }
 
 TEST_CASE_FIXTURE(SubscribedInputs, "a token outlives the records that it has read") {
