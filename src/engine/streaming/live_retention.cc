@@ -177,15 +177,22 @@ void WindowRetention::note_unknown_losses(std::size_t source) {
     // A window is not over while a record that arrives in time can still reach it.
     if (const auto log = find_joined_log(plan_)) end -= 2 * *plan_.sources[*log].pair_reach_us;
     end = std::max(end - plan_.window->size_us * (plan_.has_sessions() ? 2 : 1) + 1, live::kNoTime);
+    const std::string& id = plan_.sources[source].topic->first_id();
     // A count would spread to newer windows when its span is merged.
-    progress_.times[plan_.sources[source].topic->first_id() + ".lost"] = {{{1, end}, {}}};
+    progress_.times[id + ".lost"] = {{{1, end}, {}}};
     SelectTree records = record_times(plan_, source);
     for (const char* const name : {"_partition", "_offset"})
         records->select_list.push_back(expression_of(name));
     SelectTree firsts = select_of("SELECT -arg_min(t, o) GROUP BY p HAVING min(o) > 0",
                                   as_table(std::move(records), "r", {"t", "p", "o"}));
-    if (const auto negated = least_value(session_, std::move(firsts)))
-        counts_of(source).add({.from = -*negated, .to = 1 - *negated, .count = 1});
+    std::int64_t time = -least_value(session_, std::move(firsts)).value_or(-live::kNoTime);
+    // Only the time index still knows a partition that has lost all its records.
+    const auto known = progress_.times.find(id + '.' + std::to_string(source));
+    for (std::size_t i = 0; known != progress_.times.end() && i < known->second.size(); ++i)
+        if (const auto last = known->second[i].last();
+            last.offset <= progress_.inputs.at(id).at(i).first)
+            time = std::max(time, std::min(last.newest, now_ms() * 1000));
+    if (time > live::kNoTime) counts_of(source).add({.from = time, .to = time + 1, .count = 1});
 }
 
 std::int64_t WindowRetention::incomplete_before(std::int64_t since) {

@@ -279,6 +279,19 @@ TEST_CASE_FIXTURE(ExpiringInput,
     CHECK(add_hours(63, 64).contains(lost));
 }
 
+TEST_CASE_FIXTURE(ExpiringInput, "an open window may have lost all its records before an upgrade") {
+    // The second partition keeps the window from being over.
+    run("CREATE TABLE p (ms BIGINT) WITH (partitions = 2)");
+    create("SELECT window_start AS w, count(DISTINCT ms) AS n FROM p" + days);
+    run("INSERT INTO p (_partition, ms) VALUES (0, 1), (1, 2)");
+    run("REFRESH MATERIALIZED VIEW v");
+    REQUIRE(log->delete_before({.topic = log->find("p").value(), .ends = {1, 0}}));
+    forget_counts();
+    run("REFRESH MATERIALIZED VIEW v");
+    run("INSERT INTO p (_partition, ms) VALUES (1, 3)");
+    CHECK(sql("REFRESH MATERIALIZED VIEW v").contains(lost));
+}
+
 TEST_CASE_FIXTURE(ExpiringInput, "a view of a trimmed log goes on after an upgrade") {
     run("CREATE TABLE u (at_ms BIGINT)");
     run("INSERT INTO u SELECT range * 3600000 FROM range(200)");
