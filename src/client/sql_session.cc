@@ -47,11 +47,14 @@ port::Task<Result<port::ConnectionPtr>> start_sql(Cluster* cluster, port::Endpoi
 
 }  // namespace
 
-port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(Cluster* cluster, Instant deadline,
-                                                                 Duration statement_timeout) {
-    DLOG_CO_TRY_ASSIGN(port::Endpoint broker, co_await cluster->any_address());
-    DLOG_CO_TRY_ASSIGN(port::ConnectionPtr stream, co_await start_sql(cluster, broker, deadline));
-    auto session = std::make_unique<SqlSession>(*cluster, std::move(stream), std::move(broker));
+port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(
+    Cluster* cluster, Instant deadline, Duration statement_timeout,
+    std::optional<port::Endpoint> broker) {
+    if (!broker) {
+        DLOG_CO_TRY_ASSIGN(broker, co_await cluster->any_address());
+    }
+    DLOG_CO_TRY_ASSIGN(port::ConnectionPtr stream, co_await start_sql(cluster, *broker, deadline));
+    auto session = std::make_unique<SqlSession>(*cluster, std::move(stream), *std::move(broker));
     session->deadline_ = deadline;
     DLOG_CO_TRY(co_await session->send(sql_startup("dlog", statement_timeout)));
     for (;;) {

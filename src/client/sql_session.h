@@ -24,11 +24,12 @@ namespace dlog::client {
 /// functions may be called.
 class SqlSession {
   public:
-    /// Opens a new connection to any broker. Fails with kUnsupported if that broker has no SQL. The
-    /// broker cancels statements after `statement_timeout`, unless that is zero. If it fails to,
-    /// the session closes with kTimedOut shortly afterwards.
+    /// Opens a new connection to `broker`, or else to any. Fails with kUnsupported if that broker
+    /// has no SQL. The broker cancels statements after `statement_timeout`, unless that is zero. If
+    /// it fails to, the session closes with kTimedOut shortly afterwards.
     [[nodiscard]] static port::Task<Result<std::unique_ptr<SqlSession>>> open(
-        Cluster* cluster, Instant deadline, Duration statement_timeout = {});
+        Cluster* cluster, Instant deadline, Duration statement_timeout = {},
+        std::optional<port::Endpoint> broker = {});
     SqlSession(Cluster& cluster, port::ConnectionPtr connection, port::Endpoint broker)
         : cluster_(cluster), connection_(std::move(connection)), broker_(std::move(broker)) {}
     SqlSession(const SqlSession&) = delete;

@@ -1,17 +1,20 @@
-#include "base/parse_number.h"
 #include "dlog/sql.h"
 
+#include <algorithm>
 #include <charconv>
 #include <memory>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/quotes.h"
+#include "base/random.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "client/record_time.h"
 #include "client/sql_session.h"
 #include "jsonpath/text_literal.h"
 #include "port/clock.h"
+#include "protocol/messages/metadata.h"
 #include "sdk/convert.h"
 #include "sdk/core.h"
 #include "sdk/rows_core.h"
@@ -109,11 +112,10 @@ port::Task<client::Result<Begun>> begin_in(Session session, std::string statemen
 }
 
 port::Task<client::Result<Begun>> begin(Core* core, std::string statement, Values values,
-                                        Instant deadline, bool is_endless = false) {
+                                        Instant deadline) {
     DLOG_CO_TRY_ASSIGN(Session session, co_await client::open_sql_session(
                                             &core->cluster(), core->uses_record_time(), deadline));
-    co_return co_await begin_in(std::move(session), std::move(statement), std::move(values),
-                                is_endless);
+    co_return co_await begin_in(std::move(session), std::move(statement), std::move(values));
 }
 
 port::Task<client::Result<Begun>> begin_again(IdleSession idle, Values values) {
@@ -157,6 +159,42 @@ std::string subscribe_statement(std::string_view query, std::string_view token) 
     return "SUBSCRIBE WITH (" + option + ") " + std::string(query);
 }
 
+port::Task<client::Result<Begun>> subscribe_at(Core* core, std::optional<port::Endpoint> broker,
+                                               std::string statement) {
+    client::Cluster& cluster = core->cluster();
+    DLOG_CO_TRY_ASSIGN(Session session, co_await client::open_sql_session(
+                                            &cluster, core->uses_record_time(),
+                                            cluster.default_deadline(), {}, std::move(broker)));
+    co_return co_await begin_in(std::move(session), std::move(statement), {}, true);
+}
+
+/// First learns all brokers, because the bootstrap broker may be the one that fails later.
+port::Task<client::Result<Begun>> start_subscription(Core* core, std::string statement) {
+    client::Cluster& cluster = core->cluster();
+    DLOG_CO_TRY_ASSIGN(const auto metadata, co_await cluster.call_any(protocol::MetadataRequest(),
+                                                                      cluster.default_deadline()));
+    for (const auto& broker : metadata->brokers) {
+        cluster.learn_broker(NodeId{broker.node_id},
+                             {broker.host, static_cast<std::uint16_t>(broker.port)});
+    }
+    co_return co_await subscribe_at(core, std::nullopt, std::move(statement));
+}
+
+/// Returns the addresses to resume at, in random order. The failed broker comes last: it may be
+/// frozen or isolated, although its connections stay open.
+std::vector<port::Endpoint> resumption_brokers(client::Cluster& cluster,
+                                               const port::Endpoint& failed) {
+    std::vector<port::Endpoint> brokers = cluster.config().bootstrap;
+    for (const NodeId node : cluster.known_brokers()) {
+        const port::Endpoint& address = cluster.address_of(node);
+        if (std::ranges::find(brokers, address) == brokers.end()) brokers.push_back(address);
+    }
+    std::erase(brokers, failed);
+    shuffle(brokers, cluster.random());
+    brokers.push_back(failed);
+    return brokers;
+}
+
 /// Whether the statement may succeed on another broker, or after a failover.
 bool is_transient_failure(const client::SqlFailure& failure) {
     const std::string& state = failure.sqlstate;
@@ -165,25 +203,27 @@ bool is_transient_failure(const client::SqlFailure& failure) {
 }
 
 bool is_worth_resuming(const client::Result<Page>& page) {
-    // A broker that is starting or stopping rejects the session.
-    if (!page)
-        return page.error().is_retriable() || page.error().kind == client::ErrorKind::kRefused;
-    return page->failure && is_transient_failure(*page->failure);
+    if (page) return page->failure && is_transient_failure(*page->failure);
+    // A broker that is starting or stopping rejects the session, and another may have no SQL.
+    const client::Error& error = page.error();
+    return error.is_retriable() || error.kind == client::ErrorKind::kRefused ||
+           error.code == protocol::ErrorCode::kUnsupportedVersion;
 }
 
 /// Reads the next batch of a subscription. After a failure it replaces the session by one that runs
 /// `resumption`.
 port::Task<client::Result<Page>> read_batch(Core* core, Session* session, std::string resumption) {
-    port::Clock& clock = core->ports().clock;
+    client::Cluster& cluster = core->cluster();
     (*session)->set_read_timeout(core->request_timeout() + kProgressInterval);
     std::vector<QueryColumn> columns;
     client::Result<Page> page = co_await read_page(session->get(), &columns, true);
-    const Instant deadline = clock.now() + core->request_timeout();
-    while (is_worth_resuming(page) && clock.now() < deadline && !core->is_closed()) {
+    if (!is_worth_resuming(page)) co_return page;
+    const auto brokers = resumption_brokers(cluster, (*session)->broker());
+    const Instant deadline = cluster.default_deadline();
+    for (std::size_t tries = 0; is_worth_resuming(page); ++tries) {
         (*session)->close();
-        co_await port::sleep_for(clock, kResumeBackoff);
-        auto begun =
-            co_await begin(core, resumption, {}, clock.now() + core->request_timeout(), true);
+        if (!co_await cluster.wait(kResumeBackoff, deadline)) break;
+        auto begun = co_await subscribe_at(core, brokers[tries % brokers.size()], resumption);
         if (begun) *session = std::move(begun->session);
         page = begun ? client::Result<Page>(std::move(begun->page)) : unexpected(begun.error());
     }
@@ -378,9 +418,8 @@ Result<QueryRows> Client::stream_sql(std::string_view query) {
 }
 
 Result<QueryRows> Client::stream_sql(std::string_view query, StreamOptions options) {
-    auto begun = core_->call<sdk::Begun>([&](client::Cluster&, Instant deadline) {
-        return sdk::begin(core_, sdk::subscribe_statement(query, options.resume), {}, deadline,
-                          true);
+    auto begun = core_->call<sdk::Begun>([&](client::Cluster&, Instant) {
+        return sdk::start_subscription(core_, sdk::subscribe_statement(query, options.resume));
     });
     return sdk::rows_of(core_, std::move(begun), query, std::move(options.on_idle));
 }

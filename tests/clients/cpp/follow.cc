@@ -2,21 +2,22 @@
 
 #include <dlog/sql.h>
 
+#include <cstdlib>
 #include <iostream>
 
 namespace {
 
 int fail(const dlog::Error& error) {
-    const bool has_gap = error.kind == dlog::ErrorKind::kCannotResume;
-    std::cout << (has_gap ? "gap" : error.text.c_str()) << std::endl;
+    const char* const text = error.is_retriable ? "unavailable" : error.text.c_str();
+    std::cout << (error.kind == dlog::ErrorKind::kCannotResume ? "gap" : text) << std::endl;
     return 0;
 }
 
 }  // namespace
 
 int main(int /*argc*/, char** argv) {
-    auto client = dlog::Client::connect(
-        argv[1], {.request_timeout = dlog::TimeSpan::seconds(240), .security = {}});
+    const auto timeout = dlog::TimeSpan::seconds(std::atoi(argv[4]));
+    auto client = dlog::Client::connect(argv[1], {.request_timeout = timeout, .security = {}});
     if (!client) return fail(client.error());
     const auto on_idle = [](std::string_view token) { std::cout << "idle " << token << std::endl; };
     auto rows = client->stream_sql(argv[2], {.resume = argv[3], .on_idle = on_idle});

@@ -5,7 +5,8 @@ import java.util.Objects;
 /** The Java side of subscriptions_test.py, which describes the arguments and the output. */
 public class Follow {
     public static void main(String[] arguments) {
-        var builder = DLogClient.builder().address(arguments[0]).profile("").timeout(Duration.ofMinutes(4));
+        var timeout = Duration.ofSeconds(Long.parseLong(arguments[3]));
+        var builder = DLogClient.builder().address(arguments[0]).profile("").timeout(timeout);
         String from = arguments[2].isEmpty() ? null : arguments[2];
         try (var client = builder.connect()) {
             for (Change change : client.resumeSql(from, token -> System.out.println("idle " + token), arguments[1])) {
@@ -14,6 +15,8 @@ public class Follow {
             }
         } catch (DLogException.CannotResume error) {
             System.out.println("gap");
+        } catch (DLogException.Unavailable error) {
+            System.out.println("unavailable");
         }
     }
 }

@@ -13,7 +13,8 @@ import (
 
 func main() {
 	ctx := context.Background()
-	client, err := dlog.Connect(ctx, dlog.Config{Address: os.Args[1], Timeout: 4 * time.Minute, NoProfile: true})
+	timeout, _ := time.ParseDuration(os.Args[4] + "s")
+	client, err := dlog.Connect(ctx, dlog.Config{Address: os.Args[1], Timeout: timeout, NoProfile: true})
 	if err != nil {
 		panic(err)
 	}
@@ -22,6 +23,8 @@ func main() {
 		switch {
 		case errors.Is(err, dlog.ErrCannotResume):
 			fmt.Println("gap")
+		case errors.Is(err, dlog.ErrUnavailable):
+			fmt.Println("unavailable")
 		case err != nil:
 			fmt.Println(err)
 		case change.Deleted:

@@ -7,8 +7,8 @@ import dlog
 import dlog.aio
 
 
-async def main(address, query, token):
-    async with await dlog.aio.connect(address, timeout=240, profile="") as client:
+async def main(address, query, token, timeout):
+    async with await dlog.aio.connect(address, timeout=int(timeout), profile="") as client:
         stream = await client.stream_sql(query, resume=token or None)
         try:
             while True:
@@ -18,6 +18,8 @@ async def main(address, query, token):
                     print("idle", stream.token, flush=True)
         except dlog.CannotResumeError:
             print("gap", flush=True)
+        except dlog.UnavailableError:
+            print("unavailable", flush=True)
 
 
 asyncio.run(main(*sys.argv[1:]))
