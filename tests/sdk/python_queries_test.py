@@ -204,6 +204,21 @@ def test_a_subscription_reports_changes_until_another_thread_closes_it(client, n
         stream.poll(PATIENCE_S)
 
 
+def test_an_interrupted_subscription_loses_no_change(client, name, monkeypatch):
+    def interrupt(*_):
+        monkeypatch.undo()
+        raise KeyboardInterrupt
+
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY); INSERT INTO {name} VALUES (1)")
+    with client.stream_sql(name) as stream:
+        assert next(stream).row == {"id": 1}
+        client.execute(f"INSERT INTO {name} VALUES (2), (3)")
+        monkeypatch.setattr(dlog._subscription, "Change", interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            next(stream)
+        assert sorted(change.row["id"] for change in stream.poll(PATIENCE_S)) == [2, 3]
+
+
 def test_cypher_returns_python_values(client, name):
     client.execute(f"CREATE GRAPH {name}")
     client.query_cypher("CREATE ({s: $s, mixed: 1}), ({s: 'a', mixed: [true]})", {"s": HOSTILE}, graph=name)

@@ -79,6 +79,7 @@ class Subscription(Stream[Change]):
     def _follow(self, session: Session) -> None:
         self._session, self._loader = session, Transformer(session.connection)
         self._batch: list[Change] = []
+        self._is_accepting = False
         self._silence_max = self._config.query_timeout  # The first batch can take as long as the query.
         self._heard_at = time.monotonic()
 
@@ -99,12 +100,16 @@ class Subscription(Stream[Change]):
         return [self._ready.popleft() for _ in range(min(limit, len(self._ready)))]
 
     def _receive(self, timeout: float) -> None:
+        if self._is_accepting:  # After Ctrl-C, for example, the batch may lack a row.
+            raise UnavailableError("an exception has interrupted the subscription")
         pgconn, end = self._session.connection.pgconn, time.monotonic() + WAKE_INTERVAL_S
         while not self._ready:
             if pgconn.is_busy():
                 pgconn.consume_input()
             if not pgconn.is_busy():
+                self._is_accepting = True
                 self._accept(pgconn.get_result())
+                self._is_accepting = False
             elif not self._session.is_readable(timeout):
                 if time.monotonic() - self._heard_at > self._silence_max:
                     raise UnavailableError(f"the node has sent nothing for {self._silence_max:g} s")
@@ -130,10 +135,11 @@ class Subscription(Stream[Change]):
             row = {(result.fname(index) or b"").decode(): value for index, value in enumerate(values[:-2])}
             self._batch.append(Change(values[-2], values[-1], row))
             return
-        self._token, self._gives_up_at, self._silence_max = values[-1], None, self._timeout + _PROGRESS_INTERVAL_S
+        self._gives_up_at, self._silence_max = None, self._timeout + _PROGRESS_INTERVAL_S
         if self._batch:
-            self._batch[-1] = self._batch[-1]._replace(token=self._token)
-        self._ready, self._batch = deque(self._batch), []
+            self._batch[-1] = self._batch[-1]._replace(token=values[-1])
+        # One assignment, so that Ctrl-C cannot separate the token from its changes.
+        self._ready, self._token, self._batch = deque(self._batch), values[-1], []
 
     def _recover(self, error: Error) -> None:
         self._gives_up_at = self._gives_up_at or time.monotonic() + self._timeout

@@ -131,7 +131,7 @@ public final class Cursor<T> implements Iterator<T>, Iterable<T>, AutoCloseable 
             try {
                 subscriber.onSubscribe(this);
                 while (hasNext() && awaitDemand()) subscriber.onNext(next());
-            } catch (DLogException | InterruptedException error) {
+            } catch (RuntimeException | InterruptedException error) { // The source can run the caller's code.
                 failure = error;
             } finally {
                 close();

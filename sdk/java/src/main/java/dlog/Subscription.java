@@ -20,6 +20,7 @@ final class Subscription {
     private final Deque<Map<String, Object>> fetched = new ArrayDeque<>();
     private final Deque<Change> ready = new ArrayDeque<>();
     private String token;
+    private boolean isIdle;
     private Duration silenceMax;
     private volatile Session session;
     private volatile boolean closed;
@@ -42,7 +43,7 @@ final class Subscription {
 
     private Change next() {
         while (ready.isEmpty()) {
-            if (onIdle != null) onIdle.accept(token);
+            if (isIdle && onIdle != null) onIdle.accept(token);
             receive();
         }
         return ready.remove();
@@ -96,9 +97,10 @@ final class Subscription {
             }
             batch.add(new Change(key, "delete".equals(kind), row, null));
         }
+        isIdle = batch.isEmpty();
         Change last = batch.pollLast();
         ready.addAll(batch);
-        if (last != null) ready.add(new Change(last.key(), last.deleted(), last.row(), token));
+        if (!isIdle) ready.add(new Change(last.key(), last.deleted(), last.row(), token));
         silenceMax = client.config.timeout.plus(PROGRESS_INTERVAL);
     }
 

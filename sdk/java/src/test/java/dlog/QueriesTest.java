@@ -120,6 +120,8 @@ class QueriesTest extends Support {
         probe.subscription.request(Long.MAX_VALUE);
         probe.subscription.request(Long.MAX_VALUE);
         assertEquals(List.of(1, 2, "complete"), List.of(probe.next(), probe.next(), probe.next()));
+        probe = new Probe(new Cursor<>(() -> { throw new ArithmeticException(); }, () -> {}));
+        assertEquals(ArithmeticException.class, probe.next());
         new Probe(new Cursor<>(() -> 1, released::release)).subscription.cancel();
         assertTrue(released.tryAcquire(3, PATIENCE.toSeconds(), TimeUnit.SECONDS));
     }
