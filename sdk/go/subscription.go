@@ -40,6 +40,8 @@ type Resume struct {
 // the quoted arguments for $1, $2 and so on. After a lost connection it continues on any node without a gap or a
 // duplicate, or fails with [ErrCannotResume]. It fails with [ErrUnavailable] if it cannot reconnect within
 // [Config.Timeout].
+//
+// Like any iterator, it starts with the loop. With snapshot = false, the first call of [Resume.OnIdle] marks the start.
 func (c *Client) StreamSQL(ctx context.Context, query string, arguments ...any) iter.Seq2[Change, error] {
 	return c.ResumeSQL(ctx, Resume{}, query, arguments...)
 }

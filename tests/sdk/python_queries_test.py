@@ -204,6 +204,14 @@ def test_a_subscription_reports_changes_until_another_thread_closes_it(client, n
         stream.poll(PATIENCE_S)
 
 
+def test_a_subscription_without_a_snapshot_sees_the_next_write(client, name):
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY); INSERT INTO {name} VALUES (1)")
+    with client.stream_sql(f"SUBSCRIBE WITH (snapshot = false) {name}") as stream:
+        assert stream.token is not None
+        client.execute(f"INSERT INTO {name} VALUES (2)")
+        assert [change.row for change in stream.poll(PATIENCE_S)] == [{"id": 2}]
+
+
 def test_an_interrupted_subscription_loses_no_change(client, name, monkeypatch):
     def interrupt(*_):
         monkeypatch.undo()

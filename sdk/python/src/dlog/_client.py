@@ -348,6 +348,7 @@ class Client(Resource):
     def stream_sql(self, query: str, parameters: Parameters = None, *, resume: str | None = None) -> Subscription:
         """Subscribes to the rows of a query and their changes. An invalid query fails at the first read.
 
+        The subscription has started when this returns.
         `resume` is a token of the same query and parameters. Only the changes after it are then returned.
         """
         return Subscription(self, self._config, query, parameters, resume)

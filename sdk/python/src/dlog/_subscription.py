@@ -59,6 +59,9 @@ class Subscription(Stream[Change]):
             with self._session.using():
                 self._query = self._session.bind(query, parameters)
             self._follow(self._subscribe(self._session))
+            # The first token fixes the start, so that snapshot = false misses no write that follows this call.
+            while self._token is None and self._failure is None:
+                self._advance(WAKE_INTERVAL_S)
         except BaseException:
             self.close()
             raise
@@ -85,19 +88,22 @@ class Subscription(Stream[Change]):
 
     def _read(self, timeout: float, limit: int) -> list[Change]:
         if not self._ready and self._failure is None:
-            try:
-                if self._reconnection is None:
-                    with self._session.using():
-                        self._receive(timeout)
-                elif wait([self._reconnection], timeout).done:
-                    done, self._reconnection = self._reconnection, None
-                    self._follow(done.result())
-            except Error as error:
-                self._session.close()
-                self._recover(error)
+            self._advance(timeout)
         if self._failure:
             raise self._failure
         return [self._ready.popleft() for _ in range(min(limit, len(self._ready)))]
+
+    def _advance(self, timeout: float) -> None:
+        try:
+            if self._reconnection is None:
+                with self._session.using():
+                    self._receive(timeout)
+            elif wait([self._reconnection], timeout).done:
+                done, self._reconnection = self._reconnection, None
+                self._follow(done.result())
+        except Error as error:
+            self._session.close()
+            self._recover(error)
 
     def _receive(self, timeout: float) -> None:
         if self._is_accepting:  # After Ctrl-C, for example, the batch may lack a row.
