@@ -1,7 +1,7 @@
-"""Python, Go and Java read what the others wrote, with a CLI profile, TLS and SCRAM, through a failover.
+"""C++, Python, Go and Java read what the others wrote, with TLS and SCRAM, through a failover.
 
 Each language has one client for the whole test, whose only bootstrap address is the node that fails.
-It responds to each command with one line:
+Go and Java find it in a CLI profile. A client responds to each command with one line:
 
     send A B    queues the records A to B - 1 under the language's key
     flush       waits for them
@@ -18,10 +18,13 @@ import subprocess
 import dlog
 import pytest
 from certificates import Authority
-from node import BINARY
+from cpp_client_test import build, prefix
+from node import BINARY, ROOT
 from sdk_builds import environment, go_program, java_program
 from secure_nodes import PASSWORD, SecureCluster, add_ann, secure_settings
 from waiting import PATIENCE_S, eventually
+
+__all__ = ["prefix"]
 
 PEERS = pathlib.Path(__file__).parent / "peers"
 
@@ -85,8 +88,10 @@ def create_topics(client):
 
 
 @pytest.mark.full
-def test_each_language_reads_what_the_others_wrote_through_a_failover(run, tmp_path):
-    commands = go_program(PEERS / "peer.go", tmp_path), java_program(PEERS / "Peer.java", tmp_path)
+def test_each_language_reads_what_the_others_wrote_through_a_failover(run, prefix, tmp_path):
+    commands = [go_program(PEERS / "peer.go", tmp_path), java_program(PEERS / "Peer.java", tmp_path)]
+    cpp = build(ROOT / "tests/clients/cpp", prefix)
+    subprocess.run(["cmake", "--build", cpp, "--target", "peer"], check=True, timeout=PATIENCE_S)
     authority = Authority(tmp_path)
     login = {"user": "ann", "password": PASSWORD, "ca": authority.certificate, "timeout": PATIENCE_S}
     with contextlib.ExitStack() as stack:
@@ -101,13 +106,15 @@ def test_each_language_reads_what_the_others_wrote_through_a_failover(run, tmp_p
         profile = ["--bootstrap", options["address"], "--ca", authority.certificate, "--user", "ann"]
         run(BINARY, "profile", "add", "cluster", *profile, XDG_CONFIG_HOME=str(tmp_path), DLOG_PASSWORD=PASSWORD)
         peers = [python_peer(stack.enter_context(dlog.connect(**options, **login)), tmp_path)]
+        commands.append([cpp / "peer", options["address"], authority.certificate, "ann", PASSWORD])
         for command in commands:
             peers.append(stack.enter_context(external_peer(command, tmp_path)))
 
         def everyone(*words):
             return {respond(*words) for respond in peers}
 
-        assert everyone("watch") == {"-1"}
+        # In C++, a watch has no first entry for a missing key.
+        assert {respond("watch") for respond in peers[:-1]} == {"-1"}
         for number, end in (1, 100), (2, 200):
             everyone("send", end - 100, end - 50)
             if number == 2:
@@ -117,5 +124,5 @@ def test_each_language_reads_what_the_others_wrote_through_a_failover(run, tmp_p
             everyone("write", number)
             (version,) = everyone("watch")
             assert int(version) >= 0
-            for language in "python", "go", "java":
+            for language in "cpp", "python", "go", "java":
                 assert everyone("read", language) == {" ".join(map(str, [number, *range(end)]))}
