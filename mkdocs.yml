@@ -36,6 +36,7 @@ nav:
       - Run a cluster:
           - install.md
           - cluster.md
+          - kubernetes.md
           - security.md
           - backup.md
           - mirror.md
@@ -154,4 +155,5 @@ nav:
           - decisions/0045-tensors.md
           - decisions/0046-import.md
           - decisions/0047-views-that-last.md
+          - decisions/0050-kubernetes.md
   - FAQ: faq.md

@@ -11,6 +11,7 @@ from node import BINARY, ROOT, Node, NodeCluster, free_port
 
 CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
+KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
 
 
 def pages_with_commands(texts: dict[str, str]) -> list[str]:
@@ -61,7 +62,7 @@ def reader(tmp_path_factory):
         })
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page not in (CLUSTER_PAGE, MIRROR_PAGE)])
+@pytest.mark.parametrize("page", [page for page in PAGES if page not in (CLUSTER_PAGE, MIRROR_PAGE, KUBERNETES_PAGE)])
 def test_the_commands_of_the_page_do_what_it_says(page, reader):
     """All on one node, as somebody does who reads one page after the other."""
     reader.follow(page)

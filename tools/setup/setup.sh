@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# setup.sh build|package|test|sanitize|full|bench|ml: installs the dependencies of that level on Debian 12.
+# setup.sh build|package|test|sanitize|full|bench|ml|kubernetes: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
 # .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into .cache/unpacked). The
-# console lists its own, in console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of
+# console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt has packages of
+# conda-forge (into .cache/kubernetes). A stamp in .cache/setup holds a hash of
 # those lists and of the machine's id: while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
-# package and test include build; sanitize, bench and ml include test; full includes all but bench and ml.
+# package and test include build; all others include test; full includes all but bench, ml and kubernetes.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|package|test|sanitize|full|bench|ml}
+level=${1:?usage: setup.sh build|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -115,6 +116,15 @@ fetch_model() { # into .cache/models
         sentence-transformers/all-MiniLM-L6-v2 config.json model.safetensors tokenizer.json tokenizer_config.json
 }
 
+install_kubernetes() { # kubernetes.txt into .cache/kubernetes
+    local packages target=$root/.cache/kubernetes
+    cmp -s "$setup/kubernetes.txt" "$target/kubernetes.txt" && return 0
+    mapfile -t packages < <(grep -v '^#' "$setup/kubernetes.txt")
+    rm -rf "$target"
+    micromamba create --quiet --yes --prefix "$target" --override-channels --channel conda-forge "${packages[@]}" &&
+        cp "$setup/kubernetes.txt" "$target"
+}
+
 install_jars() { # copy|unpack NAME...: NAME.pom.xml's dependencies into .cache/jars/NAME
     local name target goal=$1-dependencies
     shift
@@ -147,7 +157,7 @@ flock -n 8 || step "waiting for another setup" flock 8
 case $level in
 build) install_apt build ;;
 package | test) install_apt build "$level" ;;
-ml) install_apt build test ;;
+ml | kubernetes) install_apt build test ;;
 sanitize | bench) install_apt build test "$level" ;;
 full) install_apt build package test sanitize full ;;
 *) die "unknown level '$level'" ;;
@@ -182,5 +192,13 @@ if [ "$level" = ml ]; then
         echo "setup: cannot fetch the model from Hugging Face, so its test is skipped; the next call tries again" >&2
         exit 0
     fi
+fi
+if [ "$level" = kubernetes ]; then
+    if ! command -v micromamba >/dev/null; then
+        echo "setup: micromamba is not installed, so the tests of Kubernetes are skipped" >&2
+        exit 0
+    fi
+    step "installing the packages of kubernetes.txt" install_kubernetes ||
+        die "micromamba could not install the packages of tools/setup/kubernetes.txt"
 fi
 echo "$stamp" >"$stamps/$level"

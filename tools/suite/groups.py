@@ -190,6 +190,8 @@ GROUPS = {
     "flink": python_slice("one query in a live view, Flink SQL and Kafka Streams", 3, "tests/flink"),
     "frameworks": python_slice("the tutorials of Rails, Django, Hibernate, Flyway and others", 5, "tests/frameworks"),
     "packages": python_slice("the .deb, the tarball and the container image", 8, "tests/packages"),
+    "kubernetes": python_slice("the Helm chart and the operator on a real control plane, under load and with kills", 15,
+                               "tests/kubernetes", setup="kubernetes", workers=2),
     "upgrade": python_slice("a rolling upgrade and downgrade under load; the first run builds the earlier version", 5,
                             "tests/upgrade", setup="test", timeout_s=7200),
     "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15, "tests/fresh",

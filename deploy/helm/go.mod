@@ -1,0 +1,3 @@
+module dlog/helm
+
+go 1.26.0

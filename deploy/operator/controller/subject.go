@@ -1,0 +1,96 @@
+package controller
+
+import (
+	"context"
+	"time"
+
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"dlog/operator/admin"
+)
+
+const finalizer = "dlog.internal/delete"
+
+// named is a resource that manages one name in a cluster.
+type named interface {
+	resource
+	Subject() (cluster, name string)
+}
+
+// subject is what differs between topics and users.
+type subject struct {
+	list   client.ObjectList
+	ensure func(admin.Client) error
+	remove func(admin.Client) error // nil if the subject outlives the resource
+}
+
+func (s scope) reconcileSubject(ctx context.Context, owner named, subject subject) (time.Duration, error) {
+	connection, err := s.claim(ctx, owner, subject.list)
+	if owner.GetDeletionTimestamp() != nil {
+		if !controllerutil.ContainsFinalizer(owner, finalizer) {
+			return 0, nil
+		}
+		// Without a cluster nothing can be deleted, and waiting would block the deletion of the namespace.
+		if subject.remove != nil && reasonOf(err) != noCluster && reasonOf(err) != duplicate {
+			if err == nil {
+				err = subject.remove(connection)
+			}
+			if err != nil {
+				return 0, err
+			}
+		}
+		return 0, s.setFinalizer(ctx, false)
+	}
+	if err != nil {
+		return 0, err
+	}
+	if err := s.setFinalizer(ctx, subject.remove != nil); err != nil {
+		return 0, err
+	}
+	if err := subject.ensure(connection); err != nil {
+		return 0, err
+	}
+	s.setCondition("Ready", true, "Synchronized", "the cluster matches the specification")
+	return forDrift, nil
+}
+
+func (s scope) setFinalizer(ctx context.Context, isWanted bool) error {
+	change := controllerutil.RemoveFinalizer
+	if isWanted {
+		change = controllerutil.AddFinalizer
+	}
+	if !change(s.owner, finalizer) {
+		return nil
+	}
+	return s.Update(ctx, s.owner)
+}
+
+const duplicate = "Duplicate"
+
+// claim connects to the cluster, unless an older resource manages the same name.
+func (s scope) claim(ctx context.Context, owner named, list client.ObjectList) (admin.Client, error) {
+	cluster, name := owner.Subject()
+	err := s.cache.List(ctx, list, client.InNamespace(owner.GetNamespace()), client.UnsafeDisableDeepCopy)
+	if err != nil {
+		return admin.Client{}, err
+	}
+	err = apimeta.EachListItem(list, func(item runtime.Object) error {
+		other := item.(named)
+		order := other.GetCreationTimestamp().Compare(owner.GetCreationTimestamp().Time)
+		isOlder := order < 0 || (order == 0 && other.GetName() < owner.GetName())
+		if otherCluster, otherName := other.Subject(); isOlder && otherCluster == cluster && otherName == name {
+			return fail(duplicate, "the resource %s already manages %s", other.GetName(), name)
+		}
+		return nil
+	})
+	if err == nil {
+		_, err = s.stableRevision(ctx, cluster)
+	}
+	if err != nil {
+		return admin.Client{}, err
+	}
+	return s.connect(ctx, cluster)
+}
