@@ -9,6 +9,7 @@ import secrets
 import ssl
 import subprocess
 import threading
+import time
 
 from container import CLONE_NEWNET, call, unshare_mounts
 from networks import ip
@@ -73,7 +74,8 @@ class ControlPlane:
             "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
             "--feature-gates=PodTopologyLabelsAdmission=true",
         )
-        eventually(lambda: self.request("GET", "/api/v1/namespaces/default"), ignoring=(OSError, ApiError))
+        # The controller manager exits if the API server is not healthy within ten seconds.
+        eventually(lambda: time.sleep(0.5) or self.request("GET", "/readyz"), equals={}, ignoring=ApiError)
         common = ["--kubeconfig=config", "--secure-port=0", "--leader-elect=false"]
         self.spawn("kube-scheduler", *common)
         self.spawn("kube-controller-manager", *common, f"--controllers={CONTROLLERS}", "--root-ca-file=apiserver.crt",
@@ -110,9 +112,10 @@ class ControlPlane:
 
     def request(self, method: str, path: str, body: dict | None = None) -> dict:
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        if not getattr(self.local, "connection", None):
+        # The server closes a connection that has been idle for 90 seconds.
+        if time.monotonic() > getattr(self.local, "expiry", 0):
             self.local.connection = http.client.HTTPSConnection(ADDRESS, PORT, context=self.tls)
-        connection = self.local.connection
+        connection, self.local.expiry = self.local.connection, time.monotonic() + 20
         try:
             headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
             connection.request(method, path, body and json.dumps(body), headers)
@@ -123,4 +126,4 @@ class ControlPlane:
             raise ApiError(f"{method} {path}: {error!r}") from error
         if response.status >= 300:
             raise ApiError(f"{method} {path}: {text.decode()}")
-        return json.loads(text)
+        return {} if text == b"ok" else json.loads(text)

@@ -185,6 +185,36 @@ def test_a_failed_backup_is_reported(site, admin):
     site.shell("kubectl delete dlogbackup nowhere -n shop")
 
 
+def test_a_single_backup_can_be_restored(site, admin, load):
+    storage = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = site.api.request("POST", "/api/v1/namespaces/shop/persistentvolumeclaims",
+                             {"metadata": {"name": "saved"}, "spec": storage})
+    eventually(lambda: load.acknowledged, "there are records")
+    site.create("shop", "Backup", "once", cluster="log", claim="saved", topics=["orders"])
+    site.await_reason("shop", "Backup", "once", "Succeeded")
+    site.shell("kubectl delete dlogbackup once -n shop --cascade=foreground")
+    volume = site.kubelet.directory / f"pv-{claim['metadata']['uid']}"
+    assert "restored 1 topic" in site.dlog(admin, f"backup restore {volume} orders --as restored")
+
+
+def test_a_service_monitor_comes_and_goes_without_a_restart(site, admin):
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    site.api.request("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
+        "metadata": {"name": "servicemonitors.monitoring.coreos.com"},
+        "spec": {"group": "monitoring.coreos.com", "scope": "Namespaced",
+                 "names": {"kind": "ServiceMonitor", "plural": "servicemonitors"},
+                 "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]},
+    })
+    pods = site.kubelet.find("shop", "log-")
+    for count in (1, 0):
+        site.change(*CLUSTER, values={"serviceMonitor": {"enabled": bool(count)}})
+        site.await_reason(*CLUSTER, "Healthy")
+        monitors = site.api.request("GET", "/apis/monitoring.coreos.com/v1/namespaces/shop/servicemonitors")
+        assert len(monitors["items"]) == count
+    assert site.kubelet.find("shop", "log-") == pods
+    assert site.shell("kubectl get pdb log -n shop -o jsonpath='{.status.disruptionsAllowed}'") == "1"
+
+
 def test_a_resource_reaches_only_its_own_objects(site, admin):
     site.create("tenant", "Topic", "spy", cluster="log")
     site.await_reason("tenant", "Topic", "spy", "ClusterNotFound")
@@ -202,7 +232,7 @@ def test_a_resource_reaches_only_its_own_objects(site, admin):
 def test_nothing_is_lost_even_if_the_resource_is_deleted(site, load):
     load.stop()
     site.shell("kubectl delete dlogcluster log -n shop --cascade=foreground")
-    eventually(lambda: not any(pod.is_alive() for pod in site.kubelet.find("shop", "log-")), "the pods are deleted")
+    site.shell("kubectl wait statefulset/log -n shop --for=delete --timeout=4m")
     site.create(*CLUSTER, image=NEW, values=VALUES, upgrade={"settleSeconds": 1})
     site.await_reason(*CLUSTER, "Healthy")
     load.verify(site.settings("shop", "log", "app"))

@@ -5,8 +5,8 @@
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
 # .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into .cache/unpacked). The
 # console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt has packages of
-# conda-forge (into .cache/kubernetes). A stamp in .cache/setup holds a hash of
-# those lists and of the machine's id: while it is unchanged a call costs a few milliseconds.
+# conda-forge (into .cache/kubernetes). A stamp in .cache/setup holds a hash of those lists and of the machine's id:
+# while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # package and test include build; all others include test; full includes all but bench, ml and kubernetes.
 set -euo pipefail

@@ -198,15 +198,15 @@ func (s State) roll() *Step {
 			canaryAge = max(canaryAge, s.Now.Sub(pod.Since))
 		}
 	}
+	if canaryAge >= 0 && canaryAge < s.Canary {
+		return s.ifHealthy(0, step(Wait, 0, "Canary", "the first upgraded node must stay ready for %v", s.Canary))
+	}
 	if abandoned != 0 {
 		// The node's own health is no condition: its revision may be the cause of its problems.
-		return s.ifHealthy(abandoned, step(Restart, abandoned, "Restarting", "reverting node %d", abandoned))
+		return s.ifHealthy(abandoned, step(Restart, abandoned, "Restarting", "replacing node %d", abandoned))
 	}
 	if outdated == 0 && s.Stable == s.target() && s.StablePods == s.PodRevision {
 		return nil
-	}
-	if canaryAge >= 0 && canaryAge < s.Canary {
-		return s.ifHealthy(0, step(Wait, 0, "Canary", "the first upgraded node must stay ready for %v", s.Canary))
 	}
 	if outdated != 0 {
 		return s.ifHealthy(0, step(Restart, outdated, "Restarting", "upgrading node %d", outdated))

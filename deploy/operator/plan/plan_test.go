@@ -178,6 +178,7 @@ func TestObstacles(t *testing.T) {
 		"BelowReplicationFactor": func(s *State) { s.Want, s.ReplicationFactor = 3, 4 },
 		"Canary": func(s *State) {
 			upgrade(s)
+			s.Pods[3] = Pod{Revision: "abandoned", Ready: true}
 			s.Pods[4] = Pod{Revision: "b", Ready: true, Since: s.Now.Add(-s.Settle)}
 		},
 		"NodeFlapping": func(s *State) {
