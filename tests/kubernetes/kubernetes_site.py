@@ -126,7 +126,7 @@ class Load:
 
 
 class Killer(threading.Thread):
-    """Kills the operator when it first starts each step, and again when it first finishes it."""
+    """Kills the operator when it first starts each action on each node, and again when it first finishes it."""
 
     def __init__(self, kubelet: Kubelet, namespace: str):
         super().__init__(daemon=True)
@@ -141,7 +141,7 @@ class Killer(threading.Thread):
                 if '"msg":"step ' not in line or not line.endswith("\n"):
                     continue
                 entry = json.loads(line)
-                if (step := (entry["action"], entry["msg"], entry["detail"])) not in self.seen:
+                if (step := (entry["action"], entry["msg"], entry["node"])) not in self.seen:
                     self.seen.add(step)
                     self.pod.kill()
 
