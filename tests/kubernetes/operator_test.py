@@ -94,7 +94,9 @@ def test_a_removed_node_returns_with_its_old_volume(site, admin, load):
 @pytest.mark.parametrize("image, timeout_s, problem", [(BROKEN, PATIENCE_S, "exit code 1"), ("absent", 5, "not found")])
 def test_an_image_that_does_not_start_is_rolled_back(site, load, image, timeout_s, problem):
     others = site.kubelet.find("shop", "log-1") + site.kubelet.find("shop", "log-2")
-    site.change(*CLUSTER, image=image, upgrade={"timeoutSeconds": timeout_s, "finalize": image})
+    site.change(*CLUSTER, image=image, upgrade={"timeoutSeconds": PATIENCE_S, "finalize": image})
+    eventually(lambda: problem in json.dumps(site.status(*CLUSTER)), "the status names the problem")
+    site.change(*CLUSTER, upgrade={"timeoutSeconds": timeout_s})
     halted = site.await_reason(*CLUSTER, "RolledBack")["Halted"]
     assert halted["status"] == "True" and problem in halted["message"]
     assert images(site) == [OLD] * 3 and not any(pod.deleted.is_set() for pod in others)
