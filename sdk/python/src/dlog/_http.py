@@ -7,7 +7,7 @@ import ipaddress
 import ssl
 from urllib.parse import quote
 
-from . import errors
+from . import _discovery, errors
 from ._config import Address, Config
 from ._receipt import RECEIPT_BYTES_MAX
 
@@ -41,6 +41,8 @@ def _get(config: Config, address: Address, path: str, timeout: float) -> bytes:
         raise (errors.TlsError if is_tls else errors.UnavailableError)(
             f"cannot get {path} from {host}:{port}: {error}"
         ) from error
+    if response.status in (200, 404):
+        _discovery.check_cluster(config, "http", address, response.getheader("DLog-Cluster-Id"))
     if response.status != 200:
         kind = _CLASSES.get(response.status, errors.UnavailableError if response.status >= 500 else errors.RequestError)
         reason = body[:500].decode(errors="replace").strip()
@@ -48,14 +50,23 @@ def _get(config: Config, address: Address, path: str, timeout: float) -> bytes:
     return body
 
 
-def get_proof(config: Config, topic: str, partition: int, resource: str) -> bytes:
-    """Tries each node in turn, because a node may be down, lag behind, or hold no replica."""
-    addresses = config.addresses("http")
+def get_proof(config: Config, topic: str, partition: int, resource: str, attempt: int = 0) -> bytes:
+    """Each `attempt` begins with another node."""
     path = f"/v1/proofs/{quote(topic, safe='')}/{partition}/{resource}"
+
+    def get(addresses: list[Address]) -> bytes:
+        first = attempt % len(addresses)
+        return _get_from_any(config, addresses[first:] + addresses[:first], path)
+
+    return _discovery.using(config, "http", get)
+
+
+def _get_from_any(config: Config, addresses: list[Address], path: str) -> bytes:
+    """Tries each node in turn, because a node may be down, lag behind, or hold no replica."""
     failures = []
     for address in addresses:
         try:
-            return _get(config, address, path, config.timeout / len(addresses))
+            return _get(config, address, path, config.timeout_per_address(len(addresses)))
         except (errors.UnavailableError, errors.NotFoundError) as error:
             failures.append(error)
     raise next((error for error in failures if isinstance(error, errors.NotFoundError)), failures[0])

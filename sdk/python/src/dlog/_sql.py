@@ -19,8 +19,8 @@ from psycopg.generators import send
 from psycopg.pq import TransactionStatus
 from psycopg.types.numeric import FloatDumper
 
-from . import errors
-from ._config import Config
+from . import _discovery, errors
+from ._config import Address, Config
 from ._encoding import require_aware
 from ._frames import Columns, Frame, encode
 from ._lexer import single_query
@@ -96,8 +96,26 @@ Connection = TypeVar("Connection", bound=psycopg.Connection[Any])
 def open_connection(kind: type[Connection], config: Config, **options: Any) -> Connection:
     if config.record_time:
         options["options"] = f"{options.get('options') or ''} -c time_travel_by=record_time"
+    return _discovery.using(config, "postgres", lambda addresses: _open_any(kind, config, addresses, options))
+
+
+def _open_any(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
+    connection = _connect(kind, config, addresses, options)
+    reached = Address(connection.info.host, connection.info.port)
     try:
-        return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(), **options)
+        _discovery.check_cluster(config, "postgres", reached, connection.info.parameter_status("dlog_cluster_id"))
+    except errors.UnavailableError:
+        connection.close()
+        others = [address for address in addresses if address != reached]
+        if not 0 < len(others) < len(addresses):
+            raise
+        return _open_any(kind, config, others, options)
+    return connection
+
+
+def _connect(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
+    try:
+        return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(addresses), **options)
     except psycopg.Error as error:
         # libpq reports no SQLSTATE for a failed connection attempt.
         message = f"cannot connect to the PostgreSQL listener: {error}"
@@ -171,18 +189,20 @@ class _ChunkFile(io.RawIOBase):
 class Session(Poolable):
     """One connection. Any thread may close it, which interrupts the running statement."""
 
-    def __init__(self, parent: Resource, config: Config, *, read_only: bool = False) -> None:
+    def __init__(self, parent: Resource, config: Config, *, read_only: bool = False, any_node: bool = False) -> None:
+        """`any_node` tries the nodes in random order, because the first may accept connections but be isolated."""
         parent._check()
         self._config = config
         self._has_settings = False
         self._lock = threading.RLock()
         options = "-c default_transaction_read_only=on" if read_only else ""
-        self.connection = open_connection(_GuardedConnection, config, options=options)
-        super().__init__(parent)
-        # A node starts without its listener if PostgreSQL itself has the default port.
-        if not config.listeners["postgres"] and "DLog" not in self.look_up("SELECT version()")[0][0]:
-            self.close()
-            raise errors.UsageError('port 5432 is not served by DLog; pass postgres="HOST:PORT" to dlog.connect()')
+        order = "random" if any_node else None
+        self.connection = open_connection(_GuardedConnection, config, options=options, load_balance_hosts=order)
+        try:
+            super().__init__(parent)
+        except errors.UsageError:  # Another thread has closed the parent meanwhile.
+            self.connection.close()
+            raise
 
     def _release(self) -> None:
         self.connection.interrupted = True
@@ -202,6 +222,9 @@ class Session(Poolable):
         with selectors.DefaultSelector() as selector:
             selector.register(self.connection.fileno(), selectors.EVENT_READ)
             return bool(selector.select(timeout))
+
+    def flush(self) -> None:
+        self.connection.wait(send(self.connection.pgconn))
 
     def _is_reusable(self) -> bool:
         if self._closed or self._has_settings:
@@ -296,7 +319,7 @@ class Session(Poolable):
                 with self.using():
                     copy.write(chunk)
                     # libpq would otherwise buffer without limit if the node is slower than the source.
-                    self.connection.wait(send(self.connection.pgconn))
+                    self.flush()
                 if cancelled and cancelled.is_set():
                     raise errors.UnavailableError("the write was interrupted by the client")
             self._check()
@@ -315,14 +338,17 @@ class Session(Poolable):
         transaction = SqlTransaction(self)
         try:
             yield transaction
-            self._check()
-            if self.status != TransactionStatus.INTRANS:
-                raise errors.UsageError("cannot commit: a statement in the block has failed or ended the transaction")
-            with self.using(commits=True):
-                self.connection.execute("COMMIT")
+            with transaction._exclusive():
+                transaction.close()
+                if self.status != TransactionStatus.INTRANS:
+                    raise errors.UsageError("cannot commit: a statement has failed or ended the transaction")
+                with self.using(commits=True):
+                    self.connection.execute("COMMIT")
         finally:
             transaction.close()
-            if self.status != TransactionStatus.IDLE:
+            if transaction._lock.locked():  # Another thread is in a statement, as after the cancellation of a task.
+                self.close()
+            elif self.status != TransactionStatus.IDLE:
                 with contextlib.suppress(errors.Error), self.using(timeout=self._config.timeout):
                     self.connection.execute("ROLLBACK")
 
@@ -333,20 +359,37 @@ class SqlTransaction(Resource):
     def __init__(self, session: Session) -> None:
         super().__init__(session)
         self._session = session
+        self._lock = threading.Lock()
+        self._thread: int | None = None
+
+    @contextlib.contextmanager
+    def _exclusive(self) -> Iterator[Session]:
+        """Runs one statement at a time. Another one would wait forever for psycopg's lock between two steps of COPY."""
+        self._check()
+        timeout = min(self._session._config.query_timeout, threading.TIMEOUT_MAX)
+        if self._thread == threading.get_ident() or not self._lock.acquire(timeout=timeout):
+            raise errors.UsageError("the transaction is running another statement; a write's source cannot use it")
+        try:
+            self._thread = threading.get_ident()
+            self._check()
+            yield self._session
+        finally:
+            self._thread = None
+            self._lock.release()
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         """Like `Client.execute`."""
-        self._check()
-        return self._session.execute(statement, parameters)
+        with self._exclusive() as session:
+            return session.execute(statement, parameters)
 
     def query_sql(self, query: str, parameters: Parameters = None) -> Result:
         """Like `Client.query_sql`, but reads the whole result, so that the next statement can run."""
-        self._check()
-        result = Result(self._session.read_arrow(query, parameters))
-        result.to_arrow()
-        return result
+        with self._exclusive() as session:
+            result = Result(session.read_arrow(query, parameters))
+            result.to_arrow()
+            return result
 
     def write(self, topic: str, frame: Frame, *, key: Columns = None) -> int:
         """Like `Client.write`. The rows, and a new table, become visible when the transaction commits."""
-        self._check()
-        return self._session.write(topic, frame, key)
+        with self._exclusive() as session:
+            return session.write(topic, frame, key)

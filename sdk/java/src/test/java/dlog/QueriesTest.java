@@ -77,7 +77,7 @@ class QueriesTest extends Support {
         client.execute("INSERT INTO t VALUES (1, 'it''s')");
         var changes = client.streamSql("SELECT id FROM t WHERE s = ?", "it's");
         Change first = changes.next();
-        assertEquals(new Change(first.key(), false, Map.of("id", 1L)), first);
+        assertEquals(new Change(first.key(), false, Map.of("id", 1L), first.token()), first);
         client.execute("DELETE FROM t");
         Change second = changes.next();
         assertEquals(List.of(first.key(), true), List.of(second.key(), second.deleted()));
@@ -120,6 +120,8 @@ class QueriesTest extends Support {
         probe.subscription.request(Long.MAX_VALUE);
         probe.subscription.request(Long.MAX_VALUE);
         assertEquals(List.of(1, 2, "complete"), List.of(probe.next(), probe.next(), probe.next()));
+        probe = new Probe(new Cursor<>(() -> { throw new ArithmeticException(); }, () -> {}));
+        assertEquals(ArithmeticException.class, probe.next());
         new Probe(new Cursor<>(() -> 1, released::release)).subscription.cancel();
         assertTrue(released.tryAcquire(3, PATIENCE.toSeconds(), TimeUnit.SECONDS));
     }
