@@ -3,7 +3,16 @@
 import re
 
 import console
+from confluent_kafka.admin import AdminClient, ConfigResource
 from node import ROOT
+from waiting import PATIENCE_S
+
+
+def discover_from_outside(site) -> dict[str, set[str]]:
+    """Sends the SDKs' request for the other listeners."""
+    client = AdminClient(site.settings("demo", "log") | {"bootstrap.servers": "log.db.example.org:9094"})
+    (response,) = client.describe_configs([ConfigResource("topic", "dlog:listeners")]).values()
+    return {name: set(entry.value.split(",")) for name, entry in response.result(PATIENCE_S).items()}
 
 
 def test_the_commands_of_the_guide_do_what_it_says(site):
@@ -15,3 +24,7 @@ def test_the_commands_of_the_guide_do_what_it_says(site):
     for command, expected in console.steps(page):
         printed = site.shell(command)
         assert console.matches(expected, printed), f"$ {command}\nprinted:\n{printed}\nexpected:\n{expected}"
+        if " psql " in command:
+            listeners = discover_from_outside(site)
+    for name, port in (("postgres", 5432), ("https", 9644)):
+        assert listeners[name] == {f"log-{node}.db.example.org:{port}" for node in (1, 2, 3)}

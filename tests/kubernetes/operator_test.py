@@ -62,7 +62,7 @@ def scale(site, replicas: int, reason: str = "Healthy") -> dict[str, dict]:
 
 
 def test_scaling_out_moves_replicas_and_restarts_nothing(site, admin, load):
-    scale(site, 5)
+    assert scale(site, 5)["ZoneAware"]["status"] == "True"
     replicas = replicas_by_node(site, admin)
     assert list(replicas) == [1, 2, 3, 4, 5] and all(replicas.values())
     assert [pod.restarts for pod in site.kubelet.find("shop", "log-")] == [0] * 5
@@ -160,7 +160,13 @@ def test_a_topic_is_deleted_only_by_its_policy(site, admin):
     assert "my_notes" in site.dlog(admin, "topic list")
     site.create(*topic, cluster="log", name="my_notes", deletionPolicy="Delete")
     site.await_reason(*topic, "Synchronized")
+    successor = ("shop", "Topic", "renamed")
+    site.create(*successor, cluster="log", name="my_notes", deletionPolicy="Delete")
     site.shell("kubectl delete dlogtopic notes -n shop")
+    site.await_reason(*successor, "Synchronized")
+    (described,) = json.loads(site.dlog(admin, "topic describe my_notes --json"))
+    assert [one["name"] for one in described["settings"] if one["source"] == "topic"] == ["cleanup.policy"]
+    site.shell("kubectl delete dlogtopic renamed -n shop")
     eventually(lambda: "my_notes" not in site.dlog(admin, "topic list"), "the topic is deleted")
 
 
@@ -177,6 +183,27 @@ def test_a_user_has_exactly_its_acls(site, admin, load):
     assert "ann" not in site.dlog(admin, "user list") + site.dlog(admin, "acl list")
     site.create("shop", "User", "takeover", cluster="log", name="admin")
     site.await_reason("shop", "User", "takeover", "Rejected")
+
+
+def test_a_user_gets_the_password_of_a_given_secret(site, admin):
+    user = ("shop", "User", "bob")
+    for password in ("first-password", "second-password"):
+        site.shell(f"kubectl create secret generic {password} -n shop --from-literal=password={password}")
+    site.create(*user, cluster="log", passwordSecret="first-password")
+    for password in ("first-password", "second-password"):
+        site.change(*user, passwordSecret=password)
+        site.await_reason(*user, "Synchronized")
+        settings = admin | {"sasl.username": "bob", "sasl.password": password}
+        eventually(lambda: "bob" in site.dlog(settings, "whoami"), "the password is valid", ignoring=AssertionError)
+
+
+def test_a_schedule_keeps_its_destination(site, killer):
+    backup = ("tenant", "Backup", "weekly")
+    site.create(*backup, cluster="absent", claim="first", schedule="@weekly")
+    site.change(*backup, keep=2)
+    for change in ({"claim": "second"}, {"claim": None, "url": "s3://second"}, {"topics": ["orders"]}):
+        with pytest.raises(ApiError, match="cannot be changed"):
+            site.change(*backup, **change)
 
 
 def test_a_failed_backup_is_reported(site, admin):

@@ -22,6 +22,7 @@ resources:
     memory: 4Gi
 
 # Node settings by their names in docs/operations.md, such as log.retention.hours. A change restarts the nodes.
+# They become the pod's arguments, so they must not contain secrets.
 config: {}
 # Super users in addition to admin.
 superUsers: []
@@ -48,7 +49,8 @@ external:
 placement:
   # Never schedule two nodes on one machine.
   onePerMachine: true
-  # Leave a pod pending rather than spread the nodes unevenly across zones.
+  # Leave a pod pending rather than spread the nodes unevenly across zones, or start one that lacks the label
+  # topology.kubernetes.io/zone. Without that label, replica placement ignores zones.
   requireZones: false
   nodeSelector: {}
   tolerations: []

@@ -56,16 +56,16 @@ func (c Client) execute(ctx context.Context, input string, words []string) ([]by
 	connection := []string{"--bootstrap=" + c.Address, "--timeout-ms=5000", "--setting=security.protocol=sasl_ssl",
 		"--setting=sasl.username=" + User, "--setting=ssl.ca.location=" + authority.Name()}
 	command := exec.CommandContext(ctx, "dlog", slices.Concat(words[:2], connection, words[2:])...)
-	var output, complaints boundedBuffer
+	var output, diagnostics boundedBuffer
 	command.Env = []string{"DLOG_PASSWORD=" + c.Password}
-	command.Stdin, command.Stdout, command.Stderr = strings.NewReader(input), &output, &complaints
+	command.Stdin, command.Stdout, command.Stderr = strings.NewReader(input), &output, &diagnostics
 	switch err := command.Run(); {
 	case err == nil:
 		return output.content.Bytes(), nil
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("dlog %s %s: %w", words[0], words[1], ErrUnfinished)
 	default:
-		text := strings.Join(strings.Fields(complaints.content.String()), " ")
+		text := strings.Join(strings.Fields(diagnostics.content.String()), " ")
 		return nil, fmt.Errorf("dlog %s %s: %w: %s", words[0], words[1], err, text)
 	}
 }
@@ -94,7 +94,7 @@ func (c Client) Status(ctx context.Context) (map[int]plan.Member, int, error) {
 		Leaderless int `json:"without_leader"`
 		Nodes      []struct {
 			Node, Replicas int
-			State          string
+			State, Rack    string
 			Lagging        int `json:"not_in_sync"`
 		}
 	}](ctx, c, "cluster", "status")
@@ -103,7 +103,8 @@ func (c Client) Status(ctx context.Context) (map[int]plan.Member, int, error) {
 	}
 	members := map[int]plan.Member{}
 	for _, node := range status.Nodes {
-		members[node.Node] = plan.Member{Up: node.State == "up", Replicas: node.Replicas, Lagging: node.Lagging}
+		members[node.Node] = plan.Member{
+			Up: node.State == "up", Replicas: node.Replicas, Lagging: node.Lagging, Rack: node.Rack}
 	}
 	return members, status.Leaderless, nil
 }

@@ -68,6 +68,8 @@ spec:
     metadata:
       labels: {dlog.internal/backup: {{ toJson .Release.Name }}}
     spec:
+      # A job that hangs, or whose pod cannot start, would block all later ones while the last success is reported.
+      activeDeadlineSeconds: 86400
       {{- include "backup.job" . | nindent 6 }}
   {{- else }}
   {{- include "backup.job" . | nindent 2 }}

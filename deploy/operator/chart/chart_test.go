@@ -62,6 +62,31 @@ func TestHelmRendersTheSameObjects(t *testing.T) {
 	}
 }
 
+func TestRequiredZonesNeedTheLabel(t *testing.T) {
+	for values, isRequired := range map[string]bool{"": false, "placement: {requireZones: true}": true} {
+		objects, err := cluster("generate: {tls: false}\n" + values)
+		if text, _ := json.Marshal(objects); err != nil || bytes.Contains(text, []byte("subPathExpr")) != isRequired {
+			t.Errorf("%q: %v", values, err)
+		}
+	}
+}
+
+func TestAScheduledBackupHasADeadline(t *testing.T) {
+	spec := api.BackupSpec{Cluster: "log", Claim: "saved", Schedule: "@daily"}
+	objects, err := Backup(Release{"nightly", "shop"}, api.Revision{Image: "x"}, spec)
+	if text, _ := json.Marshal(objects); err != nil || !bytes.Contains(text, []byte("activeDeadlineSeconds")) {
+		t.Error(string(text), err)
+	}
+}
+
+func TestAnOldConfirmationOfADrainIsRejected(t *testing.T) {
+	helm := exec.Command("helm", "template", "log", "../../helm/dlog",
+		"--set=image=x,generate.tls=false,replicas=4,drainedTo=3")
+	if output, _ := helm.CombinedOutput(); !bytes.Contains(output, []byte("remove drainedTo")) {
+		t.Error(string(output))
+	}
+}
+
 func TestInvalidValuesAreRejected(t *testing.T) {
 	for values, reason := range map[string]string{
 		`storage: {sise: 1Gi}`:          "values.storage.sise is not a value",

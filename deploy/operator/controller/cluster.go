@@ -68,10 +68,12 @@ func (r *clusterRun) advance(ctx context.Context) (plan.Step, error) {
 	} else {
 		r.setCondition("Available", r.state.Leaderless == 0, "Reachable",
 			fmt.Sprintf("%d partitions have no leader", r.state.Leaderless))
+		r.reportZones()
 	}
 	step := plan.Next(r.state)
 	if step.Action == plan.Idle || step.Action == plan.Wait || step.Action == plan.Halt {
-		if r.state.Size == 0 || (step.Action == plan.Wait && r.state.Members != nil) {
+		isBusy := step.Action == plan.Wait && r.state.Members != nil
+		if r.state.Size == 0 || r.state.Size > plan.NodesMax || isBusy {
 			return step, nil
 		}
 		// This restores objects that were changed or deleted.
@@ -88,6 +90,15 @@ func (r *clusterRun) advance(ctx context.Context) (plan.Step, error) {
 	}
 	logger.Info("step finished")
 	return step, nil
+}
+
+func (r *clusterRun) reportZones() {
+	if nodes := r.state.NodesWithoutRack(); len(nodes) > 0 {
+		r.setCondition("ZoneAware", false, "ZoneLabelMissing", fmt.Sprintf("replica placement ignores the zones of "+
+			"nodes %v, whose pods lack the label topology.kubernetes.io/zone: see docs/kubernetes.md", nodes))
+	} else {
+		r.setCondition("ZoneAware", true, "ZonesKnown", "each node's rack is its zone")
+	}
 }
 
 func (r *clusterRun) selector() labels.Set {

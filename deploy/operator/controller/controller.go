@@ -38,6 +38,9 @@ const (
 	forDrift    = 2 * time.Minute
 )
 
+// The workers serve all namespaces, so a cluster that responds slowly must not keep one for long.
+const reconcileTimeout = 2 * time.Minute
+
 type resource interface {
 	client.Object
 	Conditions() *[]meta.Condition
@@ -89,7 +92,9 @@ func register[T any, R interface {
 			return reconcile.Result{}, client.IgnoreNotFound(err)
 		}
 		before := owner.DeepCopyObject()
-		delay, err := body(ctx, s, owner)
+		bounded, cancel := context.WithTimeout(ctx, reconcileTimeout)
+		defer cancel()
+		delay, err := body(bounded, s, owner)
 		if err != nil {
 			s.setCondition("Ready", false, reasonOf(err), err.Error())
 			delay = whileFailed

@@ -25,15 +25,17 @@ type subject struct {
 	list   client.ObjectList
 	ensure func(admin.Client) error
 	remove func(admin.Client) error // nil if the subject outlives the resource
+	// A subject with data is not removed while another resource names it, as after the renaming of a resource.
+	hasData bool
 }
 
 func (s scope) reconcileSubject(ctx context.Context, owner named, subject subject) (time.Duration, error) {
-	connection, err := s.claim(ctx, owner, subject.list)
+	connection, err := s.claim(ctx, owner, subject)
 	if owner.GetDeletionTimestamp() != nil {
 		if !controllerutil.ContainsFinalizer(owner, finalizer) {
 			return 0, nil
 		}
-		// Without a cluster nothing can be deleted, and waiting would block the deletion of the namespace.
+		// Without a cluster nothing can be deleted, and waiting for one would block the deletion forever.
 		if subject.remove != nil && reasonOf(err) != noCluster && reasonOf(err) != duplicate {
 			if err == nil {
 				err = subject.remove(connection)
@@ -70,18 +72,24 @@ func (s scope) setFinalizer(ctx context.Context, isWanted bool) error {
 
 const duplicate = "Duplicate"
 
-// claim connects to the cluster, unless an older resource manages the same name.
-func (s scope) claim(ctx context.Context, owner named, list client.ObjectList) (admin.Client, error) {
+// claim connects to the cluster, unless another resource manages the same name. The oldest one has priority.
+func (s scope) claim(ctx context.Context, owner named, subject subject) (admin.Client, error) {
 	cluster, name := owner.Subject()
-	err := s.cache.List(ctx, list, client.InNamespace(owner.GetNamespace()), client.UnsafeDisableDeepCopy)
+	reader, isYielding := s.cache, subject.hasData && owner.GetDeletionTimestamp() != nil
+	if isYielding {
+		// The cache may lack a successor that has just been created.
+		reader = s.Client
+	}
+	err := reader.List(ctx, subject.list, client.InNamespace(owner.GetNamespace()), client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return admin.Client{}, err
 	}
-	err = apimeta.EachListItem(list, func(item runtime.Object) error {
+	err = apimeta.EachListItem(subject.list, func(item runtime.Object) error {
 		other := item.(named)
 		order := other.GetCreationTimestamp().Compare(owner.GetCreationTimestamp().Time)
 		isOlder := order < 0 || (order == 0 && other.GetName() < owner.GetName())
-		if otherCluster, otherName := other.Subject(); isOlder && otherCluster == cluster && otherName == name {
+		hasPriority := isOlder || (isYielding && other.GetDeletionTimestamp() == nil)
+		if otherCluster, otherName := other.Subject(); hasPriority && otherCluster == cluster && otherName == name {
 			return fail(duplicate, "the resource %s already manages %s", other.GetName(), name)
 		}
 		return nil

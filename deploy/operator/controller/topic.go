@@ -13,7 +13,7 @@ import (
 
 func reconcileTopic(ctx context.Context, s scope, topic *api.Topic) (time.Duration, error) {
 	_, name := topic.Subject()
-	subject := subject{list: &api.List[api.Topic]{}}
+	subject := subject{list: &api.List[api.Topic]{}, hasData: true}
 	subject.ensure = func(cluster admin.Client) error {
 		topics, err := cluster.Topics(ctx, func(other string) bool { return other == name })
 		if err != nil {

@@ -24,13 +24,15 @@ func reconcileUser(ctx context.Context, s scope, user *api.User) (time.Duration,
 		list:   &api.List[api.User]{},
 		ensure: func(cluster admin.Client) error { return s.ensureUser(ctx, cluster, user) },
 		remove: func(cluster admin.Client) error {
-			if err := setACLs(ctx, cluster, name, nil); err != nil {
+			// The password goes first, because deleting a denial can widen the user's access.
+			exists, err := cluster.HasUser(ctx, name)
+			if exists {
+				err = cluster.Run(ctx, []string{"user", "delete", name})
+			}
+			if err != nil {
 				return err
 			}
-			if exists, err := cluster.HasUser(ctx, name); !exists {
-				return err
-			}
-			return cluster.Run(ctx, []string{"user", "delete", name})
+			return setACLs(ctx, cluster, name, nil)
 		},
 	})
 }

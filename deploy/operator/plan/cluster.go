@@ -11,6 +11,9 @@ import (
 const (
 	// Founders is the number of nodes that form a cluster. It is also the default replication factor.
 	Founders = 3
+	// NodesMax is the maximum of spec.replicas. It also bounds the sizes that a namespace can forge in a StatefulSet
+	// or in a node's response, which would otherwise exhaust the operator's memory.
+	NodesMax = 200
 	// A pod is flapping if it has restarted FlapRestarts times, most recently within FlapWindow.
 	FlapRestarts = 3
 	FlapWindow   = 10 * time.Minute
@@ -32,6 +35,7 @@ type Member struct {
 	Up       bool
 	Replicas int
 	Lagging  int
+	Rack     string
 }
 
 // State is everything that a decision depends on. Revisions of the resource and of pods are separate hashes, because
@@ -95,6 +99,13 @@ func step(action Action, node int, reason, format string, arguments ...any) *Ste
 // IsRolledBack reports whether the specified revision has failed, so that the stable one is the target.
 func (s State) IsRolledBack() bool { return s.Failed == s.Revision }
 
+// NodesWithoutRack returns the running nodes whose zone is unknown to replica placement.
+func (s State) NodesWithoutRack() []int {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Members)), func(id int) bool {
+		return !s.Members[id].Up || s.Members[id].Rack != ""
+	})
+}
+
 func (s State) target() string {
 	if s.IsRolledBack() {
 		return s.Stable
@@ -123,6 +134,8 @@ func Next(s State) Step {
 
 func (s State) apply() *Step {
 	switch {
+	case s.Size > NodesMax:
+		return step(Halt, 0, "TooManyNodes", "the StatefulSet has %d replicas: scale it to %d", s.Size, s.Want)
 	case s.Size == 0 && s.Want < Founders:
 		return s.belowDefault()
 	case s.Size == 0:
@@ -168,8 +181,10 @@ func (s State) align() *Step {
 		_, hasPod := s.Pods[id]
 		switch {
 		case id <= s.Size:
+		case id > NodesMax:
+			return step(Halt, id, "TooManyNodes", "node %d cannot be a pod: drain and remove it", id)
 		case s.Members[id].Replicas > 0:
-			return step(Apply, id, "ScalingOut", "starting node %d again, because it holds replicas", id)
+			return step(Apply, max(id, Founders), "ScalingOut", "starting node %d again, because it holds replicas", id)
 		case hasPod:
 			return step(Wait, id, "ScalingIn", "waiting for node %d to stop", id)
 		default:
@@ -293,6 +308,8 @@ func (s State) checkMember(id int) *Step {
 	switch member := s.Members[id]; {
 	case s.Members == nil:
 		return step(Wait, 0, "Unreachable", "%s", s.Unreachable)
+	case !member.Up && s.isOnTrial(s.Pods[id]) && s.Now.Sub(s.Pods[id].Since) > s.Timeout:
+		return step(Halt, id, "NodeDown", "the upgraded node %d is ready, but not up in the cluster", id)
 	case !member.Up:
 		return step(Wait, id, "NodeDown", "node %d is not up in the cluster", id)
 	case member.Lagging > 0:

@@ -193,6 +193,32 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
+func TestHalts(t *testing.T) {
+	w := newWorld(t, 0)
+	w.settle()
+	for name, change := range map[string]func(*State){
+		"a forged size":    func(s *State) { s.Size = 1 << 30 },
+		"a forged node id": func(s *State) { s.Members[1<<30] = Member{Replicas: 1} },
+		"a ready canary that stays down": func(s *State) {
+			s.Revision, s.Applied, s.PodRevision = "b", "b", "b"
+			s.Pods[3], s.Members[3] = Pod{Revision: "b", Ready: true, Since: s.Now.Add(-2 * s.Timeout)}, Member{}
+		},
+	} {
+		state := w.State
+		state.Pods, state.Members = maps.Clone(state.Pods), maps.Clone(state.Members)
+		if change(&state); Next(state).Action != Halt {
+			t.Errorf("%s: %v", name, Next(state))
+		}
+	}
+}
+
+func TestNodesWithoutARackAreReported(t *testing.T) {
+	state := State{Members: map[int]Member{1: {Up: true, Rack: "a"}, 2: {Up: true}, 3: {}}}
+	if nodes := state.NodesWithoutRack(); !slices.Equal(nodes, []int{2}) {
+		t.Error(nodes)
+	}
+}
+
 func TestOnlyManagedSettingsAreReset(t *testing.T) {
 	have := &Topic{Partitions: 1, Replicas: 3, Config: map[string]string{"schema": "x", "old": "1", "same": "2"}}
 	commands, err := ChangeTopic("t", have, Topic{Config: map[string]string{"same": "2"}}, []string{"old", "same"})

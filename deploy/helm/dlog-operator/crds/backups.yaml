@@ -35,19 +35,33 @@ spec:
                   message: specify either claim or url
                 - rule: 'has(oldSelf.schedule) ? has(self.schedule) : self == oldSelf'
                   message: a single backup cannot be changed, and a schedule cannot be removed
+                # Otherwise the status would report a success for a destination or topic that has no backup.
+                - rule: has(self.claim) == has(oldSelf.claim) && has(self.topics) == has(oldSelf.topics)
+                  message: the destination and the topics cannot be changed
               properties:
                 cluster:
                   description: The name of a Cluster in this namespace.
                   type: string
                   pattern: '^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$'
                   x-kubernetes-validations: [{rule: self == oldSelf, message: cannot be changed}]
-                claim: {type: string, minLength: 1, description: The PersistentVolumeClaim that receives the backups.}
-                url: {type: string, pattern: '^s3://', description: The bucket and prefix that receive the backups.}
+                claim:
+                  description: The PersistentVolumeClaim that receives the backups.
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                  x-kubernetes-validations: [{rule: self == oldSelf, message: cannot be changed}]
+                url:
+                  description: The bucket and prefix that receive the backups.
+                  type: string
+                  maxLength: 1024
+                  pattern: '^s3://'
+                  x-kubernetes-validations: [{rule: self == oldSelf, message: cannot be changed}]
                 environmentSecret: {type: string, description: A secret with the AWS_ variables for url.}
                 topics:
                   description: By default the whole cluster is saved.
                   type: array
                   maxItems: 1000
+                  x-kubernetes-validations: [{rule: self == oldSelf, message: cannot be changed}]
                   items: {type: string, maxLength: 249, pattern: '^[a-zA-Z0-9_][-a-zA-Z0-9._]*$'}
                 schedule: {type: string, minLength: 1, description: A cron expression in UTC. Without it there is one backup.}
                 keep:

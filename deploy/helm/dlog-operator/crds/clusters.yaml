@@ -17,6 +17,7 @@ spec:
       additionalPrinterColumns:
         - {name: Nodes, type: integer, jsonPath: .status.replicas}
         - {name: Image, type: string, jsonPath: .status.stable.image}
+        - {name: Zone-aware, type: string, jsonPath: '.status.conditions[?(@.type=="ZoneAware")].status'}
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
       schema:

@@ -7,6 +7,9 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" $name) }}
   {{- fail "the name must be a DNS label of at most 40 characters that starts with a letter" }}
 {{- end }}
+{{- if and .Values.drainedTo (lt (int .Values.drainedTo) $replicas) }}
+  {{- fail "remove drainedTo when you add nodes: it would confirm a later removal without a drain" }}
+{{- end }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 | int }}
 {{- if and (lt $replicas $running) (or (ne (int .Values.drainedTo) $replicas) (ne (add1 $replicas | int) $running)) }}
   {{- $last := sub $running 1 }}
@@ -166,7 +169,14 @@ spec:
             {{- range list "tls" "peer" "admin" }}
             - {name: {{ . }}, mountPath: /etc/dlog/{{ . }}, readOnly: true}
             {{- end }}
+            {{- if .Values.placement.requireZones }}
+            # The kubelet rejects an empty variable here, with "missing value for ZONE". The image has no shell to check it.
+            - {name: zone, mountPath: /etc/dlog/zone, readOnly: true, subPathExpr: $(ZONE)}
+            {{- end }}
       volumes:
+        {{- if .Values.placement.requireZones }}
+        - {name: zone, emptyDir: {}}
+        {{- end }}
         - name: nodes
           configMap: {name: {{ $name }}-nodes}
         {{- range list "tls" "peer" "admin" }}
