@@ -8,6 +8,7 @@ import pytest
 
 # These files start first, so that no worker is left with a long file at the end. Measure with --durations=0.
 LONGEST_FILES = [
+    "kubernetes/operator_test.py",
     "clients/cpp_client_test.py",
     "clients/compaction_test.py",
     "console/pages_test.py",
