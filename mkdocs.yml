@@ -36,6 +36,7 @@ nav:
       - Run a cluster:
           - install.md
           - cluster.md
+          - kubernetes.md
           - security.md
           - backup.md
           - mirror.md
@@ -157,4 +158,5 @@ nav:
           - decisions/0047-views-that-last.md
           - decisions/0048-resumable-subscriptions.md
           - decisions/0049-listener-discovery.md
+          - decisions/0050-kubernetes.md
   - FAQ: faq.md
