@@ -169,11 +169,9 @@ Task<client::Result<void>> read_all(client::Cluster* cluster, const LogPart* par
         DLOG_CO_TRY_ASSIGN(const std::vector<client::Fetched> answers,
                            co_await fetcher->poll(deadline));
         for (const client::Fetched& fetched : answers) {
-            if (fetched.error) {
-                DLOG_CO_TRY(co_await pass_deleted(cluster, part, fetcher, &fetched));
-                continue;
-            }
-            DLOG_CO_TRY(co_await compare(cluster, part, &fetched, log, reading));
+            auto step = fetched.error ? pass_deleted(cluster, part, fetcher, &fetched)
+                                      : compare(cluster, part, &fetched, log, reading);
+            DLOG_CO_TRY(co_await std::move(step));
         }
         const Offset position = fetcher->position(part->topic, part->partition);
         if (position > reached) {

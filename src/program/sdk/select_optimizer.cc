@@ -98,8 +98,9 @@ struct Select::Optimizer {
         // The branches of a union may have other column types than the union itself.
         if (last.branches.size() != 1) return false;
         std::optional<std::string> inside = in_subquery(condition, last);
-        if (inside) last.branches[0].where_.push_back(*std::move(inside));
-        return inside.has_value();
+        if (!inside) return false;
+        last.branches[0].where_.push_back(*std::move(inside));
+        return true;
     }
 
     static void make_subquery(Source& source) {
