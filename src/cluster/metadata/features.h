@@ -68,8 +68,11 @@ inline constexpr std::int16_t kCatalogLevel = 15;
 /// Adds the options of live queries, their error topics, and the state of their windows.
 inline constexpr std::int16_t kLiveOptionsLevel = 16;
 
+/// Adds the schema registry, change data capture, rules, ACL conditions, functions and triggers.
+inline constexpr std::int16_t kRulesLevel = 17;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 16;
+inline constexpr std::int16_t kLatestFeatureLevel = 17;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.
