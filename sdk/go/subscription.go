@@ -30,7 +30,7 @@ type Change struct {
 
 // Resume configures [Client.ResumeSQL].
 type Resume struct {
-	// Token is a [Change.Token] of the same query and arguments. If it is empty, the subscription starts anew.
+	// Token is a [Change.Token] of the same query and arguments. If it is empty, a new subscription starts.
 	Token string
 	// OnIdle, unless it is nil, receives a current token every few seconds while there are no changes.
 	OnIdle func(token string)

@@ -75,7 +75,7 @@ class ControlPlane:
             "--feature-gates=PodTopologyLabelsAdmission=true",
         )
         # The controller manager exits if the API server is not healthy within ten seconds.
-        eventually(lambda: time.sleep(0.5) or self.request("GET", "/readyz"), equals={}, ignoring=ApiError)
+        eventually(lambda: self.request("GET", "/readyz"), equals={}, ignoring=ApiError, interval_s=0.5)
         common = ["--kubeconfig=config", "--secure-port=0", "--leader-elect=false"]
         self.spawn("kube-scheduler", *common)
         self.spawn("kube-controller-manager", *common, f"--controllers={CONTROLLERS}", "--root-ca-file=apiserver.crt",

@@ -7,7 +7,6 @@ import os
 import pathlib
 import shlex
 import threading
-import time
 
 import confluent_kafka
 import console
@@ -50,12 +49,12 @@ class Site:
     def await_reason(self, namespace: str, kind: str, name: str, reason: str) -> dict[str, dict]:
         """Waits until the Ready condition of the current specification has this reason, and returns all conditions."""
         def probe() -> dict[str, dict]:
-            time.sleep(0.5)  # The API server shares the CPU with the nodes.
             resource = self.api.request("GET", self.path(namespace, kind, name))
             return {one["type"]: one for one in resource.get("status", {}).get("conditions", [])
                     if one["observedGeneration"] == resource["metadata"]["generation"]}
 
-        return eventually(probe, f"{kind} {name} is {reason}", ignoring=ApiError,
+        # The API server shares the CPU with the nodes, so it is polled slowly.
+        return eventually(probe, f"{kind} {name} is {reason}", ignoring=ApiError, interval_s=0.5,
                           until=lambda conditions: conditions.get("Ready", {}).get("reason") == reason)
 
     def secret(self, namespace: str, name: str, key: str) -> str:

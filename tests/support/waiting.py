@@ -21,6 +21,7 @@ def eventually(
     until: Callable[[Value], object] = bool,
     ignoring: type[Exception] | tuple[type[Exception], ...] = (),
     wait_s: float = PATIENCE_S,
+    interval_s: float = 0.02,
 ) -> Value:
     """Calls `probe` until its value is accepted, and returns that value.
 
@@ -43,4 +44,4 @@ def eventually(
             if is_last_attempt:
                 expected = "" if equals is UNSET else f"\nexpected:   {equals!r:.5000}"
                 raise AssertionError(f"not within {wait_s} s: {what}\nlast value: {value!r:.5000}{expected}")
-        time.sleep(0.02)
+        time.sleep(interval_s)
