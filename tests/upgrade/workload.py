@@ -31,6 +31,27 @@ def retried(step):
             time.sleep(0.05)
 
 
+class ProducerStuck(Exception):
+    """librdkafka can wait forever for a group coordinator that has restarted (confluentinc/librdkafka#5511)."""
+
+
+def send_offsets(producer: confluent_kafka.Producer, places: list, consumer: confluent_kafka.Consumer) -> None:
+    """Uses a thread that can be abandoned, because a stuck call also ignores its timeout."""
+    group, sent = consumer.consumer_group_metadata(), concurrent.futures.Future()
+
+    def send() -> None:
+        try:
+            sent.set_result(retried(lambda: producer.send_offsets_to_transaction(places, group, 30)))
+        except KafkaException as error:
+            sent.set_exception(error)
+
+    threading.Thread(target=send, daemon=True).start()
+    try:
+        sent.result(timeout=15)
+    except TimeoutError:
+        raise ProducerStuck from None
+
+
 class Workload:
     """The record with the number N goes to partition N % PARTITIONS of both topics."""
 
@@ -64,10 +85,15 @@ class Workload:
             "isolation.level": "read_committed", "fetch.wait.max.ms": 50,
         })
 
-    def copy(self) -> None:
-        consumer = self.consumer(GROUP)
+    def transactional_producer(self) -> confluent_kafka.Producer:
+        """Aborts the open transaction of the previous one."""
         producer = confluent_kafka.Producer(self.settings | {"transactional.id": GROUP})
         retried(lambda: producer.init_transactions(30))
+        return producer
+
+    def copy(self) -> None:
+        consumer = self.consumer(GROUP)
+        producer = self.transactional_producer()
         consumer.subscribe([SOURCE])
         transactions = 0
         while not self.stop_copying.is_set():
@@ -75,10 +101,13 @@ class Workload:
             if not messages:
                 continue
             transactions += 1
-            if self.is_committed(producer, consumer, messages, is_meant_to_abort=transactions % 5 == 0):
-                self.copied += len(messages)
-                continue
-            retried(lambda: producer.abort_transaction(30))
+            try:
+                if self.is_committed(producer, consumer, messages, is_meant_to_abort=transactions % 5 == 0):
+                    self.copied += len(messages)
+                    continue
+                retried(lambda: producer.abort_transaction(30))
+            except ProducerStuck:
+                producer = self.transactional_producer()
             self.aborted += 1
             for place in retried(lambda: consumer.committed(consumer.assignment(), 120)):
                 place.offset = max(place.offset, 0)
@@ -93,7 +122,7 @@ class Workload:
         try:
             for message in messages:
                 producer.produce(TARGET, message.value(), partition=message.partition())
-            retried(lambda: producer.send_offsets_to_transaction(places, consumer.consumer_group_metadata(), 30))
+            send_offsets(producer, places, consumer)
             if is_meant_to_abort:
                 producer.flush(120)
                 return False
