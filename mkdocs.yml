@@ -46,9 +46,13 @@ nav:
       - Query with SQL:
           - sql.md
           - import.md
+          - registry.md
           - postgres.md
           - transactions.md
           - live.md
+          - cdc.md
+          - triggers.md
+          - wasm.md
           - flink-and-streams.md
           - columns.md
           - iceberg.md
@@ -56,6 +60,7 @@ nav:
       - Use other data models:
           - keyvalue.md
           - conditional-records.md
+          - rules.md
           - table-files.md
           - graphs.md
           - facts.md
@@ -97,6 +102,7 @@ nav:
           - formats/consumer-offsets.md
           - formats/transaction-state.md
           - formats/between-nodes.md
+          - formats/registry.md
           - formats/column-files.md
           - formats/table-file.md
           - formats/dataset.md
@@ -108,6 +114,8 @@ nav:
           - formats/keyring.md
           - formats/sealed-value.md
           - formats/resume-token.md
+          - formats/serde.md
+          - formats/pipelines.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
           - decisions/0002-loop.md
@@ -159,4 +167,11 @@ nav:
           - decisions/0048-resumable-subscriptions.md
           - decisions/0049-listener-discovery.md
           - decisions/0050-kubernetes.md
+          - decisions/0051-schema-formats.md
+          - decisions/0052-schema-registry.md
+          - decisions/0053-change-data-capture.md
+          - decisions/0054-rules.md
+          - decisions/0055-acl-conditions.md
+          - decisions/0056-webassembly.md
+          - decisions/0057-pipelines.md
   - FAQ: faq.md
