@@ -10,8 +10,10 @@
 
 namespace dlog::pattern {
 
-std::expected<Search, std::string> Search::make(std::string_view pattern, bool prefers_longest) {
+std::expected<Search, std::string> Search::make(std::string_view pattern, bool prefers_longest,
+                                                std::size_t memory_bytes_max) {
     RE2::Options options;
+    options.set_max_mem(static_cast<std::int64_t>(memory_bytes_max));
     options.set_log_errors(false);
     options.set_longest_match(prefers_longest);
     Search search;

@@ -20,9 +20,9 @@ namespace dlog::pattern {
 class Search {
   public:
     /// The pattern uses RE2 syntax. `prefers_longest` selects POSIX leftmost-longest matching.
-    /// Returns an error message if the pattern is invalid.
-    [[nodiscard]] static std::expected<Search, std::string> make(std::string_view pattern,
-                                                                 bool prefers_longest);
+    /// Returns an error message if the pattern is invalid, or too large for `memory_bytes_max`.
+    [[nodiscard]] static std::expected<Search, std::string> make(
+        std::string_view pattern, bool prefers_longest, std::size_t memory_bytes_max = 8 << 20);
 
     [[nodiscard]] std::size_t group_count() const;
     /// The instruction count of the compiled pattern. Compile time is proportional to it.

@@ -1,0 +1,151 @@
+#include "cel/decimal.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdint>
+
+#include "base/ascii.h"
+#include "base/parse_number.h"
+
+namespace dlog::cel {
+
+namespace {
+
+constexpr auto kPowersOfTen = [] {
+    std::array<__int128, kDecimalDigitsMax + 1> powers{1};
+    for (std::size_t i = 1; i < powers.size(); ++i) powers[i] = powers[i - 1] * 10;
+    return powers;
+}();
+
+__int128 power_of_ten(std::int64_t exponent) {
+    return kPowersOfTen.at(static_cast<std::size_t>(exponent));
+}
+
+bool has_digits(__int128 units, std::int64_t digits) {
+    const __int128 end = power_of_ten(std::min<std::int64_t>(digits, kDecimalDigitsMax));
+    return units < end && units > -end;
+}
+
+/// Returns the units of the number at a scale that is not less than its own.
+std::optional<__int128> units_at(const Decimal& number, std::int64_t scale) {
+    const std::int64_t shift = scale - number.scale;
+    if (number.units == 0) return 0;
+    if (shift > kDecimalDigitsMax || !has_digits(number.units, kDecimalDigitsMax - shift))
+        return std::nullopt;
+    return number.units * power_of_ten(shift);
+}
+
+std::string_view take_digit_run(std::string_view& text) {
+    const std::string_view digits(text.begin(), std::ranges::find_if_not(text, is_digit));
+    text.remove_prefix(digits.size());
+    return digits;
+}
+
+/// Parses the empty string, or an exponent such as `e-3`.
+std::optional<std::int16_t> parse_exponent(std::string_view text) {
+    if (text.empty()) return 0;
+    if (lower_ascii(text[0]) != 'e') return std::nullopt;
+    const bool has_plus = text.size() > 2 && text[1] == '+' && is_digit(text[2]);
+    return parse_as<std::int16_t>(text.substr(has_plus ? 2 : 1));
+}
+
+}  // namespace
+
+std::optional<ParsedDecimal> parse_decimal(std::string_view text, int scale_max) {
+    const bool is_negative = text.starts_with('-');
+    if (is_negative) text.remove_prefix(1);
+    const std::string_view whole = take_digit_run(text);
+    std::string_view fraction;
+    if (text.starts_with('.')) fraction = take_digit_run(text = text.substr(1));
+    const auto exponent = parse_exponent(text);
+    if (!exponent || (whole.empty() && fraction.empty())) return std::nullopt;
+    while (fraction.ends_with('0')) fraction.remove_suffix(1);
+
+    const std::int64_t scale = std::min<std::int64_t>(std::ssize(fraction) - *exponent, scale_max);
+    std::int64_t kept = std::ssize(whole) + *exponent + scale;
+    ParsedDecimal parsed{.number = {.scale = static_cast<int>(scale)}};
+    __int128& units = parsed.number.units;
+    for (const std::string_view digits : {whole, fraction}) {
+        for (const char digit : digits) {
+            if (kept > 0 && !has_digits(units, kDecimalDigitsMax - 1)) return std::nullopt;
+            if (kept > 0) units = units * 10 + (digit - '0');
+            if (kept == 0 && digit >= '5') ++units;
+            if (kept-- <= 0 && digit != '0') parsed.is_rounded = true;
+        }
+    }
+    const int final_scale = std::max(parsed.number.scale, 0);
+    const auto scaled = units_at(parsed.number, final_scale);
+    if (!scaled) return std::nullopt;
+    parsed.number = {is_negative ? -*scaled : *scaled, final_scale};
+    return parsed;
+}
+
+std::optional<Decimal> parse_exact_decimal(std::string_view text) {
+    const auto parsed = parse_decimal(text, kDecimalDigitsMax);
+    return parsed && !parsed->is_rounded ? std::optional(parsed->number) : std::nullopt;
+}
+
+std::optional<Decimal> decimal_of(double number) {
+    char text[32];
+    const auto written = std::to_chars(text, std::end(text), number, std::chars_format::scientific);
+    return parse_exact_decimal({text, written.ptr});
+}
+
+std::string decimal_text(const Decimal& number) {
+    std::string text;
+    __int128 rest = number.units < 0 ? -number.units : number.units;
+    for (int place = 0; rest > 0 || place <= number.scale; ++place, rest /= 10) {
+        if (place == number.scale && place > 0) text += '.';
+        text += static_cast<char>('0' + rest % 10);
+    }
+    if (number.units < 0) text += '-';
+    std::ranges::reverse(text);
+    return text;
+}
+
+double double_of(const Decimal& number) {
+    // Both operands are exact doubles, so the quotient is correctly rounded.
+    if (has_digits(number.units, 15) && number.scale <= 18) {
+        return static_cast<double>(static_cast<std::int64_t>(number.units)) /
+               static_cast<double>(static_cast<std::int64_t>(power_of_ten(number.scale)));
+    }
+    return parse_prefix<double>(decimal_text(number));
+}
+
+__int128 whole_part(const Decimal& number) {
+    return number.scale == 0 ? number.units : number.units / power_of_ten(number.scale);
+}
+
+bool has_whole_digits(const Decimal& number, int digits) {
+    return has_digits(number.units, digits + number.scale);
+}
+
+std::strong_ordering compare_decimals(const Decimal& a, const Decimal& b) {
+    const int scale = std::max(a.scale, b.scale);
+    const auto left = units_at(a, scale);
+    const auto right = units_at(b, scale);
+    // A number that overflows at the other's scale has the greater magnitude.
+    if (!left) return a.units <=> 0;
+    if (!right) return 0 <=> b.units;
+    return *left <=> *right;
+}
+
+std::optional<Decimal> add_decimals(const Decimal& a, const Decimal& b) {
+    Decimal sum{.scale = std::max(a.scale, b.scale)};
+    const auto left = units_at(a, sum.scale);
+    const auto right = units_at(b, sum.scale);
+    const bool fits = left && right && !__builtin_add_overflow(*left, *right, &sum.units) &&
+                      has_digits(sum.units, kDecimalDigitsMax);
+    return fits ? std::optional(sum) : std::nullopt;
+}
+
+std::optional<Decimal> multiply_decimals(const Decimal& a, const Decimal& b) {
+    Decimal product{.scale = a.scale + b.scale};
+    const bool fits = !__builtin_mul_overflow(a.units, b.units, &product.units) &&
+                      has_digits(product.units, kDecimalDigitsMax) &&
+                      product.scale <= kDecimalDigitsMax;
+    return fits ? std::optional(product) : std::nullopt;
+}
+
+}  // namespace dlog::cel
