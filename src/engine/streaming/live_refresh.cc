@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -67,7 +68,7 @@ class Refresh {
         refreshed.watched = inputs_.watched();
         const std::int64_t now_us = now_ms() * 1000;
         inputs_.read_times(now_us);
-        retention_.count_new_records(was_running);
+        if (retention_.count_new_records(was_running)) find_changed_windows();
         if (plan_.definition.closes_windows()) refreshed.due_at_us = close_windows(now_us);
         refreshed.is_timed = plan_.is_timed || (plan_.definition.closes_windows() &&
                                                 inputs_.has_active_partition(now_us));
@@ -160,7 +161,9 @@ class Refresh {
         }
         writer_.replace_all(*session_.run(std::move(query)), [&](std::string_view key) {
             const std::int64_t start = window_start_in(key, plan_);
-            return start >= first_start && start + plan_.window->size_us > was_closed_;
+            const std::int64_t end = start + plan_.window->size_us;
+            return start >= first_start && end > was_closed_ &&
+                   end <= retention_.incomplete_after().value_or(end);
         });
     }
 
@@ -341,12 +344,29 @@ class Refresh {
     std::int64_t keep_complete(SelectNode& select, std::int64_t time) {
         if (!plan_.counted) return live::kNoTime;
         std::int64_t before = retention_.incomplete_before(time - plan_.window->size_us);
-        if (before == live::kNoTime) return before;
+        const std::optional<std::int64_t> after = retention_.incomplete_after();
+        if (before == live::kNoTime && !after) return before;
+        // The key of a session does not have its end, and `Progress::frozen` covers only the past.
+        if (after && (plan_.has_sessions() || plan_.subtracts())) retention_.reject_incomplete();
         retention_.check_new_records(before, was_closed_);
+        keep_ending(select, false, after.value_or(live::kNoTime));
         if (plan_.has_sessions()) before += plan_.window->size_us;
         retention_.keep_starting_from(select, before);
         if (plan_.subtracts()) progress_.frozen = std::max(progress_.frozen, before);
         return before;
+    }
+
+    /// Finds the open windows that lost records before an upgrade, and so would shrink.
+    void find_changed_windows() {
+        if (plan_.definition.is_final) return;
+        SelectTree old = copy_of(plan_.select());
+        keep_open(*old);
+        for (std::size_t source = 0; source < plan_.sources.size(); ++source)
+            if (plan_.sources[source].is_log())
+                inputs_.keep_since(*old, source, live::kNoTime, true);
+        std::set<std::int64_t> starts = writer_.differing_windows(*session_.run(std::move(old)));
+        starts.erase(starts.begin(), starts.upper_bound(was_closed_ - plan_.window->size_us));
+        retention_.note_changed_windows(starts);
     }
 
     /// Returns the time at which the idle timeout will close further windows.
@@ -413,6 +433,7 @@ class Refresh {
     SelectTree windows_after(std::int64_t time, std::int64_t start, bool is_old) {
         SelectTree select = copy_of(plan_.select());
         keep_ending(*select, true, time);
+        keep_ending(*select, false, retention_.incomplete_after().value_or(live::kNoTime));
         inputs_.keep_since(*select, *plan_.clock, start, is_old);
         return select;
     }
@@ -454,7 +475,8 @@ class Refresh {
         auto oldest = inputs_.oldest_new(*plan_.clock);
         if (!oldest) return;
         const std::int64_t before = retention_.incomplete_before(*oldest - plan_.window->size_us);
-        if (before != live::kNoTime) oldest = retention_.check_new_records(before, was_closed_);
+        if (before != live::kNoTime || retention_.incomplete_after())
+            oldest = retention_.check_new_records(before, was_closed_);
         if (!oldest) return;
         const std::int64_t start = start_of_sessions(*oldest);
         expect_complete_sessions(*oldest, start, live::kNoTime);

@@ -127,22 +127,31 @@ bool WindowRetention::must_store_counts() const {
                                [&](const auto& input) { return inputs_.has_lost_start(*input); });
 }
 
-void WindowRetention::count_new_records(bool was_running) {
+bool WindowRetention::count_new_records(bool was_running) {
+    bool has_unknown_losses = false;
     if (plan_.counted)
-        count(*plan_.counted, was_running);
+        has_unknown_losses = count(*plan_.counted, was_running);
     else if (plan_.keeps_windows() && has_subquery_source(plan_))
         progress_.counts.add(kCountedMark);
-    if (const auto joined = find_joined_log(plan_)) count(*joined, was_running);
+    if (const auto log = find_joined_log(plan_)) has_unknown_losses |= count(*log, was_running);
+    return has_unknown_losses;
+}
+
+void WindowRetention::note_changed_windows(const std::set<std::int64_t>& starts) {
+    for (const std::optional<std::size_t> source : {plan_.counted, find_joined_log(plan_)})
+        for (const std::int64_t start : starts)
+            if (source && inputs_.may_have_lost(*source, start))
+                counts_of(*source).add({.from = start, .to = start + 1, .count = 1});
 }
 
 live::RecordCounts& WindowRetention::counts_of(std::size_t source) {
     return source == plan_.counted ? progress_.counts : progress_.joined_counts;
 }
 
-void WindowRetention::count(std::size_t source, bool was_running) {
+bool WindowRetention::count(std::size_t source, bool was_running) {
     live::RecordCounts& counts = counts_of(source);
     const bool is_first = counts.spans().empty();
-    if (!is_first && !inputs_.has_changed(source)) return;
+    if (!is_first && !inputs_.has_changed(source)) return false;
     SelectTree records = record_times(plan_, source);
     if (is_first)
         counts.add(kCountedMark);
@@ -163,8 +172,10 @@ void WindowRetention::count(std::size_t source, bool was_running) {
         for (duckdb::idx_t i = 0; i < chunk.size(); ++i)
             counts.add({.from = starts[i], .to = starts[i] + cell, .count = sizes[i]}, retained);
     }
-    if (is_first && was_running && inputs_.is_trimmed(*plan_.sources[source].topic))
-        note_unknown_losses(source);
+    if (!is_first || !was_running || !inputs_.is_trimmed(*plan_.sources[source].topic))
+        return false;
+    note_unknown_losses(source);
+    return true;
 }
 
 void WindowRetention::note_unknown_losses(std::size_t source) {
@@ -209,12 +220,10 @@ std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since
     const auto noted = progress_.times.find(plan_.sources[source].topic->first_id() + ".lost");
     std::int64_t least = noted == progress_.times.end() ? since : noted->second[0].last().newest;
     if (least <= since) least = live::kNoTime;
-    // A deleted record from the far future must not make the present windows incomplete.
-    const std::int64_t until = std::max(now_ms() * 1000, since + 2 * plan_.window->size_us);
     std::vector<live::RecordCounts::Span> spans;
     std::string counts;
     for (const live::RecordCounts::Span& span : counts_of(source).spans()) {
-        if (span.to <= std::max(since, least) || span.from > until || span.count == 0) continue;
+        if (span.to <= std::max(since, least) || span.count == 0) continue;
         spans.push_back(span);
         counts += std::string(counts.empty() ? "SELECT" : ",") +
                   " count(*) FILTER (WHERE t >= " + std::to_string(span.from) + " AND t < " +
@@ -227,8 +236,14 @@ std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since
     const Collected found =
         session_.run(select_of(counts, as_table(std::move(records), "r", {"t"})));
     const duckdb::ColumnDataRowCollection row = found->GetRows();
-    for (std::size_t i = spans.size(); i-- > 0;)
-        if (row.GetValue(i, 0).GetValue<std::int64_t>() < spans[i].count) return spans[i].to;
+    // A deleted record from the far future must not make the present windows incomplete.
+    const std::int64_t until = std::max(now_ms() * 1000, since + 2 * plan_.window->size_us);
+    const std::int64_t reach = source == plan_.counted ? 0 : *plan_.sources[source].pair_reach_us;
+    for (std::size_t i = spans.size(); i-- > 0;) {
+        if (row.GetValue(i, 0).GetValue<std::int64_t>() >= spans[i].count) continue;
+        if (spans[i].from <= until) return spans[i].to;
+        incomplete_after_ = std::min(incomplete_after_.value_or(INT64_MAX), spans[i].from - reach);
+    }
     return least;
 }
 
@@ -251,10 +266,12 @@ std::optional<std::int64_t> WindowRetention::check_new_records(std::int64_t befo
     const duckdb::ConstantExpression message{duckdb::Value(lost_records_message(plan_))};
     select->modifiers.clear();
     select->select_list.resize(1);
+    const std::int64_t gap = is_session ? window.size_us : 0;
     select->select_list[0] = expression_of(
-        "CASE WHEN dlog_micros($1) < " +
-            std::to_string(before + (is_session ? window.size_us : 0)) + " AND dlog_micros($2) > " +
-            std::to_string(closed) + " THEN error($3) ELSE dlog_micros($4) END",
+        "CASE WHEN dlog_micros($1) < " + std::to_string(before + gap) + " AND dlog_micros($2) > " +
+            std::to_string(closed) + " OR dlog_micros($2) > " +
+            std::to_string(incomplete_after_.value_or(INT64_MAX) - gap) +
+            " THEN error($3) ELSE dlog_micros($4) END",
         {(is_session ? window.time : window.start).get(),
          (is_session ? window.time : window.end).get(), &message, window.time.get()});
     std::vector<SelectTree> variants;
@@ -276,7 +293,10 @@ void WindowRetention::expect_complete_sessions(const SelectNode& sessions, std::
 }
 
 void WindowRetention::expect_complete(std::int64_t since) {
-    if (incomplete_before(since) == live::kNoTime) return;
+    if (incomplete_before(since) != live::kNoTime) reject_incomplete();
+}
+
+void WindowRetention::reject_incomplete() const {
     raise(sqlstate::kObjectNotInPrerequisiteState, lost_records_message(plan_),
           "Only TUMBLE and HOP windows with count, sum, avg, min and max can be longer than the "
           "retention of their input. Raise its retention.ms, and create the view again.");

@@ -5,7 +5,8 @@
 ///    enough to belong to one. That is rare.
 /// 3. If so, count the remaining records. The windows that start before the end of the newest span
 ///    with missing records are *incomplete*. In an interval join, so are those that a missing
-///    record of the other log could have matched.
+///    record of the other log could have matched. A missing record from the future instead makes
+///    the windows from its time on incomplete, so that the present ones go on.
 /// 4. An incomplete window keeps its row. A new record for it fails the query, and so does its
 ///    emission by EMIT FINAL.
 ///
@@ -14,6 +15,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "live/progress.h"
@@ -46,11 +48,17 @@ class WindowRetention {
     [[nodiscard]] bool must_store_counts() const;
 
     /// Step 1. Call it once in each refresh, after `LiveInputs::pin`. `was_running` is false in the
-    /// first refresh, and in a rebuild.
-    void count_new_records(bool was_running);
+    /// first refresh, and in a rebuild. Returns true if an earlier release has deleted records
+    /// without counting them. Then call `note_changed_windows`.
+    [[nodiscard]] bool count_new_records(bool was_running);
+    /// Takes the starts of the windows whose stored rows differ from the result of their remaining
+    /// records, and counts a missing record in each that can have lost one.
+    void note_changed_windows(const std::set<std::int64_t>& starts);
     /// Steps 2 and 3, for the records from the time `since` on. Returns the time before which
     /// windows are incomplete, or kNoTime.
     [[nodiscard]] std::int64_t incomplete_before(std::int64_t since);
+    /// The windows that end after this future time are incomplete too. Set by `incomplete_before`.
+    [[nodiscard]] std::optional<std::int64_t> incomplete_after() const { return incomplete_after_; }
 
     /// Throws if records have been deleted from a log that is not counted.
     void expect_losses_known() const;
@@ -64,20 +72,23 @@ class WindowRetention {
     void expect_complete_sessions(const duckdb::SelectNode& sessions, std::int64_t since);
     /// Throws if a record from the time `since` on has been deleted.
     void expect_complete(std::int64_t since);
+    [[noreturn]] void reject_incomplete() const;
 
   private:
     [[nodiscard]] live::RecordCounts& counts_of(std::size_t source);
-    void count(std::size_t source, bool was_running);
+    bool count(std::size_t source, bool was_running);
     /// Records that were deleted before an upgrade have unknown times. This assumes them in all
     /// windows that are over, and at the time of each partition's first record.
     void note_unknown_losses(std::size_t source);
-    /// Returns the end of the newest span from `since` on in which the log has lost records.
+    /// Returns the end of the newest span from `since` on in which the log has lost records. A span
+    /// in the future lowers `incomplete_after_` instead.
     [[nodiscard]] std::int64_t lost_before(std::size_t source, std::int64_t since);
 
     LiveSession& session_;
     const LivePlan& plan_;
     LiveInputs& inputs_;
     live::Progress& progress_;
+    std::optional<std::int64_t> incomplete_after_;
 };
 
 }  // namespace dlog::duck

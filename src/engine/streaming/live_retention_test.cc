@@ -292,6 +292,33 @@ TEST_CASE_FIXTURE(ExpiringInput, "an open window may have lost all its records b
     CHECK(sql("REFRESH MATERIALIZED VIEW v").contains(lost));
 }
 
+TEST_CASE_FIXTURE(ExpiringInput, "a future window that has lost a record does not shrink") {
+    constexpr int kFuture = 24 * 50'000;
+    const std::string insert =
+        "INSERT INTO t SELECT unnest([4, " + std::to_string(kFuture + 2) + "]) * 3600000::BIGINT";
+    for (const bool is_before_upgrade : {false, true}) {
+        for (const std::string& windows : {days, sessions}) {
+            CAPTURE(is_before_upgrade);
+            CAPTURE(windows);
+            ExpiringInput input;
+            input.create(distinct + windows, "skip");
+            (void)input.add_hours(-100, -99);
+            (void)input.add_hours(kFuture, kFuture + 1);
+            (void)input.add_hours(-99, -98);
+            (void)input.add_hours(kFuture + 1, kFuture + 2);
+            input.expire(2);
+            if (is_before_upgrade) input.forget_counts();
+            const std::string stored = input.add_hours(0, 0);
+            CHECK(stored == "2 2\n");
+            // One refresh has a record of the present, and one of that window.
+            input.run(insert);
+            input.run("REFRESH MATERIALIZED VIEW v");
+            CHECK(input.sql("FROM \"v.errors\"").contains(lost));
+            CHECK(input.add_hours(0, 0).ends_with(is_before_upgrade ? " 2\n" : "2 1 2\n"));
+        }
+    }
+}
+
 TEST_CASE_FIXTURE(ExpiringInput, "a view of a trimmed log goes on after an upgrade") {
     run("CREATE TABLE u (at_ms BIGINT)");
     run("INSERT INTO u SELECT range * 3600000 FROM range(200)");

@@ -45,14 +45,19 @@ void LiveRowWriter::replace(duckdb::ColumnDataCollection& rows,
         session_.check_interrupt();
         std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
         look(records);
-        std::unordered_map<std::string, std::string> old;
-        for (RowImage& row : store_.find(keys_of(records))) {
-            if (offsets != nullptr) offsets->push_back(row.offset);
-            old.emplace(std::move(row.key), std::move(row.value));
-        }
-        drop_unchanged(records, old);
-        store_.put(std::move(records));
+        store_.put(changed_records(std::move(records), offsets));
     }
+}
+
+std::vector<contract::NewRecord> LiveRowWriter::changed_records(
+    std::vector<contract::NewRecord> records, std::vector<std::int64_t>* offsets) {
+    std::unordered_map<std::string, std::string> old;
+    for (RowImage& row : store_.find(keys_of(records))) {
+        if (offsets != nullptr) offsets->push_back(row.offset);
+        old.emplace(std::move(row.key), std::move(row.value));
+    }
+    drop_unchanged(records, old);
+    return records;
 }
 
 void LiveRowWriter::exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
@@ -76,6 +81,21 @@ void LiveRowWriter::replace_all(duckdb::ColumnDataCollection& rows, const KeyFil
     replace(rows, [](const auto& /*records*/) {}, &offsets);
     std::ranges::sort(offsets);
     store_.keep_only(offsets, among);
+}
+
+std::set<std::int64_t> LiveRowWriter::differing_windows(duckdb::ColumnDataCollection& rows) {
+    std::set<std::int64_t> starts;
+    std::vector<std::int64_t> offsets;
+    for (DataChunk& chunk : rows.Chunks())
+        for (const contract::NewRecord& record :
+             changed_records(encoder_.encode(session_.context(), chunk), &offsets))
+            starts.insert(window_start_in(*record.key, plan_));
+    std::ranges::sort(offsets);
+    store_.keep_only(offsets, [&](std::string_view key) {
+        starts.insert(window_start_in(key, plan_));
+        return false;
+    });
+    return starts;
 }
 
 }  // namespace dlog::duck

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -32,6 +33,8 @@ class LiveRowWriter {
     /// `old` (starting at column `first_key`) but not in `rows`.
     void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
                   std::size_t first_key = 0);
+    /// Returns the starts of the windows that `replace_all` would change, and changes nothing.
+    [[nodiscard]] std::set<std::int64_t> differing_windows(duckdb::ColumnDataCollection& rows);
 
   private:
     /// Writes the rows that differ from the stored ones. `look` may remove records first. `offsets`
@@ -39,6 +42,8 @@ class LiveRowWriter {
     void replace(duckdb::ColumnDataCollection& rows,
                  const std::function<void(std::vector<contract::NewRecord>&)>& look,
                  std::vector<std::int64_t>* offsets = nullptr);
+    std::vector<contract::NewRecord> changed_records(std::vector<contract::NewRecord> records,
+                                                     std::vector<std::int64_t>* offsets);
 
     LiveSession& session_;
     const LivePlan& plan_;
