@@ -5,7 +5,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(DLOG_CLIENT_MODULES base schema codec record protocol pattern access digest proof leaves sasl port
-    reactor tls unicode jsonpath sparql telemetry hashing tablefile files client mapped sdk blake3)
+    cel rules reactor tls unicode jsonpath sparql telemetry hashing tablefile files client mapped sdk blake3)
 list(TRANSFORM DLOG_CLIENT_MODULES REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES
@@ -34,5 +34,6 @@ write_basic_package_version_file(${CMAKE_BINARY_DIR}/dlog-config-version.cmake C
 install(FILES ${CMAKE_BINARY_DIR}/dlog-config.cmake ${CMAKE_BINARY_DIR}/dlog-config-version.cmake
     DESTINATION ${package_dir} COMPONENT client)
 install(TARGETS dlog COMPONENT program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(TARGETS dlog-engine COMPONENT program RUNTIME DESTINATION lib/dlog)
+install(TARGETS dlog-engine dlog-functions dlog-schemas COMPONENT program RUNTIME DESTINATION lib/dlog)
 install(FILES ${DLOG_DUCKDB}/libduckdb.so COMPONENT program DESTINATION lib/dlog)
+install(FILES ${DLOG_WASMTIME} COMPONENT program DESTINATION lib/dlog OPTIONAL)

@@ -47,6 +47,9 @@ export const verbs: Record<string, [string, string]> = {
 
 export const nameOf = (principal: string) => (principal === 'User:*' ? 'all users' : principal.replace(/^User:/, ''));
 
+/// The host field of a conditional ACL is `if CONDITION`.
+export const isCondition = (host: string) => host.startsWith('if ');
+
 /// Describes an ACL as `dlog acl list` does, without the principal.
 export function ruleWords({
   permission,
@@ -62,7 +65,8 @@ export function ruleWords({
       : name === '*'
         ? `every ${type}`
         : `${type} '${name}'`;
-  return `${permission} ${operation} on ${type === 'cluster' ? 'the cluster' : some}${host === '*' ? '' : ` from ${host}`}`;
+  const clients = host === '*' ? '' : isCondition(host) ? ` ${host}` : ` from ${host}`;
+  return `${permission} ${operation} on ${type === 'cluster' ? 'the cluster' : some}${clients}`;
 }
 
 /// Lists an event's resources. The cluster, which cluster-wide ACLs add, is omitted if there are others.

@@ -2,9 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 namespace dlog {
+
+class RankRule;
 
 struct CompactionStrategy {
     enum class Kind : std::uint8_t {
@@ -13,16 +16,25 @@ struct CompactionStrategy {
         kTimestamp,  ///< the record with the latest timestamp
         kHeader,     ///< the record with the greatest number in a header
         kValue,      ///< the record with the greatest number in its value
+        kRule,       ///< the record for which a CEL expression gives the greatest result
     };
 
     Kind kind = Kind::kOffset;
-    /// The header name, or the field name in a JSON value. Empty if the whole value is the number.
+    /// The header name, the field name in a JSON value, or the rule's text. Empty if the whole
+    /// value is the number.
     std::string source = {};
+    /// Set by `rules::compile_strategy`, which must precede the ranking of records under kRule.
+    std::shared_ptr<const RankRule> rule = nullptr;
 
     /// True if the strategy picks each key's record by rank (see `rank.h`), so that compaction can
     /// retain an earlier record instead of a later one.
     [[nodiscard]] bool is_ranked() const { return kind != Kind::kOffset; }
-    bool operator==(const CompactionStrategy&) const = default;
+    [[nodiscard]] bool needs_headers() const {
+        return kind == Kind::kHeader || kind == Kind::kRule;
+    }
+    bool operator==(const CompactionStrategy& other) const {
+        return kind == other.kind && source == other.source;
+    }
 };
 
 }  // namespace dlog

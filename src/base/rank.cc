@@ -7,6 +7,7 @@
 #include <limits>
 #include <string>
 
+#include "base/assert.h"
 #include "base/parse_number.h"
 #include "base/trim.h"
 
@@ -45,10 +46,7 @@ std::string significant_digits(std::string_view number) {
 
 Rank rank_of_number(std::string_view text) {
     const auto number = parse_as<double>(text);
-    if (!number || !std::isfinite(*number)) return kLowestRank;
-    // IEEE 754 bit patterns increase with the magnitude. +0 and -0 get the same rank.
-    const auto bits = std::bit_cast<Rank>(*number == 0 ? 0.0 : *number);
-    return *number < 0 ? ~bits : bits | Rank{1} << 63;
+    return number && std::isfinite(*number) ? rank_of_double(*number) : kLowestRank;
 }
 
 /// Returns the position of the quote that ends the string at `start`, or the text's size.
@@ -89,7 +87,7 @@ std::string_view ranked_number(const CompactionStrategy& strategy, std::string_v
 }  // namespace
 
 std::optional<CompactionStrategy> parse_strategy(std::string_view name, std::string_view header,
-                                                 std::string_view field) {
+                                                 std::string_view field, std::string_view rule) {
     name = trim(name);
     if (name.empty() || name == "offset") return CompactionStrategy{};
     if (name == "first") return CompactionStrategy{StrategyKind::kFirst};
@@ -97,7 +95,14 @@ std::optional<CompactionStrategy> parse_strategy(std::string_view name, std::str
     if (name == "header")
         return CompactionStrategy{StrategyKind::kHeader, std::string(trim(header))};
     if (name == "value") return CompactionStrategy{StrategyKind::kValue, std::string(trim(field))};
+    if (name == "rule") return CompactionStrategy{StrategyKind::kRule, std::string(trim(rule))};
     return std::nullopt;
+}
+
+Rank rank_of_double(double number) {
+    // IEEE 754 bit patterns increase with the magnitude. +0 and -0 get the same rank.
+    const auto bits = std::bit_cast<Rank>(number == 0 ? 0.0 : number);
+    return number < 0 ? ~bits : bits | Rank{1} << 63;
 }
 
 Rank rank_of(const CompactionStrategy& strategy, const RankInput& record) {
@@ -113,6 +118,9 @@ Rank rank_of(const CompactionStrategy& strategy, const RankInput& record) {
             return rank_of_header(record.header);
         case StrategyKind::kValue:
             return rank_of_number(ranked_number(strategy, *record.value));
+        case StrategyKind::kRule:
+            DLOG_ASSERT(strategy.rule != nullptr);
+            return strategy.rule->rank(*record.value, record.headers).value_or(kLowestRank);
     }
     return kLowestRank;
 }

@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "client/outcome.h"
 #include "protocol/messages/describe_configs.h"
+#include "rules/rank_rule.h"
 
 namespace dlog::client {
 
@@ -18,7 +19,8 @@ port::Task<Result<SettingValues>> describe_table_settings(Cluster& cluster, std:
     resource.resource_type = kTopicResource;
     resource.resource_name = topic;
     resource.configuration_keys.emplace(names.begin(), names.end());
-    for (const auto name : {kStrategySetting, kStrategyHeaderSetting, kStrategyFieldSetting}) {
+    for (const auto name :
+         {kStrategySetting, kStrategyHeaderSetting, kStrategyFieldSetting, kStrategyRuleSetting}) {
         resource.configuration_keys->emplace_back(name);
     }
     const auto answer = co_await cluster.call_any(std::move(request), deadline);
@@ -39,10 +41,13 @@ port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster, std::
                                                          Instant deadline) {
     DLOG_CO_TRY_ASSIGN(SettingValues values,
                        co_await describe_table_settings(cluster, topic, {}, deadline));
-    auto strategy = parse_strategy(values[std::string(kStrategySetting)],
-                                   values[std::string(kStrategyHeaderSetting)],
-                                   values[std::string(kStrategyFieldSetting)]);
-    if (strategy) co_return *std::move(strategy);
+    auto strategy = parse_strategy(
+        values[std::string(kStrategySetting)], values[std::string(kStrategyHeaderSetting)],
+        values[std::string(kStrategyFieldSetting)], values[std::string(kStrategyRuleSetting)]);
+    if (strategy) {
+        auto compiled = rules::compile_strategy(*std::move(strategy));
+        if (compiled) co_return *std::move(compiled);
+    }
     co_return unexpected(
         ranked_topic_error(topic, "this client version does not support the strategy"));
 }

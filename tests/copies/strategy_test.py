@@ -19,6 +19,7 @@ SETTINGS = {
     "timestamp": (),
     "header": ("compaction.strategy.header=version",),
     "value": ("compaction.strategy.field=n",),
+    "rule": ("compaction.strategy.rule='version' in headers ? value.n + int(headers.version) : -value.n",),
 }
 COMPACTED_SOON = ("min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=100")
 STRATEGY_KEYS = ["compaction.strategy", "compaction.strategy.field", "compaction.strategy.header"]
@@ -100,6 +101,20 @@ def test_consumers_sql_conditional_records_and_table_files_agree_across_a_kill(n
             sql.execute(f"UPDATE {topic} SET n = -1")
             assert sql.execute(f"SELECT DISTINCT n FROM {topic}").fetchall() == [(-1,)]
     assert "creation" in dlog("topic", "alter", "by_first", "--config", "compaction.strategy=offset", at=node, code=1)
+
+
+def test_a_record_that_the_rule_cannot_rank_is_rejected(node):
+    schema = "schema=id BIGINT PRIMARY KEY, n BIGINT"
+    create(node, "lowest", "compaction.strategy=rule", "compaction.strategy.rule=-value.n", schema)
+    with connect(node) as sql:
+        with pytest.raises(psycopg.Error, match="compaction.strategy.rule gives no rank"):
+            sql.execute("INSERT INTO lowest VALUES (1, NULL)")
+        sql.execute("INSERT INTO lowest VALUES (1, 5)")
+        producer = producer_of(node)
+        for number in (3, 4):
+            producer.produce("lowest", json.dumps({"n": number}), "1")
+        assert producer.flush(PATIENCE_S) == 0
+        assert sql.execute("SELECT n FROM lowest").fetchall() == [(3,)]
 
 
 def test_a_late_record_loses_against_ranks_that_a_view_has_merged_before_a_restart(node):

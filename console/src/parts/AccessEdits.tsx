@@ -1,7 +1,7 @@
 /// Dialogs that change users, roles and ACLs.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { nameOf, ruleWords } from '../deeds';
+import { isCondition, nameOf, ruleWords } from '../deeds';
 import { Refusal, send } from '../node';
 import type { Rule } from '../shapes';
 import { lastWord, word } from '../text';
@@ -144,7 +144,7 @@ function aclOptions(rules: Rule[]): string {
     type === 'cluster'
       ? '--cluster'
       : `--${type === 'user' ? 'token-owner' : type} ${word(rule.resource_name + (rule.pattern_type === 'prefixed' ? '*' : ''))}`,
-    `--host ${word(rule.host)}`,
+    isCondition(rule.host) ? `--if ${word(rule.host.slice('if '.length))}` : `--host ${word(rule.host)}`,
   ]);
   return [...new Set(options)].join(' ');
 }
@@ -188,6 +188,7 @@ export function NewRules({ isFirst, ...props }: DialogProps & { isFirst: boolean
   const [name, setName] = useState('');
   const [chosen, setChosen] = useState(['read']);
   const [host, setHost] = useState('');
+  const [condition, setCondition] = useState('');
   const offered = type ? ['all', ...operationsOn[type]!] : [];
   const operations = !type || chosen.includes('all') ? ['all'] : offered.filter((one) => chosen.includes(one));
   const rules = (type ? [type] : Object.keys(operationsOn)).flatMap((resource_type) => {
@@ -201,7 +202,7 @@ export function NewRules({ isFirst, ...props }: DialogProps & { isFirst: boolean
         resource_type,
         pattern_type: isPrefix ? 'prefixed' : 'literal',
         resource_name: isPrefix ? pattern.slice(0, -1) : pattern,
-        host: host.trim() || '*',
+        host: host.trim() || (condition.trim() ? `if ${condition.trim()}` : '*'),
       }),
     );
   });
@@ -247,7 +248,16 @@ export function NewRules({ isFirst, ...props }: DialogProps & { isFirst: boolean
           ))}
         </fieldset>
       )}
-      <Field label="Client address" value={host} set={setHost} class="data" placeholder="any" />
+      {!condition && <Field label="Client address" value={host} set={setHost} class="data" placeholder="any" />}
+      {!host && (
+        <Field
+          label="Condition"
+          value={condition}
+          set={setCondition}
+          class="data"
+          placeholder="none, or CEL such as user.claims.team == 'pay'"
+        />
+      )}
     </Edit>
   );
 }

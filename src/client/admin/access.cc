@@ -14,6 +14,7 @@
 #include "port/ports.h"
 #include "port/spawn.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"
 #include "protocol/messages/describe_acls.h"
@@ -63,6 +64,22 @@ std::vector<std::string> lines_in(std::string_view text) {
     return lines;
 }
 
+/// A server without conditions would accept a conditional DENY, and never apply it.
+port::Task<Result<void>> check_conditions_supported(Cluster& cluster, Instant deadline) {
+    constexpr std::int16_t kConditionsLevel = 17;  // metadata::kRulesLevel
+    protocol::ApiVersionsRequest request;
+    request.client_software_name = "dlog";
+    request.client_software_version = "1";
+    DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster.call_any(std::move(request), deadline));
+    for (const auto& feature : answer->finalized_features) {
+        if (feature.name == "dlog.version" && feature.max_version_level >= kConditionsLevel)
+            co_return Result<void>();
+    }
+    co_return outcome(protocol::ErrorCode::kUnsupportedVersion,
+                      "An ACL with a condition needs a DLog cluster at feature level 17: upgrade "
+                      "all nodes, and run `dlog cluster upgrade`.");
+}
+
 port::Task<Result<void>> send_alteration(Cluster& cluster,
                                          protocol::AlterUserScramCredentialsRequest request,
                                          Instant deadline) {
@@ -109,6 +126,8 @@ port::Task<Result<std::vector<access::Rule>>> describe_rules(Cluster& cluster,
 port::Task<Result<std::vector<std::string>>> create_rules(Cluster& cluster,
                                                           std::vector<access::Rule> rules,
                                                           Instant deadline) {
+    if (std::ranges::any_of(rules, &access::Rule::is_conditional))
+        DLOG_CO_TRY(co_await check_conditions_supported(cluster, deadline));
     protocol::CreateAclsRequest request;
     for (access::Rule& rule : rules) {
         request.creations.push_back({.resource_type = number(rule.resource_type),
@@ -269,6 +288,8 @@ void read_setting(CallerReport& report, std::string_view name, const std::string
         caller.host = value;
     } else if (name == access::kCallerGroups) {
         caller.groups = lines_in(value);
+    } else if (name == access::kCallerClaims) {
+        caller.claims = lines_in(value);
     } else if (name == access::kCallerRoles) {
         report.roles = lines_in(value);
     } else if (name == access::kCallerPrivileges) {

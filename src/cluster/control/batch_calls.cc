@@ -27,6 +27,7 @@ Buffer encode_batches_call(std::span<const node::InternalAppend> appends) {
     BatchesCall call;
     call.principal = first.caller.principal.text();
     call.groups = first.caller.groups;
+    call.claims = first.caller.claims;
     call.host = first.caller.host;
     call.is_owner = first.caller.is_owner;
     call.client_id = first.client_id;
@@ -114,7 +115,8 @@ port::Task<std::optional<Buffer>> serve_batches_call(node::Core* core, Buffer re
     const access::Caller caller{.principal = *std::move(principal),
                                 .groups = std::move(call->groups),
                                 .host = std::move(call->host),
-                                .is_owner = call->is_owner};
+                                .is_owner = call->is_owner,
+                                .claims = std::move(call->claims)};
     BatchesReply reply;
     reply.results.resize(call->batches.size());
     std::vector<port::Task<void>> appends;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "access/rule_input.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "metadata/state.h"
@@ -21,6 +22,16 @@ std::expected<access::Rule, std::string> check(const CreateAcls::Creation& creat
         return std::unexpected(std::move(checked.error()));
     }
     return rule;
+}
+
+/// Replay does not check this, so that it never drops a DENY.
+Rejection check_new_condition(const State& state, const access::Rule& rule) {
+    if (!rule.is_conditional()) return {};
+    std::string fault = feature_level_error(state, kRulesLevel, "An ACL with a condition");
+    if (!fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
+    const auto checked = access::check_condition(rule);
+    if (checked) return {};
+    return {ErrorCode::kInvalidRequest, "The ACL is rejected: " + checked.error() + "."};
 }
 
 Rejection reject_too_many() {
@@ -47,6 +58,8 @@ Decision<CreateAclsReply> decide(const State& state, const CreateAcls& request) 
         } else if (decision.records.size() == kAclsPerRequestMax) {
             rejection = reject_too_many();
         } else {
+            rejection = check_new_condition(state, *rule);
+            if (rejection.code != ErrorCode::kNone) continue;
             rules.add(*rule);
             decision.records.emplace_back(acl_record(*rule));
         }

@@ -5,6 +5,7 @@
 #include "base/rank.h"
 #include "base/trim.h"
 #include "metadata/topic_config.h"
+#include "rules/rank_rule.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
 
@@ -28,8 +29,11 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
     if (!setting_of(topic, kStrategyFieldSetting).empty() && strategy.kind != Kind::kValue) {
         return "compaction.strategy.field needs compaction.strategy=value.";
     }
+    if (setting_of(topic, kStrategyRuleSetting).empty() == (strategy.kind == Kind::kRule)) {
+        return "compaction.strategy=rule and compaction.strategy.rule must be set together.";
+    }
     if (!strategy.is_ranked()) return {};
-    if (strategy.source.size() > kSourceBytesMax) {
+    if (strategy.kind != Kind::kRule && strategy.source.size() > kSourceBytesMax) {
         return "compaction.strategy needs a header or field name of at most 255 bytes.";
     }
     if (strategy.kind == Kind::kHeader && strategy.source.starts_with("dlog-")) {
@@ -45,6 +49,10 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
         return "compaction.strategy=value needs encryption=none: compaction cannot read encrypted "
                "values. Put the number into a header.";
     }
+    if (strategy.rule && strategy.rule->uses_value() && config.encrypts_values) {
+        return "compaction.strategy.rule can read only headers with encryption=per-key: compaction "
+               "cannot read encrypted values.";
+    }
     const std::string_view model = model_of(topic);
     if (model == "facts" || model == "graph" ||
         !setting_of(topic, schema::kLiveQuerySetting).empty() ||
@@ -55,19 +63,27 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
     return {};
 }
 
+CompactionStrategy uncompiled_strategy(const ConfigMap& topic) {
+    return parse_strategy(
+               setting_of(topic, kStrategySetting), setting_of(topic, kStrategyHeaderSetting),
+               setting_of(topic, kStrategyFieldSetting), setting_of(topic, kStrategyRuleSetting))
+        .value_or(CompactionStrategy());
+}
+
 }  // namespace
 
 CompactionStrategy strategy_of(const ConfigMap& topic) {
-    return parse_strategy(setting_of(topic, kStrategySetting),
-                          setting_of(topic, kStrategyHeaderSetting),
-                          setting_of(topic, kStrategyFieldSetting))
-        .value_or(CompactionStrategy());
+    const CompactionStrategy strategy = uncompiled_strategy(topic);
+    return rules::compile_strategy(strategy).value_or(strategy);
 }
 
 std::expected<void, std::string> check_strategy(const ConfigMap& topic) {
     const std::string_view fault = strategy_fault(topic, strategy_of(topic));
-    if (fault.empty()) return {};
-    return std::unexpected("Configuration " + std::string(fault));
+    if (!fault.empty()) return std::unexpected("Configuration " + std::string(fault));
+    const auto compiled = rules::compile_strategy(uncompiled_strategy(topic));
+    if (compiled) return {};
+    return std::unexpected("Configuration compaction.strategy.rule is invalid: " +
+                           compiled.error() + ". The rule can read value and headers.");
 }
 
 }  // namespace dlog::metadata

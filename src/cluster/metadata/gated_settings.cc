@@ -1,8 +1,10 @@
 #include "metadata/gated_settings.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
+#include "access/caller_text.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "schema/columns.h"
@@ -29,12 +31,32 @@ constexpr NewSetting kNewSettings[] = {
     {"compaction.strategy", kStrategiesLevel},
     {"compaction.strategy.field", kStrategiesLevel},
     {"compaction.strategy.header", kStrategiesLevel},
+    {"compaction.strategy.rule", kRulesLevel},
+    {"debezium.decimals", kRulesLevel},
+    {"debezium.time.unit", kRulesLevel},
+    {"format", kRulesLevel},
+    {"key.format", kRulesLevel},
     {"mirror.writer", kMirrorWriterLevel},
+    {"pipeline.definition", kRulesLevel},
+    {"rule", kRulesLevel},
 };
 
 std::string_view live_setting(const ConfigMap& topic, std::string_view name) {
     const auto found = topic.find(name);
     return found == topic.end() ? std::string_view() : found->second;
+}
+
+/// The author may have further claims, which only conditions that are newer than the view read.
+/// Older versions did not record that a delegation token's groups are unknown.
+bool is_stored_owner(const Author& author, std::string_view stored) {
+    if (author.user == stored) return true;
+    auto now = access::parse_caller(author.user);
+    const auto then = access::parse_caller(stored);
+    if (!now || !then) return false;
+    if (then->groups.empty()) std::erase(now->groups, access::kUnknownGroups);
+    std::erase_if(now->claims,
+                  [&](const auto& claim) { return std::ranges::count(then->claims, claim) == 0; });
+    return now == then;
 }
 
 }  // namespace
@@ -50,9 +72,9 @@ std::string fault_of_replaced_query(const State& state, const Author& author,
         return "Configurations live.query and live.inputs can only be set at topic creation.";
     // The query runs with the stored address and groups, which its owner may no longer have.
     const std::string_view owner = live_setting(present, schema::kLiveOwnerSetting);
-    if (!author.is_super && (owner.empty() || author.user != owner))
+    if (!author.is_super && (owner.empty() || !is_stored_owner(author, owner)))
         return "Only its owner can replace a live query, from the address and with the groups "
-               "that it was created with. Otherwise drop it, and create it again.";
+               "and claims that it was created with. Otherwise drop it, and create it again.";
     return feature_level_error(state, kLiveOptionsLevel, "Replacing a live query");
 }
 
@@ -66,6 +88,10 @@ std::string fault_of_new_settings(const State& state, const ConfigMap& present,
     if (state.feature_level() < kLiveOptionsLevel &&
         !schema::split_live_query(live_setting(next, schema::kLiveQuerySetting)).options.empty())
         return feature_level_error(state, kLiveOptionsLevel, "An option of a live query");
+    if (state.feature_level() < kRulesLevel &&
+        schema::split_live_query(live_setting(next, schema::kLiveQuerySetting))
+            .options.starts_with("envelope"))
+        return feature_level_error(state, kRulesLevel, "A changefeed");
     const auto columns = next.find(schema::kSetting);
     if (state.feature_level() < kCommitTimesLevel && columns != next.end() &&
         schema::has_member_clauses(columns->second))

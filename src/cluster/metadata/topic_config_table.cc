@@ -48,8 +48,9 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
     {.definition = {"compaction.strategy", kString, "offset",
                     "Which record of each key compaction keeps. offset: the last. first: the "
                     "first. timestamp: the one with the latest timestamp. header, value: the one "
-                    "with the highest number in that header or value. Fixed at topic creation.",
-                    kNoMinimum, kNoMaximum, "offset|first|timestamp|header|value"},
+                    "with the highest number in that header or value. rule: the one for which "
+                    "compaction.strategy.rule is highest. Fixed at topic creation.",
+                    kNoMinimum, kNoMaximum, "offset|first|timestamp|header|value|rule"},
      .synonyms = {}},
     {.definition = {"compaction.strategy.field", kString, "",
                     "With compaction.strategy=value: the field of the JSON value that holds the "
@@ -58,6 +59,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
     {.definition =
          {"compaction.strategy.header", kString, "",
           "With compaction.strategy=header: the name of the header that holds the number."},
+     .synonyms = {}},
+    {.definition = {"compaction.strategy.rule", kString, "",
+                    "With compaction.strategy=rule: a CEL expression over value and headers that "
+                    "gives a record's rank as a number, timestamp or bool."},
      .synonyms = {}},
     {.definition =
          {"compression.gzip.level", kInt, "-1",
@@ -80,6 +85,17 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
     {.definition = {"constraints", kString, "",
                     "The constraints enforced on SQL writes to a table, such as users_email_key "
                     "UNIQUE (email). Set by CREATE TABLE and ALTER TABLE."},
+     .synonyms = {}},
+    {.definition = {"debezium.decimals", kString, "unknown",
+                    "The meaning of a string in a numeric column, in change events and keys "
+                    "without a schema. base64: Debezium's default, with the scale of the column. "
+                    "string: decimal.handling.mode=string.",
+                    kNoMinimum, kNoMaximum, "unknown|base64|string"},
+     .synonyms = {}},
+    {.definition = {"debezium.time.unit", kString, "unknown",
+                    "The unit of a number in a TIMESTAMP or TIME column, in change events and keys "
+                    "without a schema.",
+                    kNoMinimum, kNoMaximum, "unknown|ms|us|ns"},
      .synonyms = {}},
     {.definition = {"delete.retention.ms", kLong, "86400000",
                     "With compaction: how long a tombstone is retained after it was first "
@@ -116,6 +132,11 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
      .synonyms = {{"log.flush.interval.ms"}, {"log.flush.scheduler.interval.ms"}}},
     {.definition = {"follower.replication.throttled.replicas", kList, "", kThrottled},
      .synonyms = {}},
+    {.definition = {"format", kString, "plain",
+                    "How a table reads its values. plain: a value is a row. debezium: a value is a "
+                    "change event, which sets or deletes a row.",
+                    kNoMinimum, kNoMaximum, "plain|debezium"},
+     .synonyms = {}},
     {.definition = {"index.interval.bytes", kInt, "4096",
                     "The number of log bytes between two offset index entries. Smaller values mean "
                     "less scanning per lookup but larger indexes.",
@@ -129,6 +150,11 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "segment.bytes without its lower limit, for tests.", 1},
      .synonyms = {},
      .is_hidden = true},
+    {.definition = {"key.format", kString, "",
+                    "How a table's producer spells its keys: a key with its values zeroed, such as "
+                    "{\"id\":0}. The node sets it at the first key from Kafka Connect or the "
+                    "schema registry. plain prevents that."},
+     .synonyms = {}},
     {.definition = {"leader.replication.throttled.replicas", kList, "", kThrottled},
      .synonyms = {}},
     {.definition =
@@ -210,6 +236,18 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "table, with the columns defined by CREATE FACTS or CREATE GRAPH.",
                     kNoMinimum, kNoMaximum, "log|table|document|facts|graph"},
      .synonyms = {}},
+    {.definition = {"pipeline.definition", kString, "",
+                    "The function or trigger that this topic stores. Set by dlog function deploy "
+                    "and dlog trigger create."},
+     .synonyms = {}},
+    {.definition = {"pipeline.enabled", kString, "",
+                    "The function or trigger runs while this is the id of its topic, so a copy "
+                    "starts paused. Set and cleared by the commands resume and pause."},
+     .synonyms = {}},
+    {.definition = {"pipeline.owner", kString, "",
+                    "The user whose privileges the function or trigger runs with: the creator of "
+                    "the topic."},
+     .synonyms = {}},
     {.definition = {"preallocate", kBoolean, "false",
                     "Whether a new segment file is preallocated at its full size.", kNoMinimum,
                     kNoMaximum, "", "true=segment preallocation is not supported"},
@@ -244,6 +282,9 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                   {"log.retention.minutes", kMsPerMinute},
                   {"log.retention.hours", kMsPerHour}},
      .broker_default = "168"},
+    {.definition = {"rule", kString, "",
+                    "A CEL condition that every record must satisfy, such as value.amount > 0."},
+     .synonyms = {}},
     {.definition =
          {"schema", kString, "",
           "The SQL columns of the record values, which are JSON objects, such as user_id BIGINT, "
@@ -251,7 +292,8 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
           "columns form the record key, and the latest record of each key is a row."},
      .synonyms = {}},
     {.definition = {"schema.validation", kBoolean, "false",
-                    "Whether to reject records whose value does not match the schema."},
+                    "Whether to reject records that do not match the setting schema, or the "
+                    "topic's subjects in the schema registry."},
      .synonyms = {}},
     {.definition = {"segment.bytes", kInt, "1073741824",
                     "The size at which a segment is closed and a new one is started.", 1'048'576},

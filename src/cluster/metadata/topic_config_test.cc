@@ -227,6 +227,13 @@ TEST_CASE("a compaction strategy needs compaction alone and its own settings, an
     CHECK_FALSE(fits({{name, "first"}, {name + ".field", "n"}}));
     CHECK_FALSE(fits({{name, "first"}, {"cleanup.policy", "compact,delete"}}));
     CHECK_FALSE(fits({{name, "value"}, {"encryption", "per-key"}}));
+    const std::string rule = name + ".rule";
+    CHECK(fits({{name, "rule"}, {rule, "int(headers.v)"}, {"encryption", "per-key"}}));
+    CHECK_FALSE(fits({{name, "rule"}, {rule, "value.n"}, {"encryption", "per-key"}}));
+    CHECK_FALSE(fits({{name, "rule"}, {rule, "value."}}));
+    CHECK_FALSE(fits({{name, "rule"}}));
+    CHECK_FALSE(fits({{rule, "value.n"}}));
+    CHECK_FALSE(check_immutable({{name, "rule"}, {rule, "1"}}, {{name, "rule"}, {rule, "2"}}));
     CHECK(check_immutable({}, {{name, "offset"}}));
     CHECK_FALSE(check_immutable({}, {{name, "first"}}));
 }

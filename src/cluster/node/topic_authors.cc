@@ -8,8 +8,10 @@
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
+#include "metadata/pipeline_settings.h"
 #include "node/core.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 
 namespace dlog::node {
 
@@ -40,8 +42,8 @@ metadata::Author author_of(const Core& core, const access::Caller& caller) {
     // In a cluster without ACLs every client is an administrator, so record the node's owner as the
     // author. Otherwise creating the first ACL would break all existing views.
     const bool is_open = rules.size() == 0 && core.config.access.is_open_without_rules;
-    return {.user = access::caller_text(is_open ? access::Caller{.principal = {}, .is_owner = true}
-                                                : caller),
+    return {.user = access::caller_text(
+                is_open ? access::Caller{.principal = {}, .is_owner = true} : caller, rules),
             .may_add_others = rules.may(core.config.access, caller, access::Operation::kDescribe,
                                         access::ResourceType::kCluster, access::kClusterName),
             .is_super = is_open || is_super_caller(core, caller)};
@@ -54,15 +56,21 @@ bool authorize_settings(const Core& core, const access::Caller& caller, metadata
         return false;
     }
     std::erase_if(topic.configs, [](const auto& config) {
-        return config.second && schema::is_empty_live_setting(config.first, *config.second);
+        return config.second && (schema::is_empty_live_setting(config.first, *config.second) ||
+                                 metadata::is_empty_pipeline_setting(config.first, *config.second));
     });
     const auto has = [&](std::string_view name) {
         return std::ranges::any_of(topic.configs,
                                    [&](const auto& config) { return config.first == name; });
     };
-    const bool names_owner = has(schema::kLiveOwnerSetting);
+    const bool names_owner = has(schema::kLiveOwnerSetting) || has(schema::kPipelineOwnerSetting);
+    if (!names_owner && has(schema::kPipelineSetting)) {
+        topic.configs.emplace_back(schema::kPipelineOwnerSetting,
+                                   access::caller_text(caller, core.view->state().rules()));
+    }
     if (!names_owner && has(schema::kLiveQuerySetting)) {
-        topic.configs.emplace_back(schema::kLiveOwnerSetting, access::caller_text(caller));
+        topic.configs.emplace_back(schema::kLiveOwnerSetting,
+                                   access::caller_text(caller, core.view->state().rules()));
     }
     return !(names_owner || names_origin(topic)) || is_super_caller(core, caller);
 }

@@ -6,6 +6,7 @@
 #include "client/copies.h"
 #include "metadata/catalog/history.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 
 namespace dlog::transfer {
 
@@ -17,7 +18,7 @@ inline constexpr std::string_view kInheritedSettings[] = {
 
 /// Settings that are specific to one cluster's state or nodes, and are never copied.
 inline constexpr std::string_view kLocalSettings[] = {
-    client::kMirrorSourceSetting, schema::kLiveErrorSetting,
+    client::kMirrorSourceSetting, schema::kLiveErrorSetting, schema::kPipelineEnabledSetting,
     "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"};
 
 /// Settings that an update skips, because they are fixed at creation or specific to the target.
@@ -25,6 +26,7 @@ inline constexpr std::string_view kNotUpdatedSettings[] = {
     "compaction.strategy",
     "compaction.strategy.field",
     "compaction.strategy.header",
+    "compaction.strategy.rule",
     "encryption",
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.replicas",

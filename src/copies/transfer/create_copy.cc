@@ -17,6 +17,7 @@
 #include "metadata/copy_origin.h"
 #include "protocol/messages/create_topics.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 #include "transfer/access_plan.h"
 #include "transfer/catalog.h"
 #include "transfer/copied_settings.h"
@@ -39,6 +40,7 @@ using Changes = std::vector<SettingChange>;
 constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "compaction.strategy.field",
                                            "compaction.strategy.header",
+                                           "compaction.strategy.rule",
                                            "cleanup.policy",
                                            "constraints",
                                            "encryption",
@@ -49,6 +51,8 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "mirror.origin",
                                            "mirror.source",
                                            "model",
+                                           "pipeline.definition",
+                                           "pipeline.owner",
                                            "retention.bytes",
                                            "retention.ms",
                                            "schema",
@@ -64,9 +68,13 @@ bool is_among(std::span<const std::string_view> names, std::string_view name) {
 }
 
 std::optional<CompactionStrategy> strategy_in(const Settings& settings) {
-    return parse_strategy(value_in(settings, kStrategySetting),
-                          value_in(settings, kStrategyHeaderSetting),
-                          value_in(settings, kStrategyFieldSetting));
+    return parse_strategy(
+        value_in(settings, kStrategySetting), value_in(settings, kStrategyHeaderSetting),
+        value_in(settings, kStrategyFieldSetting), value_in(settings, kStrategyRuleSetting));
+}
+
+std::string kind_that_runs(const TopicDefinition& topic) {
+    return topic.is_live() ? "live view" : "function or trigger";
 }
 
 /// The state of one `create_copy` call. Its methods never run concurrently.
@@ -105,6 +113,7 @@ class CopyMaker {
         }
         if (source != source_ && !options_.converts_existing) co_return exists_already(source);
         DLOG_CO_TRY(check_kind(present.own));
+        DLOG_CO_TRY(co_await check_pipeline_owner(&present.own));
         DLOG_CO_TRY(co_await update(present));
         co_return std::move(outcome_);
     }
@@ -141,10 +150,26 @@ class CopyMaker {
             (!wanted_.is_live() || value_in(present, query).empty() ||
              value_in(present, owner) != value_in(wanted_.settings, owner)))
             other = query;
+        if (present.contains(schema::kPipelineSetting) != wanted_.is_pipeline())
+            other = schema::kPipelineSetting;
         if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +
                        ", which cannot be changed: delete the topic here, and copy it again");
+    }
+
+    /// Unlike a view's owner, that of a pipeline can change, and then needs the same trust.
+    Task<Result<void>> check_pipeline_owner(const Settings* present) {
+        const std::string_view owner = schema::kPipelineOwnerSetting;
+        if (options_.trusts_view_owners ||
+            value_in(*present, owner) == value_in(wanted_.settings, owner))
+            co_return Result<void>();
+        if (!options_.converts_existing)
+            co_return co_await check_view_owner(cluster_, wanted_, deadline_);
+        // The mirror that follows the conversion decides, with its own options.
+        for (const std::string_view name : {owner, schema::kPipelineSetting})
+            wanted_.settings[std::string(name)] = value_in(*present, name);
+        co_return Result<void>();
     }
 
     /// Only super users may set the owner of a live view or the origin of a verified topic.
@@ -153,15 +178,14 @@ class CopyMaker {
         if (!metadata::copy_origin_of(first_name(), wanted_.settings))
             wanted_.settings.erase(origin);
         const bool signs_as_origin = wanted_.is_verified() && wanted_.settings.contains(origin);
-        if (!wanted_.is_live() && !signs_as_origin) co_return Result<void>();
+        if (!wanted_.runs_as_owner() && !signs_as_origin) co_return Result<void>();
         DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
                            co_await client::describe_caller(cluster_, deadline_));
         if (access::is_super_user(caller.privileges)) co_return Result<void>();
-        if (wanted_.is_live()) {
-            auto error =
-                refused(subject() +
-                        " is a live view, and only super users may copy one: authenticate as one, "
-                        "or connect through the socket in a node's data directory");
+        if (wanted_.runs_as_owner()) {
+            auto error = refused(subject() + " is a " + kind_that_runs(wanted_) +
+                                 ", and only super users may copy one: authenticate as one, "
+                                 "or connect through the socket in a node's data directory");
             error.error().code = ErrorCode::kTopicAuthorizationFailed;
             co_return error;
         }
@@ -333,6 +357,12 @@ class CopyMaker {
             note("its query will read and write this cluster's topics with the privileges of " +
                  printable(value_in(wanted_.settings, schema::kLiveOwnerSetting)));
         }
+        if (created && wanted_.is_pipeline()) {
+            note(
+                "it stays paused until `dlog function resume` or `dlog trigger resume`, and then "
+                "runs with the privileges of " +
+                printable(value_in(wanted_.settings, schema::kPipelineOwnerSetting)));
+        }
         // The topic already exists if a second mirror created it, or a response was lost. `run`
         // checks which.
         if (!created && created.error().code == ErrorCode::kTopicAlreadyExists) created = {};
@@ -445,8 +475,10 @@ class CopyMaker {
 
 Task<Result<void>> check_view_owner(client::Cluster& cluster, TopicDefinition definition,
                                     Instant deadline) {
-    if (!definition.is_live()) co_return Result<void>();
-    const std::string_view named = value_in(definition.settings, schema::kLiveOwnerSetting);
+    if (!definition.runs_as_owner()) co_return Result<void>();
+    const std::string_view named =
+        value_in(definition.settings,
+                 definition.is_live() ? schema::kLiveOwnerSetting : schema::kPipelineOwnerSetting);
     const auto owner = access::parse_caller(named);
     if (owner && owner->principal == access::Principal() && owner->groups.empty() &&
         !owner->is_owner) {
@@ -455,7 +487,7 @@ Task<Result<void>> check_view_owner(client::Cluster& cluster, TopicDefinition de
         if (rules.empty()) co_return Result<void>();
     }
     auto error =
-        refused("the live view " + printable(definition.name) +
+        refused("the " + kind_that_runs(definition) + " " + printable(definition.name) +
                 " would run with the privileges of \"" + printable(named) +
                 "\": use --trust-view-owners if you trust the source, or --exclude the view");
     error.error().code = ErrorCode::kTopicAuthorizationFailed;

@@ -93,11 +93,12 @@ bool Overlays::extend(const StoreReader& reader, Overlay& overlay, const contrac
     if (!missing) return true;
     check_memory(reader, overlay, cut);
     std::int64_t end = cut.end;
+    const CompactionStrategy strategy = compiled_strategy(reader.topic->strategy);
     const auto cursor = reader.read(partition_, *missing);
     while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
         reader.stop_if_unwanted();
         for (const contract::Record& record : records->all()) {
-            overlay.add(record, rank_of_record(reader.topic->strategy, record));
+            overlay.add(record, rank_of_record(strategy, record));
             check_memory(reader, overlay, cut);
         }
         if (!overlay.should_compact(cut)) continue;

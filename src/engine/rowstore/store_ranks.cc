@@ -14,17 +14,31 @@
 #include "rowstore/store_files.h"
 #include "rowstore/store_table.h"
 #include "rowstore/tail.h"
+#include "rules/rank_rule.h"
 #include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 
 using duckdb::FlatVector;
 
+CompactionStrategy compiled_strategy(const CompactionStrategy& strategy) {
+    auto compiled = rules::compile_strategy(strategy);
+    if (compiled) return *std::move(compiled);
+    throw duckdb::InvalidInputException("compaction.strategy.rule is invalid: %s",
+                                        compiled.error());
+}
+
 Rank rank_of_record(const CompactionStrategy& strategy, const contract::Record& record) {
     RankInput input{.offset = record.offset, .timestamp_ms = record.timestamp_ms};
-    if (record.value.data() != nullptr) input.value = record.value;
-    for (const contract::Header& header : record.headers)
+    // Compaction does not decode values.
+    const std::string_view stored = record.decoding ? record.decoding->stored_value : record.value;
+    if (stored.data() != nullptr) input.value = stored;
+    std::vector<RankHeader> headers;
+    for (const contract::Header& header : record.headers) {
         if (header.name == strategy.source) input.header = header.value.value_or("");
+        if (strategy.rule) headers.push_back({header.name, header.value});
+    }
+    input.headers = headers;
     return dlog::rank_of(strategy, input);
 }
 

@@ -18,6 +18,9 @@
 
 namespace dlog::duck {
 
+/// Returns the strategy in the form that can rank records. May throw.
+[[nodiscard]] CompactionStrategy compiled_strategy(const CompactionStrategy& strategy);
+
 [[nodiscard]] Rank rank_of_record(const CompactionStrategy& strategy,
                                   const contract::Record& record);
 
@@ -32,7 +35,8 @@ namespace dlog::duck {
 /// store's file has the ranks of `base` and `hist`, by offset. Not thread-safe.
 class StoreRanks {
   public:
-    explicit StoreRanks(CompactionStrategy strategy) : strategy_(std::move(strategy)) {}
+    explicit StoreRanks(const CompactionStrategy& strategy)
+        : strategy_(compiled_strategy(strategy)) {}
 
     /// Reloads the ranks from the row store's file. `tail` must be empty. May throw.
     void load(duckdb::Connection& connection, const StoreState& view);

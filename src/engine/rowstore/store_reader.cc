@@ -19,7 +19,7 @@ std::unique_ptr<contract::Cursor> StoreReader::read(std::int32_t partition,
     return log.read({.topic = topic,
                      .partition = partition,
                      .range = std::move(range),
-                     .needs_headers = topic->strategy.kind == CompactionStrategy::Kind::kHeader,
+                     .needs_headers = topic->strategy.needs_headers(),
                      .must_be_complete = true});
 }
 

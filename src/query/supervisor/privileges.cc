@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "access/caller_text.h"
+#include "access/condition.h"
 #include "access/host.h"
 #include "base/bytes.h"
 #include "base/hex.h"
@@ -18,14 +21,16 @@ using access::ResourceType;
 
 namespace {
 
-/// Prefixes the name's length, so that a crafted name cannot be mistaken for a second ACL.
+/// Prefixes the lengths, so that a crafted name cannot be mistaken for a second ACL.
 std::string text_of(const access::Rule& rule) {
-    return std::to_string(rule.resource_name.size()) + " " + rule.text() + "\n";
+    return std::to_string(rule.resource_name.size()) + " " + std::to_string(rule.host.size()) +
+           " " + rule.text() + "\n";
 }
 
 bool comes_before(const access::Rule& one, const access::Rule& other) {
     const auto key = [](const access::Rule& rule) {
-        return std::tie(rule.resource_type, rule.resource_name, rule.pattern_type, rule.operation);
+        return std::tie(rule.resource_type, rule.resource_name, rule.pattern_type, rule.operation,
+                        rule.host);
     };
     return key(one) < key(other);
 }
@@ -62,6 +67,22 @@ bool counts_in_sql(const access::Rule& rule) {
                               rule.operation) > 0;
 }
 
+/// Returns the host field with which the ACL counts among the caller's privileges, or nullopt if it
+/// does not apply. The result of a condition on the resource is not known yet, but it is the same
+/// for all callers with the same inputs, so these are appended.
+std::optional<std::string> applied_host(const access::Rules& rules, const access::Rule& rule,
+                                        const access::Caller& caller) {
+    bool applies = rule.host == access::kWildcard || rule.host == access::normal_host(caller.host);
+    if (rule.is_conditional()) {
+        const access::Condition& condition = rules.condition_of(rule);
+        if (condition.reads_resource())
+            return rule.host + '\n' + access::caller_text(condition.inputs(caller), rules);
+        applies = condition.test(caller, std::nullopt)
+                      .value_or(rule.permission == access::Permission::kDeny);
+    }
+    return applies ? std::optional(std::string(access::kWildcard)) : std::nullopt;
+}
+
 }  // namespace
 
 Privileges::Privileges(const node::Core& core, access::Caller caller)
@@ -83,12 +104,11 @@ Privileges::Privileges(const node::Core& core, access::Caller caller)
 }
 
 void Privileges::add_rules_of(const std::string& principal) {
-    const std::string host = access::normal_host(caller_.host);
     for (access::Rule& rule : rules_.matching({.principal = principal})) {
-        const bool is_here = rule.host == access::kWildcard || rule.host == host;
-        if (!is_here || !counts_in_sql(rule)) continue;
+        auto host = counts_in_sql(rule) ? applied_host(rules_, rule, caller_) : std::nullopt;
+        if (!host) continue;
         rule.principal = access::kEveryUser;
-        rule.host = access::kWildcard;
+        rule.host = *std::move(host);
         auto& rules = rule.permission == access::Permission::kAllow ? allowing_ : denying_;
         rules.push_back(std::move(rule));
     }
@@ -153,7 +173,7 @@ std::size_t count_sets_of_privileges(const node::Core& core) {
     std::set<std::string> principals;
     for (access::Rule& rule : core.view->state().rules().matching({})) {
         if (rule.permission != access::Permission::kAllow || !counts_in_sql(rule)) continue;
-        principals.insert(std::move(rule.principal));
+        principals.insert(rule.is_conditional() ? rule.principal + rule.host : rule.principal);
     }
     return principals.size() + 1;
 }

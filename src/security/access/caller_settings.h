@@ -11,8 +11,9 @@ inline constexpr std::string_view kCallerPrincipal = "principal";
 /// The authentication mechanism, such as `SCRAM-SHA-256`. Empty for an unauthenticated client.
 inline constexpr std::string_view kCallerMechanism = "signed.in.by";
 inline constexpr std::string_view kCallerHost = "host";
-/// The value lists one group or role per line.
+/// The value lists one group, claim or role per line.
 inline constexpr std::string_view kCallerGroups = "groups";
+inline constexpr std::string_view kCallerClaims = "claims";
 inline constexpr std::string_view kCallerRoles = "roles";
 /// The setting that reports why the client has its privileges. Its value is one of the four
 /// constants below.

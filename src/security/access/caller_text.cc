@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kHost = "host=";
 constexpr std::string_view kGroup = "group=";
+constexpr std::string_view kClaim = "claim=";
 constexpr std::string_view kOwner = "node-owner";
 
 std::string escaped(std::string_view name) {
@@ -34,11 +35,14 @@ std::string unescaped(std::string_view text) {
 
 }  // namespace
 
-std::string caller_text(const Caller& caller) {
+std::string caller_text(const Caller& caller, const Rules& rules) {
     std::string text = escaped(caller.principal.text());
     if (!caller.host.empty()) text.append(" ").append(kHost).append(escaped(caller.host));
     for (const std::string& group : caller.groups) {
         text.append(" ").append(kGroup).append(escaped(group));
+    }
+    for (const std::string& claim : rules.without_unused_claims(caller).claims) {
+        text.append(" ").append(kClaim).append(escaped(claim));
     }
     if (caller.is_owner) text.append(" ").append(kOwner);
     return text;
@@ -54,6 +58,8 @@ std::optional<Caller> parse_caller(std::string_view text) {
             caller.host = unescaped(words[i].substr(kHost.size()));
         } else if (words[i].starts_with(kGroup)) {
             caller.groups.push_back(unescaped(words[i].substr(kGroup.size())));
+        } else if (words[i].starts_with(kClaim)) {
+            caller.claims.push_back(unescaped(words[i].substr(kClaim.size())));
         } else if (words[i] == kOwner) {
             caller.is_owner = true;
         } else {

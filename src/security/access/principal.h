@@ -10,6 +10,8 @@ namespace dlog::access {
 
 inline constexpr std::string_view kUserType = "User";
 inline constexpr std::string_view kAnonymousName = "ANONYMOUS";
+/// Among a caller's groups, this empty name means that the user may have others, which are unknown.
+inline constexpr std::string_view kUnknownGroups;
 
 /// A principal type and name, as in Kafka's ACLs.
 struct Principal {
@@ -40,6 +42,9 @@ struct Caller {
     /// The client authenticated with a delegation token, so it may not request more tokens
     /// (KIP-48).
     bool has_token = false;
+    /// The claims of the client's OAuth token, each as a JSON member: `"team":"pay"`. A caller with
+    /// fewer claims never has more privileges (condition.h).
+    std::vector<std::string> claims = {};
 
     bool operator==(const Caller&) const = default;
 };

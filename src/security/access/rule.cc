@@ -127,7 +127,7 @@ std::string Rule::text() const {
     std::string text(name_of(permission));
     text.append(" ").append(name_of(operation)).append(" on ").append(resource_text(*this));
     text.append(" to ").append(printable(principal));
-    if (host != kWildcard) text.append(" from ").append(printable(host));
+    if (host != kWildcard) text.append(is_conditional() ? " " : " from ").append(printable(host));
     return text;
 }
 
@@ -160,8 +160,8 @@ std::expected<void, std::string> check_rule(const Rule& rule) {
     if (rule.host.empty()) return reject("An ACL's host must be an address or *.");
     for (const std::string* name : {&rule.resource_name, &rule.principal, &rule.host}) {
         if (name->size() <= kNameBytesMax) continue;
-        return reject("Names in an ACL are limited to " + std::to_string(kNameBytesMax) +
-                      " bytes each.");
+        return reject("Names and conditions in an ACL are limited to " +
+                      std::to_string(kNameBytesMax) + " bytes each.");
     }
     return {};
 }

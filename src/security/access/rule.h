@@ -55,6 +55,10 @@ enum class Permission : std::int8_t { kAny = 1, kDeny = 2, kAllow = 3 };
 /// Wildcards: kWildcard matches any resource or host, kEveryUser any User principal.
 inline constexpr std::string_view kWildcard = "*";
 inline constexpr std::string_view kEveryUser = "User:*";
+/// Precedes a condition in the host field of an ACL. Kafka's protocol has no field for conditions.
+/// In this one, a tool that copies ACLs preserves the condition, and a server without conditions
+/// finds no client with that address, so a conditional ALLOW never becomes an unconditional one.
+inline constexpr std::string_view kConditionPrefix = "if ";
 /// The only resource of the type kCluster.
 inline constexpr std::string_view kClusterName = "kafka-cluster";
 /// The maximum length of an ACL's resource name, principal and host.
@@ -67,12 +71,17 @@ struct Rule {
     std::string resource_name;
     /// For example `User:ann` or `Role:analyst`.
     std::string principal = std::string(kEveryUser);
-    /// A client address (see `normal_host`), or kWildcard.
+    /// A client address (see `normal_host`), kWildcard, or kConditionPrefix and a condition.
     std::string host = std::string(kWildcard);
     Operation operation = Operation::kAll;
     Permission permission = Permission::kAllow;
 
     bool operator==(const Rule&) const = default;
+    [[nodiscard]] bool is_conditional() const { return host.starts_with(kConditionPrefix); }
+    /// Requires `is_conditional()`.
+    [[nodiscard]] std::string_view condition() const {
+        return std::string_view(host).substr(kConditionPrefix.size());
+    }
     /// For example "allow read on topics that begin with 'orders' to User:ann from 10.0.0.1".
     [[nodiscard]] std::string text() const;
 };

@@ -4,9 +4,11 @@
 #include <span>
 #include <utility>
 
+#include "access/condition.h"
 #include "access/host.h"
 #include "access/principal.h"
 #include "access/rules.h"
+#include "base/result.h"
 #include "base/text.h"
 
 namespace dlog::access {
@@ -26,11 +28,19 @@ std::expected<void, std::string> check_effective(const Rule& rule) {
             "ACLs apply only to users and roles; for a group, run: dlog role grant ROLE " +
             rule.principal);
     }
-    if (rule.host != kWildcard && !is_normal_address(rule.host)) {
+    DLOG_TRY(check_condition(rule));
+    if (rule.host != kWildcard && !rule.is_conditional() && !is_normal_address(rule.host)) {
         return std::unexpected("the host " + printable(rule.host) +
                                " is not an IP address, such as 192.0.2.10 or 2001:db8::1");
     }
     return check_operation(rule.resource_type, rule.operation);
+}
+
+std::expected<void, std::string> check_condition(const Rule& rule) {
+    if (!rule.is_conditional()) return {};
+    const Condition condition(rule.condition());
+    if (condition.error().empty()) return {};
+    return std::unexpected("the condition is invalid: " + printable(condition.error()));
 }
 
 std::expected<void, std::string> check_operation(ResourceType type, Operation operation) {

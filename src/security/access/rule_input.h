@@ -14,6 +14,8 @@ namespace dlog::access {
 
 /// Kafka's protocol accepts ACLs that can never match. This returns an error message for one.
 [[nodiscard]] std::expected<void, std::string> check_effective(const Rule& rule);
+/// Returns an error message if the ACL has a condition, and that is invalid.
+[[nodiscard]] std::expected<void, std::string> check_condition(const Rule& rule);
 [[nodiscard]] std::expected<void, std::string> check_operation(ResourceType type,
                                                                Operation operation);
 

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "access/condition.h"
 #include "access/host.h"
 #include "base/assert.h"
 
@@ -23,6 +24,7 @@ static_assert(static_cast<unsigned>(kDescribeTokens) < 16, "Rules::Operations ha
 
 /// A mirror's journal has the records of many tables, and the mirror copies its contents to them.
 constexpr std::string_view kMirrorJournalPrefix = "__mirror.";
+constexpr std::string_view kRegistryTopicName = "_schemas";
 
 constexpr Operation kEach[] = {kAll,
                                kRead,
@@ -79,11 +81,47 @@ std::optional<Operation> Rules::Grant::allowing(Operation operation) const {
     return std::nullopt;
 }
 
-Rules::Grant Rules::Grants::at(std::string_view host) const {
+Rules::Grant Rules::Conditional::at(const Subject& subject, std::string* error) const {
+    const auto holds = condition->test(subject.caller, subject.resource);
+    if (holds) return *holds ? grant : Grant();
+    if (!subject.resource && condition->reads_resource()) return {.allowed = grant.allowed};
+    if (error != nullptr) *error = holds.error();
+    return {.denied = grant.denied};
+}
+
+Rules::Grant Rules::Grants::find(std::string_view host) const {
+    if (host == kWildcard) return everywhere;
+    if (const Conditional* conditional = by_condition.find(host)) return conditional->grant;
+    const Grant* const grant = by_host.find(host);
+    return grant == nullptr ? Grant() : *grant;
+}
+
+Rules::Grant Rules::Grants::at(const Subject& subject) const {
     Grant grant = everywhere;
-    if (by_host.is_empty()) return grant;
-    if (const Grant* here = by_host.find(normal_host(host))) grant |= *here;
+    if (!by_host.is_empty()) {
+        if (const Grant* here = by_host.find(normal_host(subject.caller.host))) grant |= *here;
+    }
+    if (by_condition.is_empty()) return grant;
+    by_condition.visit_all([&](std::string_view, const Conditional& conditional) {
+        grant |= conditional.at(subject);
+        return true;
+    });
     return grant;
+}
+
+Rules::Grants Rules::Grants::without_allows(bool is_all) const {
+    Grants rest = *this;
+    if (is_all) rest.everywhere.allowed = 0;
+    by_host.visit_all([&](std::string_view host, const Grant& grant) {
+        if (is_all) rest.by_host.set(host, {.denied = grant.denied});
+        return is_all;
+    });
+    by_condition.visit_all([&](std::string_view host, const Conditional& one) {
+        if (is_all || one.condition->reads_resource())
+            rest.by_condition.set(host, {{.denied = one.grant.denied}, one.condition});
+        return true;
+    });
+    return rest;
 }
 
 // ---- Adding and removing ACLs and roles ----
@@ -105,6 +143,7 @@ void Rules::remove(const Rule& rule) {
 
 void Rules::change(const Rule& rule, bool is_added) {
     if (contains(rule) == is_added) return;
+    if (rule.is_conditional() && !is_added) count_claims(rule, false);
     PrefixMap<ByName>& by_principal = by_type_[place_of(rule.resource_type)];
     const ByName* const known_names = by_principal.find(rule.principal);
     ByName names = known_names == nullptr ? ByName() : *known_names;
@@ -123,31 +162,61 @@ void Rules::change(const Rule& rule, bool is_added) {
         by_principal.set(rule.principal, std::move(names));
     }
     size_ = is_added ? size_ + 1 : size_ - 1;
+    if (rule.is_conditional() && is_added) count_claims(rule, true);
+}
+
+void Rules::count_claims(const Rule& rule, bool is_added) {
+    for (const std::string& key : condition_of(rule).claim_keys()) {
+        const std::size_t* const known = claim_readers_.find(key);
+        DLOG_ASSERT(is_added || known != nullptr);
+        const std::size_t count = !is_added ? *known - 1 : known == nullptr ? 1 : *known + 1;
+        count == 0 ? claim_readers_.remove(key) : claim_readers_.set(key, count);
+    }
+}
+
+Caller Rules::without_unused_claims(Caller caller) const {
+    std::erase_if(caller.claims, [&](const std::string& claim) {
+        bool is_read = false;
+        claim_readers_.visit_prefixes(claim, [&](auto, auto) { is_read = true; });
+        return !is_read;
+    });
+    return caller;
 }
 
 void Rules::Grants::change(const Rule& rule) {
     const std::string host = normal_host(rule.host);
-    const Grant* const known = host == kWildcard ? &everywhere : by_host.find(host);
-    Grant grant = known == nullptr ? Grant() : *known;
+    Grant grant = find(host);
     (rule.permission == Permission::kAllow ? grant.allowed : grant.denied) ^= bit(rule.operation);
     if (host == kWildcard) {
         everywhere = grant;
     } else if (grant == Grant()) {
         by_host.remove(host);
+        by_condition.remove(host);
+    } else if (const Conditional* known = by_condition.find(host)) {
+        by_condition.set(host, {grant, known->condition});
+    } else if (rule.is_conditional()) {
+        by_condition.set(host, {grant, std::make_shared<const Condition>(rule.condition())});
     } else {
         by_host.set(host, grant);
     }
 }
 
-bool Rules::contains(const Rule& rule) const {
+const Rules::Grants* Rules::grants_of(const Rule& rule) const {
     const ByName* const names = by_type_[place_of(rule.resource_type)].find(rule.principal);
     const Patterns* const patterns = names == nullptr ? nullptr : names->find(rule.resource_name);
-    if (patterns == nullptr) return false;
-    const Grants& grants = patterns->of(rule.pattern_type);
-    const std::string host = normal_host(rule.host);
-    const Grant* const grant = host == kWildcard ? &grants.everywhere : grants.by_host.find(host);
-    if (grant == nullptr) return false;
-    const Operations there = rule.permission == Permission::kAllow ? grant->allowed : grant->denied;
+    return patterns == nullptr ? nullptr : &patterns->of(rule.pattern_type);
+}
+
+const Condition& Rules::condition_of(const Rule& rule) const {
+    DLOG_ASSERT(rule.is_conditional() && contains(rule));
+    return *grants_of(rule)->by_condition.find(rule.host)->condition;
+}
+
+bool Rules::contains(const Rule& rule) const {
+    const Grants* const grants = grants_of(rule);
+    if (grants == nullptr) return false;
+    const Grant grant = grants->find(normal_host(rule.host));
+    const Operations there = rule.permission == Permission::kAllow ? grant.allowed : grant.denied;
     return (there & bit(rule.operation)) != 0;
 }
 
@@ -232,6 +301,8 @@ std::vector<Rule> Rules::matching(const RuleFilter& filter) const {
             rule.pattern_type = type;
             add_grant(kWildcard, patterns.of(type).everywhere);
             patterns.of(type).by_host.visit_all(add_grant);
+            patterns.of(type).by_condition.visit_all(
+                [&](auto host, const Conditional& one) { return add_grant(host, one.grant); });
         }
         return true;
     };
@@ -276,27 +347,34 @@ template <class Visit>
 void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_view name,
                          Visit visit) const {
     // An ACL allows access to a journal only if it names journals, or if it is for all topics and
-    // the caller may read and write without an exception.
+    // the caller may read and write without an exception. A condition on the name may be one.
     const bool is_journal = type == ResourceType::kTopic && name.starts_with(kMirrorJournalPrefix);
     bool has_exception = false;
     const auto find_exception = [&](std::string_view, const Patterns& patterns) {
-        Grant grant = patterns.literal.at(caller.host);
-        grant |= patterns.prefixed.at(caller.host);
+        Grant grant;
+        for (const Grants* grants : {&patterns.literal, &patterns.prefixed}) {
+            grant |= grants->at({caller, std::nullopt});
+            grants->by_condition.visit_all([&](std::string_view, const Conditional& one) {
+                if (one.condition->test(caller, std::nullopt) != false) grant |= one.grant;
+                return true;
+            });
+        }
         has_exception = has_exception || grant.denying(kRead) || grant.denying(kWrite);
         return !has_exception;
     };
-    if (is_journal) {
+    // The registry's topic has the schemas of all topics, so `*` covers it on the same terms.
+    const bool is_registry = type == ResourceType::kTopic && name == kRegistryTopicName;
+    if (is_journal || is_registry) {
         visit_principals(caller, type,
                          [&](auto, const ByName& names) { names.visit_all(find_exception); });
     }
     const auto visit_pattern = [&](std::string_view principal, PatternType pattern_type,
                                    std::string_view pattern, const Grants& grants) {
-        const bool may_allow = !is_journal || pattern.starts_with(kMirrorJournalPrefix) ||
-                               (pattern_type == PatternType::kLiteral && !has_exception);
-        if (may_allow) return visit(principal, pattern_type, pattern, grants);
-        const Grants denials{.everywhere = {.denied = grants.at(caller.host).denied},
-                             .by_host = {}};
-        visit(principal, pattern_type, pattern, denials);
+        if (is_journal ? pattern.starts_with(kMirrorJournalPrefix)
+                       : !is_registry || pattern != kWildcard)
+            return visit(principal, pattern_type, pattern, grants);
+        visit(principal, pattern_type, pattern,
+              grants.without_allows(pattern_type != PatternType::kLiteral || has_exception));
     };
     visit_principals(caller, type, [&](std::string_view principal, const ByName& names) {
         if (const Patterns* all = names.find(kWildcard); all != nullptr && name != kWildcard) {
@@ -339,7 +417,7 @@ Reason Rules::without_rules(const Policy& policy, const Caller& caller) const {
 Rules::Grant Rules::grant_on(const Caller& caller, ResourceType type, std::string_view name) const {
     Grant all;
     visit_grants(caller, type, name,
-                 [&](auto, auto, auto, const Grants& grants) { all |= grants.at(caller.host); });
+                 [&](auto, auto, auto, const Grants& grants) { all |= grants.at({caller, name}); });
     return all;
 }
 
@@ -374,7 +452,8 @@ Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation ope
     if (reason != Reason::kNoRule) return {.is_allowed = true, .reason = reason};
     Verdict verdict;
     const auto weigh = [&](std::string_view principal, PatternType pattern_type,
-                           std::string_view pattern, std::string_view host, const Grant& grant) {
+                           std::string_view pattern, std::string_view host, const Grant& grant,
+                           const std::string& error) {
         const std::optional<Operation> denied = grant.denying(operation);
         const std::optional<Operation> decides = denied ? denied : grant.allowing(operation);
         // A DENY ACL takes precedence over any ALLOW ACL.
@@ -387,22 +466,35 @@ Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation ope
                                 .principal = std::string(principal),
                                 .host = std::string(host),
                                 .operation = *decides,
-                                .permission = denied ? Permission::kDeny : Permission::kAllow}};
+                                .permission = denied ? Permission::kDeny : Permission::kAllow},
+                   .error = error};
     };
     const std::string host = normal_host(caller.host);
-    visit_grants(caller, type, name,
-                 [&](std::string_view principal, PatternType pattern_type, std::string_view pattern,
-                     const Grants& grants) {
-                     weigh(principal, pattern_type, pattern, kWildcard, grants.everywhere);
-                     const Grant* const here = grants.by_host.find(host);
-                     if (here != nullptr) weigh(principal, pattern_type, pattern, host, *here);
-                 });
+    const auto weigh_all = [&](std::string_view principal, PatternType pattern_type,
+                               std::string_view pattern, const Grants& grants) {
+        weigh(principal, pattern_type, pattern, kWildcard, grants.everywhere, {});
+        const Grant* const here = grants.by_host.find(host);
+        if (here != nullptr) weigh(principal, pattern_type, pattern, host, *here, {});
+        grants.by_condition.visit_all([&](std::string_view field, const Conditional& one) {
+            std::string error;
+            const Grant grant = one.at({caller, name}, &error);
+            if (!error.empty())
+                error += ", in: " + std::string(field.substr(kConditionPrefix.size()));
+            weigh(principal, pattern_type, pattern, field, grant, error);
+            if (!verdict.rule && !error.empty() && one.grant.allowing(operation))
+                verdict.error = std::move(error);
+            return true;
+        });
+    };
+    visit_grants(caller, type, name, weigh_all);
     return verdict;
 }
 
 bool Rules::is_denied(const Caller& caller, Operation operation, ResourceType type,
                       PatternType pattern, std::string_view name) const {
     const bool is_every_name = pattern == PatternType::kLiteral && name == kWildcard;
+    const bool is_one_name = pattern == PatternType::kLiteral && !is_every_name;
+    const Subject subject{caller, is_one_name ? std::optional(name) : std::nullopt};
     bool is_denied = false;
     visit_grants(caller, type, name,
                  [&](auto, PatternType denied_type, std::string_view denied, const Grants& grants) {
@@ -412,7 +504,7 @@ bool Rules::is_denied(const Caller& caller, Operation operation, ResourceType ty
                          denies_every_name ||
                          (!is_every_name && (denied_type == PatternType::kPrefixed ||
                                              pattern == PatternType::kLiteral));
-                     if (covers && grants.at(caller.host).denying(operation)) is_denied = true;
+                     if (covers && grants.at(subject).denying(operation)) is_denied = true;
                  });
     return is_denied;
 }
@@ -423,7 +515,9 @@ bool Rules::may_any(const Policy& policy, const Caller& caller, Operation operat
     bool is_allowed = false;
     const auto look = [&](std::string_view name, const Patterns& patterns) {
         for (const PatternType pattern : {PatternType::kLiteral, PatternType::kPrefixed}) {
-            is_allowed = is_allowed || (patterns.of(pattern).at(caller.host).allowing(operation) &&
+            const bool is_one_name = pattern == PatternType::kLiteral && name != kWildcard;
+            const Subject subject{caller, is_one_name ? std::optional(name) : std::nullopt};
+            is_allowed = is_allowed || (patterns.of(pattern).at(subject).allowing(operation) &&
                                         !is_denied(caller, operation, type, pattern, name));
         }
         return !is_allowed;

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,8 @@
 #include "access/rule.h"
 
 namespace dlog::access {
+
+class Condition;
 
 inline constexpr std::string_view kRoleType = "Role";
 inline constexpr std::string_view kGroupType = "Group";
@@ -47,6 +50,8 @@ struct Verdict {
     Reason reason = Reason::kNoRule;
     /// The deciding ACL, if the reason is kRule.
     std::optional<Rule> rule = {};
+    /// If the request is denied because the evaluation of a condition failed: why, and which.
+    std::string error = {};
 };
 
 /// A set of names. The map's values are unused.
@@ -57,7 +62,8 @@ using NameSet = PrefixMap<std::monostate>;
 ///
 /// As in Kafka (KIP-11, KIP-290), DENY overrides ALLOW. Read, Write, Delete and Alter imply
 /// Describe, and AlterConfigs implies DescribeConfigs. The ACLs of a role (principal `Role:NAME`)
-/// also apply to its members.
+/// also apply to its members. An ALLOW with a condition applies if that is true, and a DENY unless
+/// it is false.
 class Rules {
   public:
     /// `rule` must have passed `check_rule`. Does nothing if the ACL already exists.
@@ -67,6 +73,11 @@ class Rules {
     [[nodiscard]] std::size_t size() const { return size_; }
     /// The result is ordered by resource type, principal, resource and host.
     [[nodiscard]] std::vector<Rule> matching(const RuleFilter& filter) const;
+    /// Returns the caller with only the claims that some condition reads. Store a caller in this
+    /// form, because a token may hold personal data, and kilobytes of it.
+    [[nodiscard]] Caller without_unused_claims(Caller caller) const;
+    /// Returns the compiled condition of a conditional ACL that this object contains.
+    [[nodiscard]] const Condition& condition_of(const Rule& rule) const;
 
     void add_role(std::string_view role);
     /// Removes the role with its ACLs and memberships.
@@ -87,7 +98,7 @@ class Rules {
     [[nodiscard]] Verdict verdict(const Policy& policy, const Caller& caller, Operation operation,
                                   ResourceType type, std::string_view name) const;
     /// Returns true if the caller is authorized for the operation on at least one possible resource
-    /// of the type (KIP-679).
+    /// of the type (KIP-679). A condition that depends on the resource is taken as satisfiable.
     [[nodiscard]] bool may_any(const Policy& policy, const Caller& caller, Operation operation,
                                ResourceType type) const;
     /// Returns a bit mask of the allowed operations, indexed by operation code (KIP-430).
@@ -107,14 +118,35 @@ class Rules {
         [[nodiscard]] std::optional<Operation> allowing(Operation operation) const;
         [[nodiscard]] std::optional<Operation> denying(Operation operation) const;
     };
+    /// What conditions are evaluated for. `resource` is absent if the answer must hold for any
+    /// name.
+    struct Subject {
+        const Caller& caller;
+        std::optional<std::string_view> resource;
+    };
+    /// The ACLs of one pattern that have the same condition.
+    struct Conditional {
+        Grant grant;
+        std::shared_ptr<const Condition> condition;
+        /// Returns the part of `grant` that applies. `error` receives the reason for a failure.
+        [[nodiscard]] Grant at(const Subject& subject, std::string* error = nullptr) const;
+    };
     struct Grants {
         Grant everywhere;
         PrefixMap<Grant> by_host;
-        [[nodiscard]] bool is_empty() const { return everywhere == Grant() && by_host.is_empty(); }
+        /// Keyed by the host field.
+        PrefixMap<Conditional> by_condition = {};
+        [[nodiscard]] bool is_empty() const {
+            return everywhere == Grant() && by_host.is_empty() && by_condition.is_empty();
+        }
+        /// Returns the ACLs with this normalized host field.
+        [[nodiscard]] Grant find(std::string_view host) const;
         /// Toggles the ACL: adds it if absent, and removes it if present.
         void change(const Rule& rule);
-        /// Returns the union of the ACLs for `host` and for the wildcard host.
-        [[nodiscard]] Grant at(std::string_view host) const;
+        /// Returns the union of the ACLs that apply to the subject.
+        [[nodiscard]] Grant at(const Subject& subject) const;
+        /// Returns these ACLs without the ALLOWs: all, or those whose condition reads the resource.
+        [[nodiscard]] Grants without_allows(bool is_all) const;
     };
     /// The ACLs for one principal and one resource name or prefix.
     struct Patterns {
@@ -130,6 +162,10 @@ class Rules {
 
     [[nodiscard]] static std::size_t place_of(ResourceType type);
     void change(const Rule& rule, bool is_added);
+    /// Returns null if no ACL has the resource pattern and principal of `rule`.
+    [[nodiscard]] const Grants* grants_of(const Rule& rule) const;
+    /// Adds a conditional ACL to `claim_readers_`, or removes it.
+    void count_claims(const Rule& rule, bool is_added);
     /// Calls `visit(principal, names)` for each principal whose ACLs apply to the caller: its own,
     /// `User:*`, and its roles.
     template <class Visit>
@@ -148,6 +184,8 @@ class Rules {
     /// Indexed by resource type, then by principal.
     std::array<PrefixMap<ByName>, kTypes> by_type_;
     std::size_t size_ = 0;
+    /// For each claim, by `claim_key`, the number of ACLs that read it.
+    PrefixMap<std::size_t> claim_readers_;
     PrefixMap<NameSet> roles_;
     /// For each member, the principals of its roles.
     PrefixMap<std::vector<std::string>> memberships_;

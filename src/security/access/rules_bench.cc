@@ -83,5 +83,10 @@ int main() {
                     .resource_name = numbered("orders", i),
                     .principal = "User:*"};
     });
+    measure("each with a condition", [](int i) {
+        return Rule{.resource_name = numbered("orders", i),
+                    .principal = numbered("User:u", i),
+                    .host = "if user.name != 'eve' && resource.name.startsWith('orders')"};
+    });
     return 0;
 }

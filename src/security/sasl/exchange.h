@@ -35,6 +35,8 @@ struct Identity {
     std::vector<std::string> groups = {};
     /// The token's expiry; kNoTimestamp for a password, which does not expire.
     Timestamp expires_at = kNoTimestamp;
+    /// The token's claims about the user, each as a JSON member: `"team":"pay"`.
+    std::vector<std::string> claims = {};
 
     bool operator==(const Identity&) const = default;
 };

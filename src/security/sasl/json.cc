@@ -1,6 +1,9 @@
 #include "sasl/json.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+
+#include "base/json.h"
 
 namespace dlog::sasl {
 
@@ -22,6 +25,13 @@ const json* find(const json& object, std::string_view path) {
     if (dot == path.npos) return nullptr;
     const auto outer = object.find(path.substr(0, dot));
     return outer == object.end() ? nullptr : find(*outer, path.substr(dot + 1));
+}
+
+bool is_shallow(const json& value, int depth_left) {
+    if (!value.is_structured()) return true;
+    return depth_left > 0 && std::all_of(value.begin(), value.end(), [&](const json& one) {
+               return is_shallow(one, depth_left - 1);
+           });
 }
 
 }  // namespace
@@ -83,6 +93,16 @@ std::vector<Json> Json::objects(std::string_view path) const {
             objects.push_back(Json(std::make_shared<Value>(value_->document, one)));
     }
     return objects;
+}
+
+std::vector<std::string> Json::members() const {
+    // `dump` recurses on each level.
+    constexpr int kDepthMax = 16;
+    std::vector<std::string> members;
+    for (const auto& [name, value] : value_->object.items()) {
+        if (is_shallow(value, kDepthMax)) members.push_back(json_string(name) + ':' + value.dump());
+    }
+    return members;
 }
 
 }  // namespace dlog::sasl

@@ -31,6 +31,9 @@ class Json {
     [[nodiscard]] std::optional<std::vector<std::string>> texts(std::string_view path) const;
     /// Returns the objects in an array, and skips its other elements.
     [[nodiscard]] std::vector<Json> objects(std::string_view path) const;
+    /// Returns each member as compact JSON, such as `"team":"pay"`, ordered by name. Skips those
+    /// that are nested more than 16 levels deep.
+    [[nodiscard]] std::vector<std::string> members() const;
 
   private:
     struct Value;

@@ -135,6 +135,16 @@ std::expected<void, TokenRejection> check_purpose(const Json& claims, const Toke
     return {};
 }
 
+/// Omits the claims that differ in each token of a user (RFC 7519 §4.1).
+std::vector<std::string> user_claims(const Json& claims) {
+    constexpr std::string_view kOfToken[] = {R"("exp":)", R"("nbf":)", R"("iat":)", R"("jti":)"};
+    std::vector<std::string> members = claims.members();
+    std::erase_if(members, [&](const std::string& member) {
+        return std::ranges::any_of(kOfToken, [&](auto key) { return member.starts_with(key); });
+    });
+    return members;
+}
+
 }  // namespace
 
 std::expected<KeySet, std::string> KeySet::parse(std::string_view text) {
@@ -176,7 +186,8 @@ std::expected<Identity, TokenRejection> check_token(std::string_view token, cons
     DLOG_TRY_ASSIGN(const Timestamp expires_at, check_times(parts.claims, rules.leeway, now));
     DLOG_TRY(check_purpose(parts.claims, rules));
     Identity identity{.name = parts.claims.text(rules.name_claim).value_or(""),
-                      .expires_at = expires_at};
+                      .expires_at = expires_at,
+                      .claims = user_claims(parts.claims)};
     if (identity.name.empty()) {
         return reject("the token's claim '" + rules.name_claim + "' is missing or empty");
     }

@@ -32,8 +32,18 @@ TEST_CASE("a token of every algorithm names its user") {
         const auto identity = check_token(issuer.sign(R"({"sub":"ann","exp":1000001.5})"),
                                           keys_of(issuer.key_set()), TokenRules{}, kNow);
         REQUIRE(identity);
-        CHECK(*identity == Identity{.name = "ann", .expires_at = {1'000'001'500}});
+        CHECK(*identity ==
+              Identity{.name = "ann", .expires_at = {1'000'001'500}, .claims = {R"("sub":"ann")"}});
     }
+}
+
+TEST_CASE("an identity has the claims about its user, unless they are deeply nested") {
+    const testing::Issuer issuer;
+    const std::string token =
+        issuer.sign(R"({"sub":"ann","exp":2e6,"jti":"1","a": {"b": [1]},"z":)" +
+                    std::string(17, '[') + std::string(17, ']') + "}");
+    CHECK(check_token(token, keys_of(issuer.key_set()), {}, kNow).value().claims ==
+          std::vector<std::string>{R"("a":{"b":[1]})", R"("sub":"ann")"});
 }
 
 TEST_CASE("a token that nobody signed, or somebody else, is refused") {
@@ -146,7 +156,8 @@ TEST_CASE("a client signs in with its token") {
                         {{"traceId", "a = b"}});
     BearerServer server(keys, rules, kNow);
     const testing::Outcome outcome = testing::sign_in(client, server);
-    CHECK(outcome.identity == Identity{.name = "ann", .expires_at = {2'000'000'000}});
+    CHECK(outcome.identity ==
+          Identity{.name = "ann", .expires_at = {2'000'000'000}, .claims = {R"("sub":"ann")"}});
     CHECK(outcome.is_client_content);
     CHECK(parse_bearer_message(client.begin())->extensions.at("traceId") == "a = b");
 }

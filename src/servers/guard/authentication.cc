@@ -269,10 +269,12 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
         const Duration left = milliseconds(std::clamp<std::int64_t>(left_ms, 1, kLifetimeMsMax));
         lifetime = lifetime.ns == 0 ? left : std::min(lifetime, left);
     }
+    if (has_token) identity.groups.emplace_back(access::kUnknownGroups);
     answer.caller = {.principal = {.name = std::move(identity.name)},
                      .groups = std::move(identity.groups),
                      .host = host_,
-                     .has_token = has_token};
+                     .has_token = has_token,
+                     .claims = std::move(identity.claims)};
     answer.session = {.mechanism = *mechanism_,
                       .ends = lifetime.ns == 0 ? kNever : core.ports.clock.now() + lifetime};
     answer.lifetime = lifetime;

@@ -22,6 +22,7 @@ control::ClientCall call_of(const Request& request) {
     call.body = request.body;
     call.principal = request.caller->principal.text();
     call.groups = request.caller->groups;
+    call.claims = request.caller->claims;
     call.host = request.caller->host;
     call.is_owner = request.caller->is_owner;
     call.has_token = request.caller->has_token;

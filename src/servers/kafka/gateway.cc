@@ -165,7 +165,8 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
         .groups = std::move(call.groups),
         .host = std::move(call.host),
         .is_owner = call.is_owner || call.is_for_node,
-        .has_token = call.has_token};
+        .has_token = call.has_token,
+        .claims = std::move(call.claims)};
     ClientThrottle throttle(guard_, {});
     RequestQuota quota = throttle.begin(caller.principal.name, call.client_id);
     Affinity affinity(here.id(), here.ports.spawn.core_count());

@@ -128,6 +128,7 @@ class CalledNode final : public port::Connection {
         control::InnerCall call;
         call.principal = state.caller.principal.text();
         call.groups = state.caller.groups;
+        call.claims = state.caller.claims;
         call.host = state.caller.host;
         call.is_owner = state.caller.is_owner;
         call.frame = ByteView(state.unsent).first(size);
@@ -205,7 +206,8 @@ Task<std::optional<Buffer>> answer_inner_call(node::Core& core, Buffer question)
         open_pipe(core.part<Gateway>(), {.principal = *std::move(principal),
                                          .groups = std::move(call->groups),
                                          .host = std::move(call->host),
-                                         .is_owner = call->is_owner});
+                                         .is_owner = call->is_owner,
+                                         .claims = std::move(call->claims)});
     std::vector<port::OutPart> request;
     request.emplace_back(question.slice_of(call->frame));
     const auto written = co_await connection->write(std::move(request));

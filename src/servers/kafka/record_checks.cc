@@ -9,6 +9,7 @@
 #include "kafka/internal_topics.h"
 #include "node/errors.h"
 #include "record/expectation.h"
+#include "record/rank.h"
 
 namespace dlog::kafka {
 
@@ -31,9 +32,25 @@ RecordChecks::RecordChecks(const node::TopicView& topic, std::int32_t partition,
     if (secret_) keys_ = std::make_unique<storage::BatchKeys>();
 }
 
+void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
+                                    const decoding::TopicSchemas* schemas) {
+    rule_check_ = {.partition = partition_,
+                   .is_compacted = topic_.config.cleanup_compact,
+                   .is_from_sql = is_from_sql,
+                   .steps_left = steps_max};
+    if (topic_.rules->has_columns() || schemas == nullptr || !schemas->value.exists()) return;
+    // The columns are those that SQL derives from the schema.
+    const decoding::SchemaVersion& latest = schemas->value.latest();
+    if (!rule_check_.charge(latest.compiled->size()) || latest.codec.messages().size() > 1) return;
+    if (const auto columns = latest.codec.columns(); !columns.empty())
+        rule_check_.registry_columns.emplace(columns);
+}
+
 bool RecordChecks::are_needed() const {
-    return topic_.is_internal || topic_.value_rules || have_keys() ||
-           topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue;
+    return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ || key_checks_ ||
+           have_keys() ||
+           topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue ||
+           topic_.config.compaction_strategy.rule != nullptr;
 }
 
 void RecordChecks::seen(std::int32_t index, const record::Record& record) {
@@ -42,12 +59,22 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
             errors_.add(index, *std::move(reason));
         }
     }
+    if (auto reason = key_checks_ ? key_checks_->check(record) : std::nullopt)
+        return errors_.add(index, *std::move(reason));
+    auto [decoded, undecodable] =
+        decoder_ ? decoder_->check(record) : subjects::BatchDecoder::Checked{record};
+    if (undecodable) return errors_.add(index, *std::move(undecodable));
     // Tombstones are not checked. They may go to any partition, to remove a misplaced record.
-    if (const auto& rules = topic_.value_rules; rules && record.value) {
-        auto misfit = rules->find_value_error(as_text(*record.value));
-        if (!misfit) misfit = rules->find_key_error(as_text(record.key.value_or(ByteView())));
+    if (const auto& rules = topic_.value_rules; rules && decoded.value) {
+        auto misfit = rules->find_value_error(as_text(*decoded.value));
+        if (!misfit) misfit = rules->find_key_error(as_text(decoded.key.value_or(ByteView())));
         if (!misfit && is_key_placed_ && record.key) misfit = find_misplaced(*record.key);
-        if (misfit) errors_.add(index, *std::move(misfit));
+        if (misfit) return errors_.add(index, *std::move(misfit));
+    }
+    if (auto violation =
+            topic_.rules ? topic_.rules->find_violation(decoded, rule_check_) : std::nullopt) {
+        ++violations_;
+        return errors_.add(index, *std::move(violation));
     }
     if (record.value &&
         is_rank_rounded(topic_.config.compaction_strategy, as_text(*record.value))) {
@@ -55,6 +82,10 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
             index,
             "compaction.strategy=value compares numbers as doubles, and this number has more "
             "digits than a double: round it to 15 digits, or use compaction.strategy=header");
+    }
+    if (const auto& rule = topic_.config.compaction_strategy.rule; rule && record.value) {
+        const auto rank = rule->rank(as_text(*record.value), record::rank_headers(record.headers));
+        if (!rank) errors_.add(index, "compaction.strategy.rule gives no rank: " + rank.error());
     }
     if (!secret_) return;
     keys_->add(index, record, *secret_);

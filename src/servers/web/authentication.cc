@@ -74,7 +74,7 @@ Task<Response> give_cookie(guard::CoreGuard* guard, http::Request request,
     if (!cookie) {
         co_return json_rejection(503, "The node cannot create a session cookie.",
                                  "Either some nodes are not upgraded yet, or you are in too many "
-                                 "groups that have roles.");
+                                 "groups that have roles, or your token's claims are too large.");
     }
     Response response =
         json_response(json_object({{"user", json_string(user->caller.principal.name)}}));

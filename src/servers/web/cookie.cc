@@ -41,6 +41,7 @@ std::string signed_value(const metadata::State& state, const access::Caller& cal
     };
     const std::string claims = json_object({{"user", name_json(caller.principal.name)},
                                             {"groups", json_array(caller.groups, name_json)},
+                                            {"claims", json_array(caller.claims, name_json)},
                                             {"end_ms", std::to_string(end.ms)}});
     return digest::to_base64url(as_bytes(claims)) + '.' +
            digest::to_base64url(signature_of(state, caller.principal.name, claims));
@@ -71,12 +72,14 @@ std::optional<std::string_view> find_cookie(std::string_view header, std::string
 std::optional<std::string> make_cookie(const metadata::State& state, access::Caller caller,
                                        Timestamp end) {
     if (state.secret().empty()) return std::nullopt;
+    caller = state.rules().without_unused_claims(std::move(caller));
     std::string value = signed_value(state, caller, end);
     if (value.size() <= kValueBytesMax) return value;
-    // Some LDAP users have hundreds of groups. Only groups with a role grant privileges.
+    // Some LDAP users have hundreds of groups. Only conditions need those without a role.
     std::erase_if(caller.groups, [&](const std::string& group) {
         return state.rules().roles_of({.principal = {.name = ""}, .groups = {group}}).empty();
     });
+    caller.groups.emplace_back(access::kUnknownGroups);
     value = signed_value(state, caller, end);
     if (value.size() > kValueBytesMax) return std::nullopt;
     return value;
@@ -98,6 +101,8 @@ std::optional<access::Caller> read_cookie(const metadata::State& state, std::str
     if (claims->number("end_ms").value_or(0) <= static_cast<double>(now.ms)) return std::nullopt;
     for (const std::string& group : claims->texts("groups").value_or(std::vector<std::string>()))
         caller.groups.push_back(name_in(group));
+    for (const std::string& claim : claims->texts("claims").value_or(std::vector<std::string>()))
+        caller.claims.push_back(name_in(claim));
     return caller;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "metadata/acls.h"
 #include "metadata/records.h"
 #include "metadata/scram_users.h"
 
@@ -74,7 +75,16 @@ TEST_CASE("of too many groups a cookie keeps those that have a role") {
     const auto read =
         read_cookie(cluster.state, make_cookie(cluster.state, caller, kEnd).value(), kNow);
     REQUIRE(read);
-    CHECK(read->groups == std::vector<std::string>{"group 7"});
+    CHECK(read->groups == std::vector<std::string>{"group 7", std::string(access::kUnknownGroups)});
+}
+
+TEST_CASE("a cookie keeps the claims that conditions read") {
+    Cluster cluster;
+    cluster.state.apply(metadata::acl_record({.resource_name = "a", .host = "if user.claims.b"}));
+    access::Caller caller = kAnn;
+    caller.claims = {R"("a":true)", R"("b":true)"};
+    const std::string cookie = make_cookie(cluster.state, caller, kEnd).value();
+    CHECK(read_cookie(cluster.state, cookie, kNow).value().claims == std::vector{caller.claims[1]});
 }
 
 TEST_CASE("a cookie is found by its whole name (RFC 6265 §4.2.1)") {

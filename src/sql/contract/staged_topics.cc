@@ -44,7 +44,7 @@ StagedTopic StagedTopic::of(NewTopic topic) {
         return setting_of(topic, std::string(name));
     };
     now.strategy = parse_strategy(setting(kStrategySetting), setting(kStrategyHeaderSetting),
-                                  setting(kStrategyFieldSetting))
+                                  setting(kStrategyFieldSetting), setting(kStrategyRuleSetting))
                        .value_or(CompactionStrategy());
     const bool is_compacted = setting_of(topic, "cleanup.policy").contains("compact");
     if (setting_of(topic, "columns") == "never" || (is_compacted && !now.is_keyed()))

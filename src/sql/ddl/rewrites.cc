@@ -38,7 +38,7 @@ Failure reject_log(const Table& table, const std::string& change) {
 Done update_as(Database& database, Table& table, std::vector<contract::Field> fields,
                const std::string& assignments) {
     using enum CompactionStrategy::Kind;
-    if (table.topic->strategy.kind == kTimestamp || table.topic->strategy.kind == kHeader)
+    if (table.topic->strategy.kind == kTimestamp || table.topic->strategy.needs_headers())
         return reject("the rows of " + quoted(table.name) +
                           " cannot be rewritten: they would lose the timestamps or headers that "
                           "compaction.strategy compares",

@@ -9,12 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "access/condition.h"
 #include "access/entries.h"
 #include "access/host.h"
 #include "access/rules.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cel/value.h"
 #include "cli/administration/acl_arguments.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
@@ -131,9 +133,11 @@ std::string reason_text(const access::Verdict& verdict) {
                    ? "the owner of the node's data directory bypasses ACLs"
                    : "super users bypass ACLs";
     }
-    if (verdict.rule) return "matching ACL: " + verdict.rule->text();
+    const std::string error =
+        verdict.error.empty() ? "" : "\n  a condition failed: " + printable(verdict.error);
+    if (verdict.rule) return "matching ACL: " + verdict.rule->text() + error;
     return verdict.is_allowed ? "no ACLs exist, so everything is allowed"
-                              : "no ACL matches, so it is denied";
+                              : "no ACL matches, so it is denied" + error;
 }
 
 std::string verdict_text(const access::Caller& caller, const Action& action, bool is_allowed,
@@ -147,7 +151,8 @@ std::string verdict_json(const Action& action, const access::Verdict& verdict) {
                         {"resource_type", json_string(name_of(action.type))},
                         {"resource_name", json_string(action.name)},
                         {"is_allowed", json_bool(verdict.is_allowed)},
-                        {"rule", verdict.rule ? rule_json(*verdict.rule) : "null"}});
+                        {"rule", verdict.rule ? rule_json(*verdict.rule) : "null"},
+                        {"error", verdict.error.empty() ? "null" : json_string(verdict.error)}});
 }
 
 /// The principal whose privileges are tested: the given user, or else the caller.
@@ -155,7 +160,18 @@ struct Subject {
     std::optional<access::Principal> user;
     std::vector<std::string> groups;
     std::string host;  ///< if empty, this client's address as the node sees it
+    std::vector<std::string> claims = {};
 };
+
+/// Converts `NAME=VALUE` to the form of `Caller::claims`. A value that is not JSON is a string.
+std::string claim_of(std::string_view option) {
+    const std::size_t sign = option.find('=');
+    const std::string_view value = option.substr(sign + 1);
+    cel::Evaluation evaluation(UINT64_MAX);
+    const bool is_json = !cel::Value::json(value, evaluation).is_error();
+    return access::claim_key(option.substr(0, sign)) +
+           (is_json ? std::string(value) : json_string(value));
+}
 
 /// Fallback for a caller that may not list ACLs: the node evaluates the caller's access.
 Task<int> test_unseen(Session& session, access::Caller caller, std::vector<Action> actions,
@@ -181,7 +197,8 @@ Task<int> test(Session& session, Subject subject, std::vector<Action> actions, b
     const auto self = co_await client::describe_caller(session.cluster, session.deadline());
     if (!self) co_return tell(self.error());
     access::Caller caller = self->caller;
-    const bool is_self = !subject.user && subject.groups.empty() && subject.host.empty();
+    const bool is_self =
+        !subject.user && subject.groups.empty() && subject.host.empty() && subject.claims.empty();
     access::Policy policy{.is_open_without_rules = true};
     if (subject.user) {
         caller = {.principal = *subject.user, .host = self->caller.host};
@@ -189,6 +206,8 @@ Task<int> test(Session& session, Subject subject, std::vector<Action> actions, b
         policy.super_users.push_back(caller.principal);
     }
     std::ranges::move(subject.groups, std::back_inserter(caller.groups));
+    // The first claim with a name counts.
+    caller.claims.insert(caller.claims.begin(), subject.claims.begin(), subject.claims.end());
     if (!subject.host.empty()) caller.host = subject.host;
     if (caller.host.empty()) caller.host = "127.0.0.1";
     const auto rules = co_await rules_for(session, actions);
@@ -251,6 +270,10 @@ int acl_test(const Invocation& invocation) {
     if (invocation.is_given("user")) {
         subject.user = access::parse_principal(principal_text(invocation.option("user")));
         if (!subject.user) return tell(kUsage, "invalid principal: use --user NAME");
+    }
+    for (const std::string& claim : invocation.all("claim")) {
+        if (!claim.contains('=')) return tell(kUsage, "invalid claim: use --claim NAME=VALUE");
+        subject.claims.push_back(claim_of(claim));
     }
     if (invocation.is_given("host")) subject.host = access::normal_host(invocation.option("host"));
     const bool is_json = invocation.is_on("json");

@@ -78,6 +78,7 @@ std::vector<std::pair<std::string, Permission>> named_principals(const Invocatio
     return principals;
 }
 
+/// Returns the values of the host field: addresses, or a condition.
 std::expected<std::vector<std::string>, std::string> named_hosts(const Invocation& invocation) {
     std::vector<std::string> hosts = invocation.all("host");
     for (std::string& host : hosts) {
@@ -86,6 +87,12 @@ std::expected<std::vector<std::string>, std::string> named_hosts(const Invocatio
         return unexpected("--host " + host +
                           ": expected an IP address, such as 192.0.2.10 or 2001:db8::1");
     }
+    if (!invocation.is_given("if")) return hosts;
+    if (!hosts.empty()) {
+        return unexpected(
+            "--host and --if exclude each other: add user.address == 'ADDRESS' to the condition");
+    }
+    hosts.push_back(std::string(access::kConditionPrefix) + std::string(invocation.option("if")));
     return hosts;
 }
 

@@ -53,6 +53,7 @@ port::Task<int> tell_caller(Session& session, bool is_json) {
                  {"signed_in_by", report->proof.empty() ? "null" : json_string(report->proof)},
                  {"host", json_string(caller.host)},
                  {"groups", array_json(caller.groups)},
+                 {"claims", '{' + joined(caller.claims, ",") + '}'},
                  {"roles", array_json(report->roles)},
                  {"is_owner", json_bool(report->privileges == Reason::kOwner)},
                  {"is_super_user", json_bool(report->privileges == Reason::kSuperUser)}}) +
@@ -60,13 +61,15 @@ port::Task<int> tell_caller(Session& session, bool is_json) {
         co_return kOk;
     }
     const std::string proof = report->proof.empty() ? "none" : report->proof;
-    static_cast<void>(
-        write_out(table_text({{"principal", name},
-                              {"authentication", proof},
-                              {"host", caller.host.empty() ? "-" : caller.host},
-                              {"groups", names_text(caller.groups)},
-                              {"roles", names_text(report->roles)},
-                              {"privileges", std::string(privileges_text(report->privileges))}})));
+    std::vector<std::vector<std::string>> rows = {
+        {"principal", name},
+        {"authentication", proof},
+        {"host", caller.host.empty() ? "-" : caller.host},
+        {"groups", names_text(caller.groups)},
+        {"roles", names_text(report->roles)},
+        {"privileges", std::string(privileges_text(report->privileges))}};
+    if (!caller.claims.empty()) rows.push_back({"claims", joined(caller.claims)});
+    static_cast<void>(write_out(table_text(rows)));
     co_return kOk;
 }
 

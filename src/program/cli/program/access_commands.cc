@@ -109,6 +109,11 @@ std::vector<Option> rule_options() {
           .value_name = "NAME",
           .documentation = "The principal to deny. Deny overrides allow.",
           .is_repeated = true}});
+    options.push_back({.name = "if",
+                       .value_name = "EXPRESSION",
+                       .documentation = "A condition in CEL over user.name, user.groups, "
+                                        "user.address, user.claims.NAME and resource.name. An "
+                                        "evaluation error denies."});
     options.push_back({.name = "host",
                        .value_name = "ADDRESS",
                        .documentation = "Apply only to clients at this IP address.",
@@ -129,6 +134,9 @@ Command acl_add_command() {
                       "Allow Ann to write to one topic"},
                      {"dlog acl add --allow billing --consume --topic 'orders*' --group billing",
                       "Allow a service to read all topics with a prefix"},
+                     {"dlog acl add --allow '*' --consume --topic payments --if "
+                      "'user.claims.team == \"pay\"'",
+                      "Allow the users whose token has this claim to read a topic"},
                      {"dlog acl add --deny '*' --operation delete --topic audit",
                       "Prevent deletion of a topic"}},
     };
@@ -177,6 +185,10 @@ Command acl_test_command() {
         {{.name = "member-of",
           .value_name = "GROUP",
           .documentation = "A group from the user's token or directory service. Repeatable.",
+          .is_repeated = true},
+         {.name = "claim",
+          .value_name = "NAME=VALUE",
+          .documentation = "A claim of the user's token: JSON, or else a string. Repeatable.",
           .is_repeated = true},
          {.name = "host",
           .value_name = "ADDRESS",

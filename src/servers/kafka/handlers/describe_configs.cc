@@ -262,6 +262,7 @@ void describe_caller(const Request& request, std::string_view question, ConfigsR
     add(access::kCallerMechanism, proof_of(request));
     add(access::kCallerHost, caller.host);
     add(access::kCallerGroups, joined(caller.groups, "\n"));
+    if (!caller.claims.empty()) add(access::kCallerClaims, joined(caller.claims, "\n"));
     add(access::kCallerRoles, joined(request.core->view->state().rules().roles_of(caller), "\n"));
     add(access::kCallerPrivileges, std::string(privileges_of(*request.core, caller)));
 }
