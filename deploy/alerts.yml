@@ -105,6 +105,13 @@ groups:
     annotations:
       summary: "{{ $value }} live views have stopped."
       description: "`dlog view list` lists them, and `dlog view describe` shows the cause."
+  - alert: DLogPipelineFailing
+    expr: sum by (job) (dlog_pipelines_failing) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $value }} functions or triggers are failing."
+      description: "`dlog function list` and `dlog trigger list` show the cause."
 
 - name: dlog-telemetry
   interval: 30s

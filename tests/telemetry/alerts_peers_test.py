@@ -35,6 +35,7 @@ COURSES = {
     'dlog_request_latency_seconds_bucket{api="Produce",le="+Inf"}': (RISING, RISING),
     'dlog_group_lag_records{group="g",topic="t"}': ("90000-10x40", "20000+600x40"),
     "dlog_live_views_broken{}": (CALM, ONE),
+    "dlog_pipelines_failing{}": (CALM, ONE),
     'dlog_telemetry_dropped_total{signal="logs",reason="a"}': (ONE, RISING),
     'dlog_telemetry_refused_requests_total{reason="a"}': (ONE, RISING),
     "dlog_alerts_evaluation_failures_total{}": (ONE, RISING),

@@ -6,8 +6,10 @@
 
 #include "access/caller_text.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/pipeline_settings.h"
 #include "schema/columns.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 
 namespace dlog::node {
 
@@ -63,6 +65,17 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
            std::ranges::all_of(schema::parse_inputs(inputs), is_readable);
 }
 
+bool may_use_pipeline(const metadata::State& state, const access::Policy& policy,
+                      const access::Caller& caller, Operation operation, std::string_view name) {
+    const bool is_change = operation == Operation::kWrite || operation == Operation::kDelete ||
+                           operation == Operation::kAlter || operation == Operation::kAlterConfigs;
+    if (!is_change || !schema::is_pipeline_name(name)) return true;
+    const metadata::TopicPtr topic = state.topic(name);
+    return topic == nullptr || !topic->configs.contains(schema::kPipelineSetting) ||
+           metadata::owns_pipeline(topic->configs, caller.principal) ||
+           is_cluster_administrator(state, policy, caller);
+}
+
 }  // namespace
 
 bool acts_as(const metadata::State& state, const access::Caller& caller,
@@ -78,7 +91,8 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
     const auto id = metadata::hidden_topic_id(name);
     if (!id) {
         return rules.may(policy, caller, operation, ResourceType::kTopic, name) &&
-               may_use_view_state(state, policy, caller, operation, name);
+               may_use_view_state(state, policy, caller, operation, name) &&
+               may_use_pipeline(state, policy, caller, operation, name);
     }
     const metadata::TopicPtr topic = state.topic(*id);
     // The request then fails because the topic is unknown, which a client can retry.
@@ -86,6 +100,7 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
     const metadata::Definition& definition = topic->catalog.current;
     if (is_cluster_administrator(state, policy, caller)) return true;
     return acts_as(state, caller, definition.owner) &&
+           may_use_pipeline(state, policy, caller, operation, definition.name) &&
            rules.may(policy, caller, operation, ResourceType::kTopic, definition.name);
 }
 

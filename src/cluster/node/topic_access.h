@@ -21,7 +21,8 @@ namespace dlog::node {
 ///
 /// A view's state table has rows that the view hides, and a prefix ACL for the view covers it. So
 /// besides an ACL, only the view's owner and administrators may change it, and others may read it
-/// only if they may read all inputs of the view.
+/// only if they may read all inputs of the view. Likewise, only its owner and administrators may
+/// change the topic of a function or trigger, whose records decide what is processed again.
 [[nodiscard]] bool may_use_topic(const metadata::State& state, const access::Policy& policy,
                                  const access::Caller& caller, access::Operation operation,
                                  std::string_view name);

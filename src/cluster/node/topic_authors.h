@@ -12,10 +12,10 @@ struct Core;
 
 [[nodiscard]] metadata::Author author_of(const Core& core, const access::Caller& caller);
 
-/// Makes the caller the owner of a new live view, and removes empty `live.` settings. Returns false
-/// if the settings name that owner, or the origin of a verified topic, and the caller is not a
-/// super user. Those need both in order to copy a cluster. It also returns false for a
-/// mirror's journal to which the caller may not write.
+/// Makes the caller the owner of a new live view, function or trigger, and removes their empty
+/// settings. Returns false if the settings name that owner, or the origin of a verified topic, and
+/// the caller is not a super user. Those need both in order to copy a cluster. It also returns
+/// false for a mirror's journal to which the caller may not write.
 [[nodiscard]] bool authorize_settings(const Core& core, const access::Caller& caller,
                                       metadata::NewTopic& topic);
 

@@ -423,7 +423,7 @@ bool Restorer::needs_state() const {
 Task<Result<void>> Restorer::check_privileges() {
     const auto guarded = std::ranges::find_if(plans_, [](const Plan& plan) {
         const TopicDefinition& topic = plan.copy.definition;
-        return plan.takes_records() && (topic.is_live() || topic.is_encrypted());
+        return plan.takes_records() && (topic.runs_as_owner() || topic.is_encrypted());
     });
     if (guarded == plans_.end()) co_return {};
     DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
@@ -431,7 +431,9 @@ Task<Result<void>> Restorer::check_privileges() {
     if (access::is_super_user(caller.privileges)) co_return {};
     const TopicDefinition& topic = guarded->copy.definition;
     co_return failed("nothing was restored: " + topic.name +
-                         (topic.is_live() ? " is a live view" : " is encrypted") +
+                         (topic.is_live()       ? " is a live view"
+                          : topic.is_pipeline() ? " is a function or trigger"
+                                                : " is encrypted") +
                          ", and only a super user may restore it",
                      "authenticate as one, or use --bootstrap unix:DATA_DIR/dlog.sock on a node");
 }

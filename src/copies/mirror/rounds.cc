@@ -141,8 +141,9 @@ bool is_suspended(const Rounds::Table& table) {
 std::set<std::string> tables_among(const std::vector<transfer::TopicDefinition>& definitions) {
     std::set<std::string> names;
     for (const transfer::TopicDefinition& topic : definitions) {
-        if (topic.is_table()) names.insert(topic.name);
-        if (!topic.is_live()) continue;
+        // A pipeline's progress must agree with its input and its outputs.
+        if (topic.is_table() || topic.is_pipeline()) names.insert(topic.name);
+        if (!topic.runs_as_owner()) continue;
         for (std::string& name : transfer::needed_topics(topic)) names.insert(std::move(name));
     }
     return names;

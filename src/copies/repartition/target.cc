@@ -24,6 +24,9 @@ constexpr std::pair<const char*, const char*> kHeldBack[] = {
     {"message.timestamp.type", "CreateTime"},
     {"schema.validation", "false"}};
 
+/// It is held back too, but named only if the source has it, because older nodes do not know it.
+constexpr const char* kRule = "rule";
+
 /// These constraints keep their state in other topics, under the table's name.
 bool needs_other_topics(const schema::Constraint& constraint) {
     using enum schema::ConstraintKind;
@@ -46,6 +49,7 @@ transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
     transfer::Settings settings = source.settings;
     transfer::complete_authors(settings);
     for (const auto& [setting, value] : kHeldBack) settings[setting] = value;
+    settings.erase(kRule);
     settings[std::string(metadata::kMirrorOriginSetting)] = origin;
     settings[std::string(metadata::kMirrorWriterSetting)] = writer_of(name);
     return settings;
@@ -58,6 +62,7 @@ std::string source_problem(const transfer::TopicDefinition& source) {
     if (!transfer::is_copied(source.name)) return "it is an internal topic";
     if (source.is_live() || !value_in(settings, "view").empty()) return "it is a view";
     if (!value_in(settings, "sequence").empty()) return "it is a sequence";
+    if (source.is_pipeline()) return "it stores a function or trigger";
     if (source.is_encrypted()) return "its encryption keys are bound to this topic";
     if (source.is_verified()) return "its proofs depend on its offsets, which would change";
     const auto constraints =
@@ -125,6 +130,8 @@ std::vector<client::SettingChange> last_changes(const transfer::TopicDefinition&
         changes.push_back({held.first, std::nullopt});
         if (own != source.settings.end()) changes.back().value = own->second;
     }
+    if (const auto rule = source.settings.find(kRule); rule != source.settings.end())
+        changes.push_back({kRule, rule->second});
     return changes;
 }
 

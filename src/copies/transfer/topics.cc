@@ -16,6 +16,7 @@
 #include "schema/columns.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 #include "schema/sequence.h"
 #include "transfer/catalog.h"
 #include "transfer/copied_settings.h"
@@ -91,6 +92,10 @@ bool TopicDefinition::is_verified() const {
 
 bool TopicDefinition::is_live() const {
     return !value_in(settings, schema::kLiveQuerySetting).empty();
+}
+
+bool TopicDefinition::is_pipeline() const {
+    return !value_in(settings, schema::kPipelineSetting).empty();
 }
 
 bool TopicDefinition::is_table() const {
@@ -183,6 +188,13 @@ std::vector<std::string> needed_topics(const TopicDefinition& definition) {
         if (!target.empty()) topics.push_back(target);
         topics.push_back(schema::late_topic_of(definition.name));
         topics.push_back(schema::errors_topic_of(definition.name));
+    }
+    if (auto pipeline =
+            schema::parse_pipeline(value_in(definition.settings, schema::kPipelineSetting))) {
+        topics.insert(topics.end(), pipeline->outputs.begin(), pipeline->outputs.end());
+        if (!pipeline->input.empty()) topics.push_back(pipeline->input);
+        if (!pipeline->function.empty())
+            topics.push_back(schema::function_topic_of(pipeline->function));
     }
     sort_unique(topics);
     std::erase(topics, definition.name);

@@ -68,6 +68,9 @@ struct TopicDefinition {
     [[nodiscard]] bool is_verified() const;
     /// A materialized view or a continuous query.
     [[nodiscard]] bool is_live() const;
+    [[nodiscard]] bool is_pipeline() const;
+    /// True for a live view, function or trigger, which runs with its owner's privileges.
+    [[nodiscard]] bool runs_as_owner() const { return is_live() || is_pipeline(); }
     bool operator==(const TopicDefinition&) const = default;
 };
 

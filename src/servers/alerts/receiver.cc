@@ -26,7 +26,7 @@ std::string Receiver::name() const {
     return (url.is_secure ? "https://" : "http://") + url.endpoint.text();
 }
 
-std::expected<Receiver, std::string> parse_receiver(Receiver::Kind kind, std::string_view url) {
+std::expected<Receiver, std::string> parse_receiver_url(Receiver::Kind kind, std::string_view url) {
     const auto wrong = [] {
         return unexpected<std::string>(
             "the URL must be http[s]://[USER:PASSWORD@]HOST[:PORT][/PATH], with %XX for spaces, "
@@ -58,6 +58,11 @@ std::expected<Receiver, std::string> parse_receiver(Receiver::Kind kind, std::st
         path += kAlertmanagerPath;
     }
     if (!path.starts_with('/')) path.insert(0, 1, '/');
+    return receiver;
+}
+
+std::expected<Receiver, std::string> parse_receiver(Receiver::Kind kind, std::string_view url) {
+    DLOG_TRY_ASSIGN(Receiver receiver, parse_receiver_url(kind, url));
     if (receiver.url.is_secure) {
         DLOG_TRY_ASSIGN(auto identity, tls::Identity::load_client({}));
         receiver.credentials = std::make_shared<tls::Credentials>(std::move(identity));

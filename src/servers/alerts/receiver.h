@@ -31,6 +31,9 @@ struct Receiver {
 };
 
 /// Parses "http[s]://[USER:PASSWORD@]HOST[:PORT][/PATH]". The error never includes the URL.
+[[nodiscard]] std::expected<Receiver, std::string> parse_receiver_url(Receiver::Kind kind,
+                                                                      std::string_view url);
+/// Also loads the credentials for https, which blocks.
 [[nodiscard]] std::expected<Receiver, std::string> parse_receiver(Receiver::Kind kind,
                                                                   std::string_view url);
 

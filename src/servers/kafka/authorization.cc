@@ -12,11 +12,13 @@
 #include "kafka/internal_net.h"
 #include "kafka/transactional_id.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "protocol/copy_client.h"
 #include "protocol/messages/api_table.h"
+#include "schema/pipeline.h"
 
 namespace dlog::kafka {
 
@@ -113,6 +115,17 @@ bool may_use_group(const Request& request, std::string_view group_id) {
 
 bool may_use_transactional_id(const Request& request, std::string_view id) {
     const Operation operation = request.api->on_transactional_ids;
+    // A pipeline's id belongs to the writers of its topic, and ACLs on ids do not apply to it.
+    if (id.starts_with(schema::kPipelineIdPrefix)) {
+        const auto topic_id =
+            metadata::parse_topic_id_hex(id.substr(schema::kPipelineIdPrefix.size()));
+        const node::TopicView* const topic =
+            topic_id ? request.core->view->find(*topic_id) : nullptr;
+        if (topic == nullptr || !schema::is_pipeline_name(topic->topic->name) ||
+            !topic->topic->configs.contains(schema::kPipelineSetting))
+            return demand(request, Operation::kAlter, ResourceType::kCluster, access::kClusterName);
+        return demand(request, operation, ResourceType::kTopic, topic->topic->name);
+    }
     // An ACL for all ids must not let a client fence or commit the SQL transactions of other users.
     const bool is_reserved =
         operation == Operation::kWrite && id.starts_with(coordination::transaction::kSqlIdPrefix);

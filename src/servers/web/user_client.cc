@@ -43,7 +43,8 @@ int client_error_status(const client::Error& error) {
 
 }  // namespace
 
-UserClient::UserClient(node::Core& core, access::Caller caller, port::StopSignal& gone)
+UserClient::UserClient(node::Core& core, access::Caller caller, port::StopSignal& gone,
+                       std::string_view client_id)
     : hold_(core.work.enter()),
       net_(core.part<kafka::Gateway>(), std::move(caller)),
       ports_{.clock = core.ports.clock,
@@ -52,10 +53,11 @@ UserClient::UserClient(node::Core& core, access::Caller caller, port::StopSignal
              .spawn = core.ports.spawn,
              .entropy = core.ports.entropy,
              .log = core.ports.log},
-      cluster_(ports_, {.bootstrap = {kafka::inner_address(core.config.node_id)},
-                        .connection = {.client_id = std::string(kClientId)},
-                        .backoff_max = milliseconds(250),
-                        .unknown_topic_tries = 1}),
+      cluster_(ports_,
+               {.bootstrap = {kafka::inner_address(core.config.node_id)},
+                .connection = {.client_id = std::string(client_id.empty() ? kClientId : client_id)},
+                .backoff_max = milliseconds(250),
+                .unknown_topic_tries = 1}),
       on_gone_(gone, [this] { cluster_.close(); }),
       on_stop_(core.stopping, [this] { cluster_.close(); }) {}
 

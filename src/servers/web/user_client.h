@@ -44,8 +44,10 @@ class OnSignal final : private port::Notifier::Listener {
 /// it.
 class UserClient {
   public:
-    /// Its calls fail once `gone` is raised, or the core stops.
-    UserClient(node::Core& core, access::Caller caller, port::StopSignal& gone);
+    /// Its calls fail once `gone` is raised, or the core stops. `client_id` identifies it in quotas
+    /// and in the audit log, and is that of HTTP requests if it is empty.
+    UserClient(node::Core& core, access::Caller caller, port::StopSignal& gone,
+               std::string_view client_id = {});
     UserClient(const UserClient&) = delete;
     UserClient& operator=(const UserClient&) = delete;
 

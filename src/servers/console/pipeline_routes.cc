@@ -1,0 +1,36 @@
+#include "console/pipeline_routes.h"
+
+#include "base/json.h"
+#include "deployments/describe.h"
+#include "deployments/state_topic.h"
+#include "web/json_response.h"
+#include "web/user_client.h"
+
+namespace dlog::console {
+
+namespace {
+
+http::Response reject_pipeline_history() {
+    return web::json_rejection(400, "The state of functions and triggers has no history.",
+                               "Omit the parameter at.");
+}
+
+}  // namespace
+
+port::Task<http::Response> get_pipelines(const Request* request) {
+    if (request->at) co_return reject_pipeline_history();
+    const auto all = co_await deployments::describe_all(request->cluster, "");
+    if (!all) co_return web::rejection_of(all.error());
+    co_return web::json_response(json_array(*all, [](const auto& one) { return one.json(); }));
+}
+
+port::Task<http::Response> get_pipeline_log(const Request* request) {
+    if (request->at) co_return reject_pipeline_history();
+    const auto found = co_await deployments::find_deployment(request->cluster, request->rest);
+    if (!found) co_return web::rejection_of(found.error());
+    const auto state = co_await deployments::read_state(request->cluster, request->rest);
+    if (!state) co_return web::rejection_of(state.error());
+    co_return web::json_response(json_array(state->log, deployments::log_entry_json));
+}
+
+}  // namespace dlog::console

@@ -1,0 +1,360 @@
+#include "pipelines/attempt.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/text.h"
+#include "client/admin/admin.h"
+#include "client/producer/transactions.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "record/expectation.h"
+#include "schema/live.h"
+
+namespace dlog::pipelines {
+
+using deployments::Progress;
+using port::Task;
+using Outcome = Attempt::Outcome;
+using StatusKind = deployments::Status::Kind;
+
+namespace {
+
+/// Progress without output is committed at this interval, and so is slow output.
+constexpr Duration kCommitInterval = seconds(1);
+constexpr std::size_t kPendingBytesMax = 4 << 20;
+constexpr std::int32_t kFetchBytesMax = 4 << 20;
+/// The transaction of a failed node blocks readers this long, unless a new leader aborts it.
+constexpr Duration kTransactionTimeout = seconds(30);
+
+std::unexpected<Failure> invalid(std::string message) {
+    return unexpected(Failure(StatusKind::kInvalid, std::move(message)));
+}
+
+std::unexpected<Failure> lost_position(const Plan& plan) {
+    return invalid("the saved offsets do not fit the topic " + plan.input.name +
+                   ", which was created again or has lost records: delete this " +
+                   (plan.topic.ends_with(schema::kFunctionEnding) ? "function" : "trigger") +
+                   ", and create it again");
+}
+
+/// These headers describe the record's own topic, and would make the write of a copy conditional.
+bool is_local_header(std::string_view key) {
+    return key == record::kExpectHeader || key == schema::kExpectEndHeader ||
+           key == schema::kProgressHeader;
+}
+
+}  // namespace
+
+Failure::Failure(const client::Error& error)
+    : message(error.text()),
+      is_fenced(error.code == protocol::ErrorCode::kProducerFenced ||
+                error.code == protocol::ErrorCode::kInvalidProducerEpoch) {}
+
+Attempt::Attempt(Context& context, const Plan& plan, Reporter& reporter)
+    : context_(context),
+      plan_(plan),
+      reporter_(reporter),
+      clock_(context.core.ports.clock),
+      client_(context.core, plan.owner, closing_, kClientId),
+      producer_(client_.cluster(),
+                {.delivery_timeout = kTransactionTimeout,
+                 .may_create_topics = false,
+                 .transactional_id = transactional_id_of(plan.topic_id),
+                 .transaction_timeout = kTransactionTimeout},
+                deliveries_),
+      fetcher_(client_.cluster(),
+               {.bytes_max = kFetchBytesMax, .isolation = client::Isolation::kReadCommitted}),
+      committed_at_(clock_.now()) {}
+
+void Attempt::stop(bool is_urgent) {
+    is_stopping_ = true;
+    if (is_urgent || !is_busy_) closing_.raise();
+}
+
+Task<Outcome> Attempt::run() {
+    producer_.start();
+    const Outcome outcome = co_await work();
+    // `stop` may have resumed this coroutine from within the client or the target.
+    co_await port::yield(context_.core.ports.spawn);
+    closing_.raise();
+    co_await fetcher_.close();
+    co_await producer_.close();
+    while (target_open_.held() > 0) co_await target_open_.left().wait();
+    co_await client_.close();
+    if (!outcome && is_in_transaction_ && !outcome.error().is_fenced)
+        co_await reporter_.abort_transaction();
+    co_return outcome;
+}
+
+Task<Outcome> Attempt::work() {
+    client::Cluster& cluster = client_.cluster();
+    const bool has_input = !plan_.input.name.empty();
+    auto selector = Selector::of(plan_);
+    if (!selector) co_return invalid(selector.error());
+    selector_.emplace(*std::move(selector));
+    if (has_input)
+        DLOG_CO_TRY(co_await producer_.transactions().initialize(cluster.default_deadline()));
+    deployments::State state;
+    const deployments::RecordVisitor add = std::bind_front(&deployments::State::add, &state);
+    DLOG_CO_TRY(co_await deployments::read_records(cluster, plan_.topic, Offset{0},
+                                                   client::Isolation::kReadUncommitted, add));
+    reporter_.continue_log_at(state.next_line_number);
+    const deployments::Status running{.revision = reporter_.revision()};
+    DLOG_CO_TRY(co_await open_target(!has_input && state.status == running));
+    if (!has_input) co_return Outcome();
+    DLOG_CO_TRY(co_await restore(state.progress));
+    // After a failure, only successful rounds show that its cause is gone.
+    if (!reporter_.is_failing()) reporter_.set_status(StatusKind::kRunning);
+    const Instant recovered_at = clock_.now() + kCommitInterval;
+    while (!is_stopping_) {
+        (void)co_await reporter_.flush();
+        DLOG_CO_TRY_ASSIGN(const auto polled, co_await fetcher_.poll(cluster.default_deadline()));
+        is_busy_ = true;
+        for (const client::Fetched& fetched : polled) {
+            if (!is_stopping_) DLOG_CO_TRY(co_await consume(&fetched));
+        }
+        if (!pending_.empty() || is_commit_due()) DLOG_CO_TRY(co_await commit());
+        is_busy_ = false;
+        if (clock_.now() >= recovered_at) reporter_.set_status(StatusKind::kRunning);
+    }
+    co_return Outcome();
+}
+
+/// A function that only others call is loaded once, to check it.
+Task<Outcome> Attempt::open_target(bool is_checked) {
+    if (is_checked) co_return Outcome();
+    std::optional<std::string> module;
+    if (plan_.pipeline.is_function()) {
+        schema::ModuleAssembler assembler(plan_.pipeline.module);
+        const deployments::RecordVisitor add = [&assembler](const record::Record& record) {
+            assembler.add(as_text(record.key.value_or(ByteView())),
+                          record.value ? std::optional(as_text(*record.value)) : std::nullopt);
+        };
+        DLOG_CO_TRY(co_await deployments::read_records(client_.cluster(), plan_.module_topic,
+                                                       Offset{0},
+                                                       client::Isolation::kReadUncommitted, add));
+        co_await context_.core.ports.spawn.offload([&] {
+            module = assembler.assemble();
+            if (module && deployments::sha256_hex(*module) != plan_.pipeline.module.sha256)
+                module.reset();
+        });
+        if (!module) {
+            co_return invalid("the module in the topic " + plan_.module_topic +
+                              " is missing or corrupt: delete the function, and deploy it again");
+        }
+    }
+    target_ = make_target(context_, plan_, module ? std::string_view(*module) : "");
+    context_.core.ports.spawn.spawn(close_target(target_open_.enter()));
+    const auto opened = co_await target_->open();
+    if (!opened) co_return invalid(opened.error());
+    co_return Outcome();
+}
+
+Task<void> Attempt::close_target([[maybe_unused]] port::Gate::Hold hold) {
+    (void)co_await closing_.pause_until(clock_, kNever);
+    co_await target_->close();
+}
+
+Task<Outcome> Attempt::restore(std::optional<Progress> saved) {
+    const PlannedTopic& input = plan_.input;
+    progress_ = committed_ = saved.value_or(Progress{});
+    // A renamed input keeps its id. Another name with another id is a new input.
+    const bool is_same = progress_.input_id == input.id;
+    if (progress_.is_lost || (!is_same && progress_.input == input.name) ||
+        (is_same && std::ssize(progress_.offsets) > input.partition_count)) {
+        co_return lost_position(plan_);
+    }
+    progress_.input = input.name;
+    progress_.input_id = input.id;
+    progress_.offsets.resize(static_cast<std::size_t>(input.partition_count), Offset{0});
+    std::vector<std::int32_t> partitions(progress_.offsets.size());
+    std::iota(partitions.begin(), partitions.end(), 0);
+    if (!is_same) {
+        client::Cluster& cluster = client_.cluster();
+        const Timestamp start =
+            plan_.pipeline.starts_at_earliest ? client::kEarliestOffset : client::kLatestOffset;
+        DLOG_CO_TRY_ASSIGN(const auto listed,
+                           co_await client::list_offsets(cluster, input.name, partitions, start,
+                                                         cluster.default_deadline(),
+                                                         client::Isolation::kReadCommitted));
+        for (const client::ListedOffset& one : listed)
+            progress_.offsets.at(static_cast<std::size_t>(one.partition)) = one.offset;
+    }
+    for (const std::int32_t partition : partitions)
+        fetcher_.assign(input.name, partition, progress_.offsets[std::size_t(partition)]);
+    DLOG_CO_TRY(co_await commit());
+    has_advanced_ = false;
+    co_return Outcome();
+}
+
+Task<Outcome> Attempt::consume(const client::Fetched* fetched) {
+    DLOG_ASSERT(fetched->from == progress_.offsets.at(std::size_t(fetched->partition)));
+    bool has_more = fetched->next_offset > fetched->from;
+    if (has_more) {
+        selector_->start(*fetched);
+        DLOG_CO_TRY(co_await load_schemas(subjects::Freshness::kLocal));
+    }
+    while (has_more) {
+        client::Result<Slice> next;
+        co_await context_.core.ports.spawn.offload([&] { next = selector_->next(); });
+        DLOG_CO_TRY_ASSIGN(Slice selected, std::move(next));
+        const auto slice = std::make_shared<const Slice>(std::move(selected));
+        DLOG_CO_TRY(co_await deliver(slice, fetched->partition));
+        if (is_stopping_) co_return Outcome();
+        if (slice->needs_schemas) DLOG_CO_TRY(co_await load_schemas(subjects::Freshness::kCurrent));
+        has_more = !slice->is_last;
+    }
+    if (!fetched->error) co_return Outcome();
+    if (fetched->error->code != protocol::ErrorCode::kOffsetOutOfRange)
+        co_return unexpected(*fetched->error);
+    co_return co_await reposition(fetched->partition);
+}
+
+Task<Outcome> Attempt::load_schemas(subjects::Freshness freshness) {
+    registry::LookupResult<decoding::TopicSchemasPtr> schemas;
+    if (selector_->decodes() && !plan_.subject_stem.empty()) {
+        schemas = co_await context_.core.part<subjects::TopicSubjects>().find(plan_.subject_stem,
+                                                                              freshness);
+    }
+    if (!schemas) co_return unexpected(Failure(StatusKind::kRetrying, schemas.error().message));
+    selector_->set_schemas(*std::move(schemas), freshness == subjects::Freshness::kCurrent);
+    co_return Outcome();
+}
+
+Task<Outcome> Attempt::deliver(std::shared_ptr<const Slice> slice, std::int32_t partition) {
+    if (!slice->failed.empty()) {
+        reporter_.log("the rule fails for " + plural(slice->failed.size(), "record") +
+                      ", first for " + place_text(partition, slice->failed.front()) + ": " +
+                      slice->first_error);
+    }
+    if (slice->records.empty()) advance(*slice, partition, slice->next_offset);
+    for (std::span rest(slice->records); !rest.empty() && !is_stopping_;) {
+        auto output = co_await target_->deliver(rest, partition);
+        if (!output) co_return unexpected(Failure(StatusKind::kRetrying, output.error()));
+        DLOG_ASSERT(output->consumed > 0 || output->failure);
+        DLOG_ASSERT(output->consumed + std::size_t{output->failure.has_value()} <= rest.size());
+        for (const transform::LogLine& line : output->logs)
+            reporter_.log((line.is_error ? "stderr: " : "stdout: ") + line.text);
+        rest = rest.subspan(output->consumed);
+        advance(*slice, partition, rest.empty() ? slice->next_offset : rest.front().offset);
+        progress_.counts.delivered += static_cast<std::int64_t>(output->consumed);
+        progress_.counts.written += std::ssize(output->records);
+        const std::optional<std::string> failure = output->failure;
+        pending_bytes_ += output->bytes.size();
+        if (pending_.empty() || pending_.back().slice != slice) {
+            for (const std::string& bytes : slice->bytes)
+                pending_bytes_ += bytes.size() + sizeof(transform::OutputRecord);
+        }
+        pending_.push_back({slice, partition, *std::move(output)});
+        if (failure || is_commit_due()) DLOG_CO_TRY(co_await commit());
+        if (failure) {
+            co_return unexpected(
+                Failure(StatusKind::kRetrying,
+                        place_text(partition, rest.front().offset) + ": " + *failure));
+        }
+    }
+    co_return Outcome();
+}
+
+void Attempt::advance(const Slice& slice, std::int32_t partition, Offset next) {
+    Offset& offset = progress_.offsets.at(static_cast<std::size_t>(partition));
+    DLOG_ASSERT(offset <= next, offset, next);
+    progress_.counts.errors += std::ranges::lower_bound(slice.failed, next) -
+                               std::ranges::lower_bound(slice.failed, offset);
+    offset = next;
+}
+
+/// Handles a position outside the partition's log.
+Task<Outcome> Attempt::reposition(std::int32_t partition) {
+    client::Cluster& cluster = client_.cluster();
+    const std::vector<std::int32_t> one(1, partition);
+    const auto list = [&](Timestamp which) {
+        return client::list_offsets(cluster, plan_.input.name, one, which,
+                                    cluster.default_deadline());
+    };
+    DLOG_CO_TRY_ASSIGN(const auto start, co_await list(client::kEarliestOffset));
+    DLOG_CO_TRY_ASSIGN(const auto end, co_await list(client::kLatestOffset));
+    Offset& offset = progress_.offsets.at(static_cast<std::size_t>(partition));
+    if (offset > end.at(0).offset) {
+        // This must outlast the attempt, because new records will reuse the offsets.
+        progress_.is_lost = true;
+        DLOG_CO_TRY(co_await commit());
+        co_return lost_position(plan_);
+    }
+    if (const Offset first = start.at(0).offset; offset < first) {
+        reporter_.log(plural(first.since(offset), "offset") + " from " +
+                      place_text(partition, offset) + " on were deleted before they were read");
+        progress_.counts.missed += first.since(offset);
+        offset = first;
+    }
+    fetcher_.seek(plan_.input.name, partition, offset);
+    co_return Outcome();
+}
+
+bool Attempt::is_commit_due() const {
+    return pending_bytes_ >= kPendingBytesMax || clock_.now() - committed_at_ >= kCommitInterval;
+}
+
+Task<Outcome> Attempt::commit() {
+    if (progress_ != committed_) {
+        client::Transactions& transactions = producer_.transactions();
+        DLOG_CO_TRY(transactions.begin());
+        is_in_transaction_ = true;
+        for (const Pending& pending : pending_) DLOG_CO_TRY(co_await send(&pending));
+        const std::string text = progress_.text();
+        const client::ProducerRecord record{.topic = plan_.topic,
+                                            .partition = 0,
+                                            .key = as_bytes(deployments::kProgressKey),
+                                            .value = as_bytes(text)};
+        DLOG_CO_TRY(co_await producer_.send(record));
+        DLOG_CO_TRY(co_await transactions.commit(clock_.now() + kTransactionTimeout));
+        is_in_transaction_ = false;
+        using deployments::Counts;
+        for (const auto count :
+             {&Counts::delivered, &Counts::written, &Counts::missed, &Counts::errors})
+            context_.counts.*count += progress_.counts.*count - committed_.counts.*count;
+        committed_ = progress_;
+        committed_at_ = clock_.now();
+        has_advanced_ = true;
+    }
+    pending_.clear();
+    pending_bytes_ = 0;
+    co_return Outcome();
+}
+
+/// A record with a key goes to its key's partition. One without a key keeps its order among the
+/// records of its input partition.
+Task<Outcome> Attempt::send(const Pending* pending) {
+    std::vector<record::RecordHeader> headers;
+    for (const auto& [index, record] : pending->output.records) {
+        const PlannedTopic& output = plan_.outputs.at(index);
+        headers.clear();
+        for (record::RecordHeaders rest = record.headers; rest.count() > 0;) {
+            const record::RecordHeader header = rest.next();
+            if (!is_local_header(as_text(header.key))) headers.push_back(header);
+        }
+        const client::ProducerRecord produced{
+            .topic = output.name,
+            .partition = record.key ? -1 : pending->partition % output.partition_count,
+            .timestamp = record.timestamp,
+            .key = record.key,
+            .value = record.value,
+            .headers = headers};
+        client::Result<void> sent;
+        if (!producer_.try_send(produced).value_or(false)) sent = co_await producer_.send(produced);
+        // After a rejected batch, `send` reports only that the transaction has failed.
+        if (!sent) co_return unexpected(deliveries_.error.value_or(sent.error()));
+    }
+    co_await port::yield(context_.core.ports.spawn);
+    co_return Outcome();
+}
+
+std::string Attempt::place_text(std::int32_t partition, Offset offset) const {
+    return plan_.input.name + ':' + std::to_string(partition) + '@' + std::to_string(offset.value);
+}
+
+}  // namespace dlog::pipelines

@@ -1,0 +1,36 @@
+/// The settings and counters that the pipelines of a node share. Everything runs on core 0.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "deployments/state.h"
+#include "node/core.h"
+#include "transform/transformer.h"
+
+namespace dlog::pipelines {
+
+/// Identifies pipelines in quotas and in the audit log.
+inline constexpr std::string_view kClientId = "dlog-pipeline";
+
+struct Settings {
+    std::vector<std::string> allowed_hosts = {};
+    std::size_t per_user_max = 64;
+    std::function<std::unique_ptr<transform::Transformer>(transform::Definition)> make_transformer =
+        {};
+};
+
+struct Context {
+    node::Core& core;
+    const Settings settings;
+    /// The committed counts and the failed attempts since the node has started.
+    deployments::Counts counts = {};
+    std::uint64_t failures = 0;
+};
+
+}  // namespace dlog::pipelines

@@ -1,0 +1,216 @@
+#include "pipelines/plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "access/caller_text.h"
+#include "alerts/receiver.h"
+#include "base/ascii.h"
+#include "base/result.h"
+#include "base/text.h"
+#include "metadata/catalog/hidden_names.h"
+#include "metadata/copy_origin.h"
+#include "metadata/value_rules.h"
+#include "node/topic_access.h"
+#include "schema/live.h"
+#include "subjects/topic_subjects.h"
+#include "transfer/referenced_topics.h"
+
+namespace dlog::pipelines {
+
+using access::Operation;
+
+namespace {
+
+PlannedTopic planned_topic(const node::TopicView& topic) {
+    const auto origin = metadata::copy_origin_of(topic.first_name(), topic.topic->configs);
+    return {.name = topic.topic->name,
+            .id = metadata::topic_id_hex(origin ? origin->topic_id : topic.topic->id),
+            .partition_count = topic.partition_count()};
+}
+
+std::expected<void, std::string> check_input(const node::TopicView& input) {
+    if (input.config.encrypts_values) {
+        return unexpected("the input " + input.topic->name +
+                          " has encryption=per-key, and `dlog forget` could not erase the copies");
+    }
+    if (!own_setting(input, schema::kPipelineSetting).empty())
+        return unexpected("the input " + input.topic->name + " stores a function or trigger");
+    if (!own_setting(input, "view").empty())
+        return unexpected("the input " + input.topic->name + " is a view without records");
+    return {};
+}
+
+std::expected<void, std::string> check_output(const node::TopicView& output) {
+    const bool is_managed = std::ranges::any_of(
+        std::initializer_list<std::string_view>{schema::kPipelineSetting, schema::kLiveQuerySetting,
+                                                "view"},
+        [&](std::string_view name) { return !own_setting(output, name).empty(); });
+    if (is_managed || output.is_internal || output.config.is_copy) {
+        return unexpected("the output " + output.topic->name +
+                          " is a view, a mirror or another topic that producers cannot write to");
+    }
+    return {};
+}
+
+}  // namespace
+
+std::string_view own_setting(const node::TopicView& topic, std::string_view name) {
+    const auto found = topic.topic->configs.find(name);
+    return found == topic.topic->configs.end() ? std::string_view() : found->second;
+}
+
+bool is_enabled(const node::TopicView& topic) {
+    return !topic.is_hidden() && !topic.config.is_copy &&
+           schema::is_pipeline_name(topic.topic->name) &&
+           own_setting(topic, schema::kPipelineEnabledSetting) ==
+               metadata::topic_id_hex(topic.topic->id);
+}
+
+std::expected<void, std::string> check_webhook(std::string_view url,
+                                               std::span<const std::string> patterns) {
+    DLOG_TRY_ASSIGN(const alerts::Receiver receiver,
+                    alerts::parse_receiver_url(alerts::Receiver::Kind::kWebhook, url));
+    const std::string place = lower_ascii(receiver.url.endpoint.text());
+    const auto matches = [&place](std::string_view pattern) {
+        return pattern.starts_with("*.") ? place.ends_with(pattern.substr(1)) : place == pattern;
+    };
+    for (const std::string& given : patterns) {
+        const std::string pattern = lower_ascii(given);
+        if (matches(pattern) || matches(pattern + (receiver.url.is_secure ? ":443" : ":80")))
+            return {};
+    }
+    return unexpected("the host " + place +
+                      " is not allowed: an operator must add it to the setting "
+                      "webhooks.allowed.hosts of every node");
+}
+
+Planner::Planner(const node::MetadataSnapshot& view, const access::Policy& policy,
+                 std::span<const std::string> allowed_hosts, const std::set<TopicId>& writers)
+    : view_(view), policy_(policy), allowed_hosts_(allowed_hosts) {
+    for (const TopicId id : writers) {
+        const node::TopicView* const topic = view.find(id);
+        if (topic == nullptr || topic->is_hidden()) continue;
+        add_view_edges(*topic);
+        if (!is_enabled(*topic)) continue;
+        const PlanResult plan = resolve(*topic);
+        if (!plan || plan->input.name.empty()) continue;
+        for (const PlannedTopic& output : plan->outputs)
+            edges_.emplace(plan->input.name, output.name);
+    }
+}
+
+void Planner::add_view_edges(const node::TopicView& view) {
+    const auto owner = access::parse_caller(own_setting(view, schema::kLiveOwnerSetting));
+    if (!owner) return;
+    const std::string& name = view.topic->name;
+    for (schema::LiveInput& input :
+         schema::parse_inputs(own_setting(view, schema::kLiveInputsSetting))) {
+        if (find(*owner, Operation::kRead, input.topic))
+            edges_.emplace(std::move(input.topic), name);
+    }
+    transfer::TopicDefinition definition;
+    definition.settings.emplace(schema::kLiveQuerySetting,
+                                own_setting(view, schema::kLiveQuerySetting));
+    std::vector<std::string> outputs = transfer::attached_topics(name);
+    outputs.push_back(transfer::target_of(definition));
+    for (std::string& output : outputs) {
+        if (find(*owner, Operation::kWrite, output)) edges_.emplace(name, std::move(output));
+    }
+}
+
+/// Checks the privilege first, so that the error does not reveal whether the topic exists.
+std::expected<const node::TopicView*, std::string> Planner::find(const access::Caller& user,
+                                                                 Operation operation,
+                                                                 const std::string& name) const {
+    if (metadata::is_hidden_name(name) ||
+        !node::may_use_topic(view_.state(), policy_, user, operation, name)) {
+        return unexpected(printable(user.principal.text()) + " lacks the " +
+                          (operation == Operation::kRead ? "Read" : "Write") +
+                          " privilege on the topic " + printable(name));
+    }
+    const node::TopicView* const topic = view_.find(std::string_view(name));
+    if (topic == nullptr) return unexpected("there is no topic named " + printable(name));
+    return topic;
+}
+
+/// The function's owner chooses its code and outputs, and can change them at any time. That gains
+/// nothing only if this user could also read the input and write the outputs directly.
+Planner::Check Planner::add_function(Plan& plan) const {
+    const std::string subject = "the function " + printable(plan.pipeline.function);
+    plan.module_topic = schema::function_topic_of(plan.pipeline.function);
+    DLOG_TRY_ASSIGN(const node::TopicView* const topic,
+                    find(plan.owner, Operation::kRead, plan.module_topic));
+    auto function = schema::parse_pipeline(own_setting(*topic, schema::kPipelineSetting));
+    const auto author = access::parse_caller(own_setting(*topic, schema::kPipelineOwnerSetting));
+    if (!function || !author || !function->is_function() || function->outputs.empty())
+        return unexpected(subject + " is not a function with output topics");
+    if (!is_enabled(*topic)) return unexpected(subject + " is paused");
+    auto found = find(*author, Operation::kRead, plan.pipeline.input);
+    for (const std::string& output : function->outputs) {
+        if (found) found = find(*author, Operation::kWrite, output);
+    }
+    if (!found) return unexpected(subject + " needs its own privileges too: " + found.error());
+    plan.pipeline.module = std::move(function->module);
+    plan.pipeline.environment = std::move(function->environment);
+    plan.pipeline.outputs = std::move(function->outputs);
+    return {};
+}
+
+PlanResult Planner::resolve(const node::TopicView& topic) const {
+    const std::string& name = topic.topic->name;
+    DLOG_TRY_ASSIGN(schema::Pipeline pipeline,
+                    schema::parse_pipeline(own_setting(topic, schema::kPipelineSetting)));
+    const auto owner = access::parse_caller(own_setting(topic, schema::kPipelineOwnerSetting));
+    if (!owner) return unexpected("it has no owner");
+    if (pipeline.is_function() != name.ends_with(schema::kFunctionEnding))
+        return unexpected(
+            "a function's topic must end with .function, and a trigger's with .trigger");
+    Plan plan{name, topic.topic->id, *owner, std::move(pipeline), name};
+    DLOG_TRY(find(*owner, Operation::kRead, name));
+    DLOG_TRY(find(*owner, Operation::kWrite, name));
+    if (!plan.pipeline.input.empty()) {
+        DLOG_TRY_ASSIGN(const node::TopicView* const input,
+                        find(*owner, Operation::kRead, plan.pipeline.input));
+        DLOG_TRY(check_input(*input));
+        plan.input = planned_topic(*input);
+        plan.columns = metadata::rule_columns_of(input->topic->configs);
+        plan.cdc = input->cdc;
+        plan.subject_stem = subjects::subject_stem(*input);
+    }
+    if (!plan.pipeline.function.empty()) DLOG_TRY(add_function(plan));
+    for (const std::string& output : plan.pipeline.outputs) {
+        DLOG_TRY_ASSIGN(const node::TopicView* const found,
+                        find(*owner, Operation::kWrite, output));
+        DLOG_TRY(check_output(*found));
+        plan.outputs.push_back(planned_topic(*found));
+    }
+    return plan;
+}
+
+bool Planner::leads_to(const std::string& from, const std::string& to) const {
+    std::set<std::string_view> seen = {from};
+    for (std::vector<const std::string*> open = {&from}; !open.empty();) {
+        const std::string& topic = *open.back();
+        open.pop_back();
+        if (topic == to) return true;
+        for (auto [edge, end] = edges_.equal_range(topic); edge != end; ++edge) {
+            if (seen.insert(edge->second).second) open.push_back(&edge->second);
+        }
+    }
+    return false;
+}
+
+PlanResult Planner::plan(const node::TopicView& topic) const {
+    DLOG_TRY_ASSIGN(Plan plan, resolve(topic));
+    if (!plan.pipeline.webhook.empty())
+        DLOG_TRY(check_webhook(plan.pipeline.webhook, allowed_hosts_));
+    for (const PlannedTopic& output : plan.outputs) {
+        if (plan.input.name.empty() || !leads_to(output.name, plan.input.name)) continue;
+        return unexpected("it is part of a cycle: records of its output " + output.name +
+                          " would come back to its input " + plan.input.name);
+    }
+    return plan;
+}
+
+}  // namespace dlog::pipelines
