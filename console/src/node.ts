@@ -50,6 +50,7 @@ export async function refusalIn(response: Response): Promise<Refusal> {
   const text = (await response.text()).trim();
   if (type.startsWith('application/json')) return Refusal.of(JSON.parse(text), status);
   const ways = /ways="(.*?)"/.exec(headers.get('WWW-Authenticate') ?? '')?.[1]?.split(' ') ?? [];
+  if (type.startsWith('application/vnd.schemaregistry')) return new Refusal(JSON.parse(text).message, { status, ways });
   // A proxy answers with its own error page.
   return new Refusal((type.startsWith('text/plain') && text) || `The node returned HTTP ${status}.`, { status, ways });
 }

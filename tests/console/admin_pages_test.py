@@ -181,3 +181,21 @@ def test_an_open_node_gets_users_roles_and_acls_and_warns_before_a_lockout(visit
     page.get_by_label("Type the name").fill("ANONYMOUS")
     page.keyboard.press("Enter")
     window.shows("requires the Describe privilege on the cluster")
+
+
+def test_a_subject_shows_its_versions_and_references(visit, node, tmp_path):
+    file = tmp_path / "schema.proto"
+    for subject, text, *options in [
+        ("shop/money.proto", "message Money { int64 cents = 1; }"),
+        ("bills-value", "message Bill { int64 id = 1; }"),
+        ("bills-value", 'import "m"; message Bill { Money total = 2; }', "--reference", "m=shop/money.proto:1"),
+    ]:
+        file.write_text('syntax = "proto3";' + text)
+        dlog(node, "registry", "register", subject, str(file), *options)
+    window = visit(node, "schemas/bills-value?version=1")
+    window.shows("int64 id = 1")
+    window.page.get_by_label("Version").select_option("2")
+    window.shows("PROTOBUF, id 3, compatibility BACKWARD")
+    window.review("schemas")
+    window.page.get_by_role("link", name="Reference m").click()
+    window.shows("int64 cents = 1")

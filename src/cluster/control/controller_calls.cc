@@ -164,8 +164,10 @@ metadata::CreateTopicsReply creation_reply(const metadata::CreateTopics& creatio
 
 }  // namespace
 
-Task<metadata::CreateTopicsReply> make_topics(node::Core& core, metadata::CreateTopics request) {
-    if (core.shared.cluster == nullptr) co_return co_await change(core, std::move(request));
+namespace {
+
+Task<std::optional<Buffer>> forward_creation(node::Core& core, metadata::CreateTopics request,
+                                             bool* is_learned = nullptr) {
     protocol::Writer writer;
     const auto encoded = creation_request(request).encode(writer, kCreateTopicsVersion);
     DLOG_ASSERT(encoded.has_value());
@@ -176,9 +178,24 @@ Task<metadata::CreateTopicsReply> make_topics(node::Core& core, metadata::Create
     call.body = writer.view();
     // The client's privileges were already checked on this node.
     call.is_for_node = true;
-    const std::optional<Buffer> frame = co_await forward_request(core, std::move(call));
+    co_return co_await forward_request(core, std::move(call), is_learned);
+}
+
+}  // namespace
+
+Task<metadata::CreateTopicsReply> make_topics(node::Core& core, metadata::CreateTopics request) {
+    if (core.shared.cluster == nullptr) co_return co_await change(core, std::move(request));
+    const std::optional<Buffer> frame = co_await forward_creation(core, request);
     if (!frame) co_return co_await change(core, std::move(request));
     co_return creation_reply(request, frame->view());
+}
+
+Task<bool> refresh_metadata(node::Core& core) {
+    if (core.shared.cluster == nullptr) co_return true;
+    // A request without topics changes nothing, but its response has the controller's offset.
+    bool is_learned = false;
+    if (co_await forward_creation(core, {}, &is_learned)) co_return is_learned;
+    co_return co_await is_controller(core);
 }
 
 namespace {

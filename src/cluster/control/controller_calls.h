@@ -35,6 +35,10 @@ namespace dlog::control {
 [[nodiscard]] port::Task<metadata::CreateTopicsReply> make_topics(node::Core& core,
                                                                   metadata::CreateTopics request);
 
+/// Waits until this node has every metadata change that was acknowledged before the call. Returns
+/// false if no controller responds in time.
+[[nodiscard]] port::Task<bool> refresh_metadata(node::Core& core);
+
 /// Creates an internal topic if it does not exist. On failure, logs an error and returns false.
 [[nodiscard]] port::Task<bool> ensure_topic(node::Core& core, metadata::NewTopic topic);
 

@@ -7,7 +7,8 @@
 namespace dlog::metadata {
 
 bool must_be_compacted(std::string_view name) {
-    return name == "__consumer_offsets" || name == "__transaction_state";
+    return name == "__consumer_offsets" || name == "__transaction_state" ||
+           name == kSchemasTopicName;
 }
 
 std::expected<void, std::string> check_internal_topic(std::string_view name, const ConfigMap& topic,
@@ -20,9 +21,9 @@ std::expected<void, std::string> check_internal_topic(std::string_view name, con
     if (is_mirror_journal(name) && !mirror_source_of(topic).starts_with("journal:")) {
         return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
     }
-    if (!must_be_compacted(name) || effective_topic_config(topic, broker).cleanup_compact) {
-        return {};
-    }
+    if (!must_be_compacted(name)) return {};
+    const TopicConfig config = effective_topic_config(topic, broker);
+    if (config.cleanup_compact && !(config.cleanup_delete && name == kSchemasTopicName)) return {};
     return std::unexpected(
         "The topic " + std::string(name) +
         " needs cleanup.policy=compact: the latest record of each key must never expire.");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "metadata/config_definition.h"
+#include "metadata/internal_topics.h"
 #include "record/expectation.h"
 #include "schema/live.h"
 
@@ -13,7 +14,7 @@ bool is_live(const node::TopicView& topic) {
 }
 
 bool checks_end_offset(const node::TopicView& topic) {
-    return is_live(topic) ||
+    return is_live(topic) || topic.topic->name == metadata::kSchemasTopicName ||
            (topic.config.cleanup_compact && topic.topic->name.ends_with(schema::kStateEnding));
 }
 

@@ -13,7 +13,8 @@
 namespace dlog::kafka {
 
 [[nodiscard]] bool is_live(const node::TopicView& topic);
-/// Whether writes can be conditional on the end offset: those to a view and to its state table.
+/// Whether writes can be conditional on the end offset: those to a view, to its state table, and
+/// to the schema registry's topic.
 [[nodiscard]] bool checks_end_offset(const node::TopicView& topic);
 
 /// The INVALID_TOPIC_EXCEPTION message for clients that write to a live view's topic.

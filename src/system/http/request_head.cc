@@ -146,6 +146,7 @@ std::expected<void, StatusCode> parse_target(std::string_view target, RequestHea
     auto path = decode_percent(target.substr(0, mark));
     if (!path || !path->starts_with('/')) return unexpected(kBadRequest);
     head.path = *std::move(path);
+    head.encoded_path = target.substr(0, mark);
     if (mark == std::string_view::npos) return {};
     auto query = parse_parameters(target.substr(mark + 1));
     if (!query) return unexpected(kBadRequest);

@@ -21,6 +21,8 @@ struct RequestHead {
     std::string method;
     /// The percent-decoded path, without the query string.
     std::string path;
+    /// The path as it was sent, for routes whose segments may contain an encoded slash.
+    std::string encoded_path = {};
     /// Decoded query parameters, in order. "+" decodes to a space.
     std::vector<std::pair<std::string, std::string>> query;
     /// Header names are lowercase.

@@ -1,0 +1,87 @@
+#include "registry/lookup.h"
+
+#include <utility>
+
+#include "metadata/internal_topics.h"
+#include "node/core.h"
+#include "node/cross_core.h"
+#include "registry/service.h"
+
+namespace dlog::registry {
+
+namespace {
+
+std::unexpected<LookupError> lookup_error(const confluent::Error& error) {
+    return std::unexpected(LookupError{error.http_status() >= 500, error.message});
+}
+
+}  // namespace
+
+Lookup::Lookup(node::Core& core, KafkaAccess access)
+    : core_(core),
+      owned_(core.id() == CoreId(0) ? std::make_unique<Service>(core, std::move(access)) : nullptr),
+      service_(owned_ != nullptr ? *owned_ : core.other(CoreId(0)).part<Lookup>().service()) {}
+
+Lookup::~Lookup() = default;
+
+CompiledSchemaPtr Lookup::cached_schema(std::int32_t id) const {
+    return service_.cached_schema(id);
+}
+
+port::Task<LookupResult<CompiledSchemaPtr>> Lookup::schema(std::int32_t id) {
+    if (CompiledSchemaPtr known = cached_schema(id)) co_return known;
+    auto found = co_await node::on(&core_, &core_.other(CoreId(0)),
+                                   [&](node::Core& /*home*/) { return service_.schema(id); });
+    if (!found) co_return lookup_error(found.error());
+    co_return *std::move(found);
+}
+
+port::Task<LookupResult<std::vector<SubjectVersion>>> Lookup::versions(std::string subject) {
+    if (core_.view->find(metadata::kSchemasTopicName) == nullptr)
+        co_return std::vector<SubjectVersion>();
+    const auto current = co_await node::on(&core_, &core_.other(CoreId(0)), [&](node::Core&) {
+        return service_.log().catch_up(service_.deadline());
+    });
+    if (!current) co_return lookup_error(current.error());
+    co_return cached_versions(subject);
+}
+
+std::vector<SubjectVersion> Lookup::cached_versions(std::string_view subject) const {
+    return service_.log().inspect([&](const confluent::State& state) {
+        std::vector<SubjectVersion> versions;
+        const confluent::Subject* const found = state.find_subject(subject);
+        if (found == nullptr) return versions;
+        for (const auto& [number, version] : found->versions) {
+            versions.push_back({number, version.id, version.is_deleted});
+        }
+        return versions;
+    });
+}
+
+bool Lookup::is_loaded() const {
+    return service_.log().is_loaded();
+}
+
+std::uint64_t Lookup::generation() const {
+    return service_.log().generation();
+}
+
+port::Task<std::expected<void, std::string>> Lookup::start() {
+    is_started_ = true;
+    view_changed({});
+    co_return {};
+}
+
+port::Task<void> Lookup::stop() {
+    if (owned_ != nullptr) co_await owned_->stop();
+}
+
+void Lookup::view_changed(const std::vector<coordination::DeletedTopic>& /*deleted_topics*/) {
+    if (owned_ != nullptr && is_started_) owned_->log().find_topic();
+}
+
+void Lookup::measure(node::MetricSums& sums) const {
+    if (owned_ != nullptr) owned_->measure(sums);
+}
+
+}  // namespace dlog::registry

@@ -1,0 +1,275 @@
+#include "registry/schema_log.h"
+
+#include <utility>
+
+#include "base/log.h"
+#include "base/result.h"
+#include "client/admin/admin.h"
+#include "client/cluster.h"
+#include "client/consumer/fetcher.h"
+#include "client/consumer/record_cursor.h"
+#include "control/controller_calls.h"
+#include "metadata/catalog/hidden_names.h"
+#include "metadata/features.h"
+#include "metadata/internal_topics.h"
+#include "metadata/mirror_source.h"
+#include "node/core.h"
+#include "port/time_slice.h"
+#include "registry/append.h"
+
+namespace dlog::registry {
+
+using confluent::Code;
+using confluent::fail;
+using metadata::kSchemasTopicName;
+using port::Task;
+
+namespace {
+
+/// If the topic is unreachable for this long, the copy is loaded again: it may have missed
+/// tombstones, or an unclean recovery.
+constexpr Duration kOutageMax = seconds(10);
+constexpr Duration kFetchWait = seconds(2);
+
+Task<confluent::Result<Offset>> offset_at(client::Cluster* cluster, TopicId topic, Timestamp time,
+                                          Instant deadline) {
+    const auto listed =
+        co_await client::list_offsets(*cluster, metadata::hidden_name(topic), {0}, time, deadline,
+                                      client::Isolation::kReadCommitted);
+    if (!listed) co_return unavailable(listed.error());
+    co_return listed->at(0).offset;
+}
+
+}  // namespace
+
+struct SchemaLog::Client {
+    Client(const port::Ports& own, const KafkaAccess& access)
+        : net(access.make_net()),
+          ports{own.clock, own.disk, *net, own.spawn, own.entropy, own.log},
+          cluster(ports, {.bootstrap = {access.address},
+                          .connection = {.client_id = "dlog-registry"},
+                          .request_timeout = kOutageMax,
+                          .backoff_min = milliseconds(10),
+                          .backoff_max = milliseconds(500),
+                          .unknown_topic_tries = 20}) {}
+
+    const std::unique_ptr<port::Net> net;
+    const port::Ports ports;
+    client::Cluster cluster;
+};
+
+struct SchemaLog::Replay {
+    std::uint64_t epoch = 0;
+    Offset position = {};
+    /// Set until the replay has reached the end of the log, and replaces the copy.
+    std::optional<confluent::State> loading = confluent::State();
+};
+
+SchemaLog::SchemaLog(node::Core& core, KafkaAccess access, std::function<Task<void>()> announce)
+    : core_(core), access_(std::move(access)), announce_(std::move(announce)) {}
+
+SchemaLog::~SchemaLog() = default;
+
+SchemaLog::Client& SchemaLog::client() {
+    if (client_ == nullptr) client_ = std::make_unique<Client>(core_.ports, access_);
+    return *client_;
+}
+
+void SchemaLog::find_topic() {
+    if (work_.is_closed()) return;
+    const node::TopicView* const found = core_.view->find(kSchemasTopicName);
+    const auto topic = found == nullptr ? std::nullopt : std::optional(found->topic->id);
+    if (std::exchange(topic_, topic) == topic) return;
+    ++epoch_;
+    {
+        const std::lock_guard lock(mutex_);
+        is_loaded_ = false;
+        state_ = {};
+        ++generation_;
+    }
+    end_.reset();
+    core_.ports.spawn.spawn(publish(work_.enter()));
+    if (!std::exchange(is_following_, true)) core_.ports.spawn.spawn(follow(work_.enter()));
+}
+
+Task<void> SchemaLog::stop() {
+    work_.close();
+    if (client_ != nullptr) client_->cluster.close();
+    advanced_.notify_all();
+    while (work_.held() > 0) co_await work_.left().wait();
+}
+
+Task<void> SchemaLog::publish(port::Gate::Hold /*hold*/) {
+    // The caller may be in the middle of a metadata change.
+    co_await port::yield(core_.ports.spawn);
+    advanced_.notify_all();
+    co_await announce_();
+}
+
+Task<void> SchemaLog::follow(port::Gate::Hold /*hold*/) {
+    co_await port::yield(core_.ports.spawn);
+    while (topic_ && !work_.is_closed()) {
+        const std::uint64_t epoch = epoch_;
+        client::Cluster& cluster = client().cluster;
+        client::Fetcher fetcher(
+            cluster, {.wait_max = kFetchWait, .isolation = client::Isolation::kReadCommitted});
+        const auto replayed = co_await replay(&fetcher);
+        co_await fetcher.close();
+        if (replayed || epoch_ != epoch || work_.is_closed()) continue;
+        core_.ports.log.info("the schema registry will reload its topic",
+                             {{"reason", replayed.error().message}});
+        end_.reset();
+        static_cast<void>(co_await cluster.wait(seconds(1), kNever));
+    }
+    is_following_ = false;
+}
+
+/// Returns when the topic is no longer `_schemas`, or at an error.
+Task<confluent::Result<void>> SchemaLog::replay(client::Fetcher* fetcher) {
+    const TopicId topic = *topic_;
+    client::Cluster* const cluster = &client().cluster;
+    Replay replay{.epoch = epoch_};
+    DLOG_CO_TRY_ASSIGN(replay.position, co_await offset_at(cluster, topic, client::kEarliestOffset,
+                                                           cluster->default_deadline()));
+    DLOG_CO_TRY_ASSIGN(const Offset end, co_await offset_at(cluster, topic, client::kLatestOffset,
+                                                            cluster->default_deadline()));
+    fetcher->assign(metadata::hidden_name(topic), 0, replay.position);
+    while (epoch_ == replay.epoch) {
+        if (replay.loading && replay.position >= end) {
+            const std::lock_guard lock(mutex_);
+            state_ = *std::exchange(replay.loading, std::nullopt);
+            ++generation_;
+            is_loaded_ = true;
+            end_ = replay.position;
+            core_.ports.spawn.spawn(publish(work_.enter()));
+        }
+        const auto polled = co_await fetcher->poll(cluster->default_deadline());
+        if (!polled) co_return unavailable(polled.error());
+        for (const client::Fetched& fetched : *polled) {
+            if (fetched.error) co_return unavailable(*fetched.error);
+            DLOG_CO_TRY(co_await apply(&replay, &fetched));
+        }
+    }
+    co_return {};
+}
+
+Task<confluent::Result<void>> SchemaLog::apply(Replay* replay, const client::Fetched* fetched) {
+    if (fetched->next_offset == replay->position) co_return {};
+    std::vector<std::pair<Offset, confluent::Result<confluent::Record>>> records;
+    client::RecordCursor cursor(*fetched);
+    for (port::TimeSlice slice;; co_await slice.yield_if_due(core_.ports)) {
+        const auto next = cursor.next();
+        if (!next) co_return unavailable(next.error());
+        if (*next == nullptr) break;
+        const record::Record& record = **next;
+        const auto value = record.value ? std::optional(as_text(*record.value)) : std::nullopt;
+        records.emplace_back(record.offset, confluent::decode_record(
+                                                as_text(record.key.value_or(ByteView())), value));
+    }
+    if (epoch_ != replay->epoch) co_return {};
+    // Nothing suspends from here on, so readers see each batch whole.
+    const std::lock_guard lock(mutex_);
+    confluent::State& state = replay->loading ? *replay->loading : state_;
+    for (const auto& [offset, record] : records) {
+        if (record && state.apply(*record)) continue;
+        ++skipped_count_;
+        core_.ports.log.warn(
+            "the schema registry skips a record of _schemas",
+            {{"offset", offset},
+             {"reason", record ? "Its id belongs to another schema." : record.error().message}});
+    }
+    replay->position = fetched->next_offset;
+    if (replay->loading) co_return {};
+    ++generation_;
+    end_ = replay->position;
+    core_.ports.spawn.spawn(publish(work_.enter()));
+    co_return {};
+}
+
+Task<confluent::Result<void>> SchemaLog::catch_up(Instant deadline) {
+    if (work_.is_closed()) co_return fail(Code::kStoreError, "The node is stopping.");
+    const port::Gate::Hold hold = core_.work.enter();
+    // Another node may just have created the topic.
+    if (!topic_ && !co_await control::refresh_metadata(core_)) {
+        co_return fail(Code::kStoreError, "The cluster's controller is not available.");
+    }
+    while (topic_ && !work_.is_closed()) {
+        const TopicId topic = *topic_;
+        const auto end =
+            co_await offset_at(&client().cluster, topic, client::kLatestOffset, deadline);
+        if (topic_ != topic) continue;
+        if (!end) co_return unexpected(end.error());
+        while (topic_ == topic && !work_.is_closed()) {
+            if (end_ >= *end) co_return {};
+            if (!co_await advanced_.wait_until(core_.ports.clock, deadline)) {
+                co_return fail(Code::kStoreError, "This node is still loading the topic _schemas.");
+            }
+        }
+    }
+    if (work_.is_closed()) co_return fail(Code::kStoreError, "The node is stopping.");
+    co_return {};
+}
+
+confluent::Result<void> SchemaLog::check_writable() const {
+    // An older leader would ignore the condition of a write.
+    if (core_.view->state().feature_level() < metadata::kRulesLevel) {
+        return fail(Code::kNotPermitted,
+                    "The schema registry is read-only until the cluster has feature level 17. "
+                    "Upgrade all nodes, and run: dlog cluster upgrade");
+    }
+    const node::TopicView* const topic = core_.view->find(kSchemasTopicName);
+    if (topic == nullptr) return {};
+    if (!metadata::mirror_source_of(topic->topic->configs).empty()) {
+        return fail(Code::kNotPermitted,
+                    "This registry is a read-only mirror. Make the change in the source cluster.");
+    }
+    const metadata::TopicConfig& config = topic->config;
+    if (topic->partition_count() == 1 && config.cleanup_compact && !config.cleanup_delete &&
+        !config.compaction_strategy.is_ranked()) {
+        return {};
+    }
+    return fail(Code::kNotPermitted,
+                "The topic _schemas needs one partition, cleanup.policy=compact and "
+                "compaction.strategy=offset. Alter it, or delete it if it holds no schemas.");
+}
+
+Task<confluent::Result<void>> SchemaLog::create_topic() {
+    metadata::NewTopic topic;
+    topic.name = kSchemasTopicName;
+    topic.partition_count = 1;
+    // Records are unreadable without their schemas, so these are as safe as the groups' offsets.
+    topic.replication_factor = core_.config.offsets_topic_replication_factor;
+    // JSON escapes can make a record several times as large as its schema.
+    topic.configs = {{"cleanup.policy", "compact"},
+                     {"compaction.strategy", "offset"},
+                     {"max.message.bytes", "8388608"},
+                     {"write.caching", "false"}};
+    if (co_await control::ensure_topic(core_, std::move(topic))) co_return {};
+    co_return fail(Code::kStoreError, "The topic _schemas cannot be created. See the node's log.");
+}
+
+Task<confluent::Result<bool>> SchemaLog::append(std::vector<confluent::Record> records,
+                                                Instant deadline) {
+    if (work_.is_closed()) co_return fail(Code::kStoreError, "The node is stopping.");
+    const port::Gate::Hold hold = core_.work.enter();
+    DLOG_CO_TRY(check_writable());
+    const std::optional<Offset> end = end_;
+    if (!topic_) {
+        DLOG_CO_TRY(co_await create_topic());
+    } else if (end) {
+        std::vector<confluent::EncodedRecord> encoded;
+        for (const confluent::Record& one : records) encoded.push_back(encode_record(one));
+        DLOG_CO_TRY_ASSIGN(const bool is_written,
+                           co_await append_at(&client().cluster, metadata::hidden_name(*topic_),
+                                              *end, std::move(encoded), deadline));
+        // This saves the next writer a conflict. The change is made even if it fails.
+        if (is_written) static_cast<void>(co_await catch_up(deadline));
+        if (is_written) co_return true;
+    }
+    DLOG_CO_TRY(co_await catch_up(deadline));
+    // The records that caused the conflict may not be committed yet.
+    if (end_ == end) static_cast<void>(co_await client().cluster.wait(milliseconds(10), deadline));
+    co_return false;
+}
+
+}  // namespace dlog::registry

@@ -1,0 +1,103 @@
+/// The node's copy of the topic `_schemas`.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "confluent/records.h"
+#include "confluent/state.h"
+#include "port/net.h"
+#include "port/sync.h"
+#include "port/task.h"
+
+namespace dlog::client {
+class Fetcher;
+struct Fetched;
+}  // namespace dlog::client
+
+namespace dlog::node {
+struct Core;
+}
+
+namespace dlog::registry {
+
+/// How the registry reaches the node's Kafka server, with all privileges.
+struct KafkaAccess {
+    std::function<std::unique_ptr<port::Net>()> make_net;
+    port::Endpoint address;
+};
+
+/// Belongs to core 0, except for `inspect` and the atomics. While the topic exists, a background
+/// task follows it. The copy is replaced only by a complete one, so it never shows a partial load.
+class SchemaLog {
+  public:
+    /// `announce` is awaited after each change of the copy.
+    SchemaLog(node::Core& core, KafkaAccess access, std::function<port::Task<void>()> announce);
+    ~SchemaLog();
+
+    /// Call it at startup and after each change of the metadata.
+    void find_topic();
+    [[nodiscard]] port::Task<void> stop();
+
+    /// Valid until the next suspension.
+    [[nodiscard]] const confluent::State& state() const { return state_; }
+    /// Returns `read(state)`. Any thread may call it.
+    auto inspect(auto read) const {
+        const std::lock_guard lock(mutex_);
+        return read(state_);
+    }
+    [[nodiscard]] std::uint64_t generation() const { return generation_; }
+    [[nodiscard]] bool is_loaded() const { return is_loaded_; }
+    [[nodiscard]] std::uint64_t skipped_count() const { return skipped_count_; }
+
+    /// Waits until the copy has every record that was acknowledged before the call.
+    [[nodiscard]] port::Task<confluent::Result<void>> catch_up(Instant deadline);
+    /// Appends the records atomically, if the log ends where the copy ends. Returns false if
+    /// nothing was written, and the caller must decide again. Creates the topic if necessary.
+    [[nodiscard]] port::Task<confluent::Result<bool>> append(std::vector<confluent::Record> records,
+                                                             Instant deadline);
+
+  private:
+    struct Client;
+    /// The progress of one replay from the start of the log.
+    struct Replay;
+
+    [[nodiscard]] Client& client();
+    port::Task<void> follow(port::Gate::Hold hold);
+    port::Task<confluent::Result<void>> replay(client::Fetcher* fetcher);
+    port::Task<confluent::Result<void>> apply(Replay* replay, const client::Fetched* fetched);
+    port::Task<void> publish(port::Gate::Hold hold);
+    [[nodiscard]] confluent::Result<void> check_writable() const;
+    port::Task<confluent::Result<void>> create_topic();
+
+    node::Core& core_;
+    const KafkaAccess access_;
+    const std::function<port::Task<void>()> announce_;
+    std::unique_ptr<Client> client_;  ///< Null until the topic exists.
+    std::optional<TopicId> topic_;
+    /// Counts the changes of `topic_`. A rename can bring the same topic back.
+    std::uint64_t epoch_ = 0;
+    /// Core 0 holds it to change `state_`, and other threads to read it.
+    mutable std::mutex mutex_;
+    confluent::State state_;
+    /// The offset after the last record in `state_`. Unset until the topic is loaded.
+    std::optional<Offset> end_;
+    std::atomic<std::uint64_t> generation_ = 0;
+    std::atomic<bool> is_loaded_ = false;
+    std::uint64_t skipped_count_ = 0;
+    port::Notifier advanced_;
+    /// Held by background tasks. Calls hold `Core::work` instead, because a request to the
+    /// controller ends only when the core stops.
+    port::Gate work_;
+    bool is_following_ = false;
+};
+
+}  // namespace dlog::registry

@@ -1,0 +1,154 @@
+#include "registry/service.h"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/result.h"
+#include "node/core.h"
+#include "node/cross_core.h"
+#include "node/metric_sums.h"
+#include "serde/codec.h"
+
+namespace dlog::registry {
+
+using confluent::Code;
+using confluent::fail;
+using port::Task;
+
+namespace {
+
+/// Below the 30 seconds or more that clients wait, so that they get the reason.
+constexpr Duration kRequestTimeout = seconds(25);
+constexpr std::size_t kCodecCacheBytes = 64 << 20;
+
+Task<void> announce_change(node::Core* home) {
+    for (node::Core* const core : home->shared.cores) {
+        co_await node::on(home, core,
+                          [](node::Core& there) { there.part<Lookup>().changed().notify_all(); });
+    }
+}
+
+/// After a hard deletion, an import can give an id another schema.
+std::string codec_key(std::int32_t id, const confluent::Schema& schema) {
+    return schema.fingerprint + std::to_string(id);
+}
+
+}  // namespace
+
+Service::Service(node::Core& core, KafkaAccess access)
+    : core_(core),
+      log_(core, std::move(access), std::bind_front(announce_change, &core)),
+      compiler_(core.ports),
+      codecs_(kCodecCacheBytes) {}
+
+Instant Service::deadline() const {
+    return core_.ports.clock.now() + kRequestTimeout;
+}
+
+// The state may change at each suspension, so every pass decides from the beginning:
+// 1. If the decision needs analyses, get them and start again.
+// 2. If it has no records, respond.
+// 3. Otherwise append them. If another write came first, start again.
+Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request request,
+                                                             access::Caller caller) {
+    if (is_stopping_) co_return fail(Code::kStoreError, "The node is stopping.");
+    const port::Gate::Hold hold = core_.work.enter();
+    const Instant end = deadline();
+    DLOG_CO_TRY(co_await log_.catch_up(end));
+    const confluent::Authorizer may = [&](auto operation, auto type, std::string_view name) {
+        return core_.view->state().rules().may(core_.config.access, caller, operation, type, name);
+    };
+    const auto is_in_time = [&] { return core_.ports.clock.now() < end && !is_stopping_; };
+    confluent::Analyses analyses;
+    while (is_in_time()) {
+        auto decision = decide(log_.state(), request, may, analyses);
+        if (!decision && decision.error().code == Code::kPending) {
+            for (const confluent::Query& query : analyses.take_missing()) {
+                if (!is_in_time()) break;
+                DLOG_CO_TRY_ASSIGN(auto analysis,
+                                   co_await compiler_.analyze(query, caller.principal.text()));
+                analyses.add(query, std::move(analysis));
+            }
+        } else if (!decision || decision->records.empty()) {
+            co_return decision;
+        } else if (is_writing_) {
+            while (is_writing_) co_await written_.wait();
+        } else {
+            is_writing_ = true;
+            const auto is_written = co_await log_.append(decision->records, end);
+            is_writing_ = false;
+            written_.notify_all();
+            if (!is_written) co_return unexpected(is_written.error());
+            change_count_ += *is_written ? 1U : 0U;
+            if (*is_written) co_return decision;
+        }
+    }
+    co_return fail(Code::kStoreError, "The request timed out, and has changed nothing. Retry it.");
+}
+
+CompiledSchemaPtr Service::cached_schema(std::int32_t id) {
+    const std::string key = log_.inspect([id](const confluent::State& state) {
+        const confluent::IdEntry* const entry = state.find_id(id);
+        return entry == nullptr ? std::string() : codec_key(id, *entry->schema);
+    });
+    const std::lock_guard lock(codecs_mutex_);
+    const CompiledSchemaPtr* const found = codecs_.find(key);
+    return found == nullptr ? nullptr : *found;
+}
+
+Task<confluent::Result<CompiledSchemaPtr>> Service::schema(std::int32_t id) {
+    if (is_stopping_) co_return fail(Code::kStoreError, "The node is stopping.");
+    const port::Gate::Hold hold = core_.work.enter();
+    if (log_.state().find_id(id) == nullptr) DLOG_CO_TRY(co_await log_.catch_up(deadline()));
+    const std::string name = "The schema with the id " + std::to_string(id);
+    const confluent::IdEntry* const entry = log_.state().find_id(id);
+    if (entry == nullptr) co_return fail(Code::kSchemaNotFound, name + " is not in the registry.");
+    const confluent::SchemaPtr schema = entry->schema;
+    DLOG_CO_TRY_ASSIGN(auto source, resolve_references(log_.state(), schema));
+    const auto analysis = co_await compiler_.analyze({std::move(source)}, "");
+    // It was compiled when it was registered, so a failure is probably transient.
+    if (!analysis) co_return fail(Code::kStoreError, analysis.error().message);
+    if (CompiledSchemaPtr known = cached_schema(id)) co_return known;
+    const confluent::Analysis& result = **analysis;
+    std::optional<serde::Result<serde::Codec>> codec;
+    if (result.problems.empty()) {
+        co_await core_.ports.spawn.offload(
+            [&] { codec.emplace(serde::Codec::load(result.compiled)); });
+    }
+    if (!codec || !*codec) {
+        const std::string& problem = codec ? codec->error() : result.problems.front();
+        co_return fail(Code::kInvalidSchema, name + " is invalid: " + problem + ".");
+    }
+    const auto compiled = std::make_shared<const CompiledSchema>(
+        CompiledSchema{.id = id,
+                       .bytes = result.compiled,
+                       .codec = std::make_shared<const serde::Codec>(**std::move(codec)),
+                       .has_write_rules = schema->has_write_rules()});
+    const std::lock_guard lock(codecs_mutex_);
+    codecs_.put(codec_key(id, *schema), compiled,
+                compiled->bytes.size() + compiled->codec->memory_bytes());
+    co_return compiled;
+}
+
+Task<void> Service::stop() {
+    is_stopping_ = true;
+    co_await log_.stop();
+    co_await compiler_.stop();
+}
+
+void Service::measure(node::MetricSums& sums) const {
+    const confluent::State& state = log_.state();
+    sums.gauge("dlog_registry_subjects", "Subjects in the schema registry.",
+               state.subjects().size());
+    sums.gauge("dlog_registry_schemas", "Schema ids in the schema registry.", state.ids().size());
+    sums.gauge("dlog_registry_bytes", "The size of the schema registry, as its limit counts it.",
+               state.size_bytes());
+    sums.counter("dlog_registry_changes_total", "Changes of the schema registry through this node.",
+                 change_count_);
+    sums.counter("dlog_registry_skipped_records_total", "Unusable records in the topic _schemas.",
+                 log_.skipped_count());
+}
+
+}  // namespace dlog::registry

@@ -1,0 +1,51 @@
+/// The schema registry of one node.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+
+#include "access/principal.h"
+#include "base/lru.h"
+#include "confluent/decide.h"
+#include "port/sync.h"
+#include "port/task.h"
+#include "registry/compiler.h"
+#include "registry/lookup.h"
+#include "registry/schema_log.h"
+
+namespace dlog::registry {
+
+/// Belongs to core 0, except for `cached_schema`.
+class Service {
+  public:
+    Service(node::Core& core, KafkaAccess access);
+
+    /// Returns once the decision's records are committed.
+    [[nodiscard]] port::Task<confluent::Result<confluent::Decision>> handle(
+        confluent::Request request, access::Caller caller);
+
+    // See `Lookup`.
+    [[nodiscard]] CompiledSchemaPtr cached_schema(std::int32_t id);
+    [[nodiscard]] port::Task<confluent::Result<CompiledSchemaPtr>> schema(std::int32_t id);
+
+    [[nodiscard]] SchemaLog& log() { return log_; }
+    [[nodiscard]] Compiler& compiler() { return compiler_; }
+    [[nodiscard]] Instant deadline() const;
+    [[nodiscard]] port::Task<void> stop();
+    void measure(node::MetricSums& sums) const;
+
+  private:
+    node::Core& core_;
+    SchemaLog log_;
+    Compiler compiler_;
+    /// The node's writes take turns, because concurrent ones would only conflict.
+    bool is_writing_ = false;
+    port::Notifier written_;
+    std::mutex codecs_mutex_;
+    Lru<CompiledSchemaPtr> codecs_;
+    std::uint64_t change_count_ = 0;
+    bool is_stopping_ = false;
+};
+
+}  // namespace dlog::registry

@@ -1,0 +1,208 @@
+#include "registry/service.h"
+#include "metadata/features.h"
+
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "analyzer/analyze.h"
+#include "base/split.h"
+#include "broker/testing_nodes.h"
+#include "node/core.h"
+#include "node/cross_core.h"
+#include "protocol/messages/delete_topics.h"
+#include "serde/codec.h"
+#include "subprocess/in_process.h"
+
+namespace dlog::registry {
+namespace {
+
+using broker::testing::Nodes;
+using broker::testing::Wire;
+using port::Task;
+
+/// The body of a response, or "error CODE: MESSAGE". Unset while the request is running.
+using Outcome = std::shared_ptr<std::optional<std::string>>;
+
+Task<void> run_request(Service* service, confluent::Request request, Outcome outcome) {
+    const auto decision = co_await service->handle(std::move(request), {.is_owner = true});
+    *outcome = decision ? decision->body
+                        : "error " + std::to_string(static_cast<int>(decision.error().code)) +
+                              ": " + decision.error().message;
+}
+
+struct Registries : Nodes {
+    explicit Registries(std::int32_t count, std::uint64_t seed = 1) : Nodes(count, seed) {
+        wait_for_all();
+    }
+
+    node::Core& core(std::int32_t node, std::size_t number = 0) {
+        return *program(node).node->cores().at(number);
+    }
+    Service& service(std::int32_t node) {
+        Service& found = core(node).part<Lookup>().service();
+        const auto analyze = [this](ByteView query) -> std::optional<std::string> {
+            if (as_text(query).contains("crash")) return std::nullopt;
+            ++analysis_count;
+            return analyzer::analyze(as_text(query));
+        };
+        found.compiler().set_launcher(subprocess::in_process(core(node).ports, analyze));
+        return found;
+    }
+    Outcome begin(std::int32_t node, std::string_view method, const std::string& path,
+                  const std::string& body = "") {
+        const auto segments = split_at(path, '/');
+        auto request =
+            confluent::parse_request(method, {segments.begin(), segments.end()}, {}, body);
+        REQUIRE(request.has_value());
+        const auto outcome = std::make_shared<std::optional<std::string>>();
+        core(node).ports.spawn.spawn(run_request(&service(node), *std::move(request), outcome));
+        return outcome;
+    }
+    std::string finish(const Outcome& outcome) {
+        REQUIRE(world.run_until([&] { return outcome->has_value(); }, seconds(60)));
+        return **outcome;
+    }
+    Outcome begin_add(std::int32_t node, const std::string& subject, const std::string& name) {
+        return begin(
+            node, "POST", "subjects/" + subject + "/versions",
+            R"({"schema":"{\"type\":\"fixed\",\"size\":1,\"name\":\")" + name + R"(\"}"})");
+    }
+    std::string add(std::int32_t node, const std::string& subject, const std::string& name) {
+        return finish(begin_add(node, subject, name));
+    }
+    std::string get(std::int32_t node, const std::string& path) {
+        return finish(begin(node, "GET", path));
+    }
+
+    int analysis_count = 0;
+};
+
+std::string id_of(const std::string& body) {
+    REQUIRE_MESSAGE(body.starts_with(R"({"id":)"), body);
+    return body.substr(6, body.size() - 7);
+}
+
+TEST_CASE("concurrent registrations on all nodes get distinct ids, which each node sees at once") {
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+        Registries nodes(3, seed);
+        CHECK(nodes.get(2, "subjects") == "[]");
+        CHECK(nodes.core(2).view->find("_schemas") == nullptr);
+        std::vector<Outcome> outcomes;
+        for (std::int32_t i = 0; i < 12; ++i) {
+            outcomes.push_back(
+                nodes.begin_add(i % 3 + 1, "s" + std::to_string(i), "n" + std::to_string(i)));
+        }
+        std::set<std::string> ids;
+        for (std::int32_t i = 0; i < 12; ++i) {
+            const std::string id = id_of(nodes.finish(outcomes[static_cast<std::size_t>(i)]));
+            CHECK(ids.insert(id).second);
+            CHECK(nodes.get((i + 1) % 3 + 1, "schemas/ids/" + id + "/schema")
+                      .contains("\"n" + std::to_string(i) + '"'));
+        }
+        // Each of these is compatible with an empty subject, but not with the others.
+        outcomes = {nodes.begin_add(1, "one", "a"), nodes.begin_add(2, "one", "b"),
+                    nodes.begin_add(3, "one", "c")};
+        int rejected_count = 0;
+        for (const Outcome& one : outcomes)
+            rejected_count += nodes.finish(one).starts_with("error 409");
+        CHECK(rejected_count == 2);
+    }
+}
+
+TEST_CASE("a change survives the crash of the topic's leader, and is reported once") {
+    Registries nodes(3);
+    for (int round = 0; round < 12; ++round) {
+        const std::string subject = "s" + std::to_string(round);
+        const std::string id = id_of(nodes.add(1, subject, subject));
+        const std::int32_t leader = leader_of(nodes, 1, "_schemas");
+        const std::int32_t writer = leader % 3 + 1;
+        // A deletion that is decided twice would report that the subject is already deleted.
+        const Outcome outcome = nodes.begin(writer, "DELETE", "subjects/" + subject);
+        nodes.world.run_for(nanoseconds(round * round * 50'000));
+        nodes.kill_and_restart(leader);
+        CHECK(nodes.finish(outcome) == "[1]");
+        CHECK(nodes.get(leader, "subjects") == "[]");
+        CHECK(nodes.get(leader, "schemas/ids/" + id + "/schema").contains(subject));
+    }
+}
+
+Task<void> look_up(node::Core* home, std::int32_t id, Outcome outcome) {
+    const auto found = co_await node::on(home, &home->other(CoreId(1)), [id](node::Core& there) {
+        return there.part<Lookup>().schema(id);
+    });
+    *outcome = found ? (*found)->codec->sql_type() : found.error().message;
+}
+
+Task<void> delete_schemas_topic(Wire& wire) {
+    protocol::DeleteTopicsRequest request;
+    request.topic_names = {"_schemas"};
+    const auto reply = co_await broker::testing::call(wire, 5, std::move(request));
+    CHECK(reply.message.responses.at(0).error_code == protocol::ErrorCode::kNone);
+}
+
+TEST_CASE("any core finds a codec by its id, until the topic is deleted") {
+    Registries nodes(3);
+    const auto find = [&](std::int32_t id) {
+        const auto outcome = std::make_shared<std::optional<std::string>>();
+        nodes.service(2);
+        nodes.core(2).ports.spawn.spawn(look_up(&nodes.core(2), id, outcome));
+        return nodes.finish(outcome);
+    };
+    const Lookup& lookup = nodes.core(2, 1).part<Lookup>();
+    CHECK(id_of(nodes.add(1, "s", "a")) == "1");
+    CHECK(find(1) == "BLOB");
+    CHECK(find(2) == "The schema with the id 2 is not in the registry.");
+    CHECK(lookup.cached_schema(1) != nullptr);
+    CHECK(lookup.cached_versions("s") == std::vector<SubjectVersion>{{1, 1}});
+
+    const std::uint64_t generation = lookup.generation();
+    nodes.run(2, delete_schemas_topic);
+    CHECK(nodes.get(2, "subjects") == "[]");
+    CHECK(lookup.generation() > generation);
+    CHECK(!lookup.is_loaded());
+    CHECK(lookup.cached_schema(1) == nullptr);
+    const std::string body = R"({"schema":"\"long\""})";
+    CHECK(id_of(nodes.finish(nodes.begin(2, "POST", "subjects/s/versions", body))) == "1");
+    CHECK(find(1) == "BIGINT");
+}
+
+TEST_CASE("a crash of dlog-schemas fails one request, and a known schema is parsed only once") {
+    Registries nodes(1);
+    CHECK(nodes.add(1, "s", "crash").starts_with("error 42209"));
+    CHECK(nodes.core(1).view->find("_schemas") == nullptr);
+    for (const std::string subject : {"s", "s", "t"})
+        CHECK(id_of(nodes.add(1, subject, "a")) == "1");
+    CHECK(nodes.analysis_count == 1);
+    const Outcome outcome = nodes.begin_add(1, "u", "b");
+    nodes.program(1).stop_soon();
+    CHECK(nodes.world.run_until([&] { return nodes.program(1).has_stopped; }, seconds(5)));
+    CHECK(outcome->has_value());
+}
+
+TEST_CASE("a topic that could lose or reorder schemas takes no changes") {
+    Registries nodes(1);
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "_schemas", 2); });
+    CHECK(nodes.core(1).view->find("_schemas")->config.cleanup_compact);
+    CHECK(nodes.add(1, "s", "a").contains("needs one partition"));
+}
+
+TEST_CASE("changes need the feature level at which every leader checks their condition") {
+    Registries nodes(0);
+    nodes.hosts.push_back(&nodes.world.add_host("n1", 2));
+    nodes.configure(1, {});
+    nodes.configs.at(1).feature_level = metadata::kRulesLevel - 1;
+    nodes.host(1).boot([&](sim::Host& host) {
+        return std::make_unique<broker::testing::NodeProgram>(host, nodes.configs.at(1));
+    });
+    nodes.wait_for_all();
+    CHECK(nodes.add(1, "s", "a").ends_with("dlog cluster upgrade"));
+    CHECK(nodes.get(1, "subjects") == "[]");
+}
+
+}  // namespace
+}  // namespace dlog::registry

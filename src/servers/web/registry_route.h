@@ -1,0 +1,14 @@
+/// The schema registry: Confluent's REST API, at the root of the HTTP port (docs/registry.md).
+#pragma once
+
+#include <vector>
+
+#include "node/core.h"
+#include "web/route.h"
+
+namespace dlog::web {
+
+/// `home` is core 0, and outlives the routes.
+[[nodiscard]] std::vector<Route> registry_routes(node::Core& home);
+
+}  // namespace dlog::web

@@ -1,0 +1,176 @@
+"""The schema registry with the unmodified clients and serializers of confluent-kafka and franz-go."""
+
+import concurrent.futures
+import json
+import pathlib
+import subprocess
+
+import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
+from confluent_kafka.schema_registry.error import SchemaRegistryError
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from dlog_command import dlog, dlog_at
+from drivers import built_with_go
+from node import Node, NodeCluster, children_of, free_port
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from waiting import PATIENCE_S, eventually
+
+
+def url_of(node: Node) -> str:
+    return f"http://{node.host}:{node.http_port}"
+
+
+def registry_of(*nodes: Node, user: str = "") -> SchemaRegistryClient:
+    """A new client, whose caches are empty."""
+    credentials = {"basic.auth.user.info": f"{user}:{user}-password"} if user else {}
+    return SchemaRegistryClient({"url": ",".join(map(url_of, nodes)), "timeout": PATIENCE_S, **credentials})
+
+
+def avro(name: str, *fields: dict, references: list[SchemaReference] | None = None) -> Schema:
+    text = json.dumps({"type": "record", "name": name, "fields": [{"name": "id", "type": "long"}, *fields]})
+    return Schema(text, "AVRO", references or [])
+
+
+def error_code(call, *arguments) -> int:
+    with pytest.raises(SchemaRegistryError) as raised:
+        call(*arguments)
+    return raised.value.error_code
+
+
+def round_trip(node: Node, topic: str, serializer, deserializer, value):
+    written = SerializationContext(topic, MessageField.VALUE, [])
+    producer = Producer({"bootstrap.servers": node.bootstrap})
+    producer.produce(topic, serializer(value, written), partition=0, headers=written.headers)
+    assert producer.flush(PATIENCE_S) == 0
+    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "unused", "enable.auto.commit": False})
+    consumer.assign([TopicPartition(topic, 0, 0)])
+    record = consumer.poll(PATIENCE_S)
+    consumer.close()
+    return deserializer(record.value(), SerializationContext(topic, MessageField.VALUE, record.headers()))
+
+
+def check_serializers(writer: Node, reader: Node) -> None:
+    """Each schema has a reference, and is registered on one node and fetched from the other."""
+    registry_of(writer).register_schema("Customer", avro("Customer"))
+    references = [SchemaReference("Customer", "Customer", 1)]
+    order = avro("Order", {"name": "customer", "type": "Customer"}, references=references)
+    value = {"id": 10**9, "customer": {"id": 10**12}}
+    for topic, settings in {"avro": {}, "guids": {"schema.id.serializer": header_schema_id_serializer}}.items():
+        serializer = AvroSerializer(registry_of(writer), order, conf=settings)
+        assert round_trip(writer, topic, serializer, AvroDeserializer(registry_of(reader)), value) == value
+
+    registry_of(writer).register_schema("id.json", Schema('{"type": "integer"}', "JSON"))
+    text = json.dumps({"title": "Order", "type": "object", "properties": {"id": {"$ref": "id.json"}}})
+    serializer = JSONSerializer(Schema(text, "JSON", [SchemaReference("id.json", "id.json", 1)]), registry_of(writer))
+    deserializer = JSONDeserializer(None, schema_registry_client=registry_of(reader))
+    assert round_trip(writer, "json", serializer, deserializer, {"id": 1}) == {"id": 1}
+
+    # A nested message, in a file whose imports become subjects with slashes.
+    event = Span.Event(name="paid", attributes=[{"key": "cents", "value": {"int_value": 250}}])
+    serializer = ProtobufSerializer(Span.Event, registry_of(writer))
+    deserializer = ProtobufDeserializer(Span.Event, schema_registry_client=registry_of(reader))
+    assert round_trip(writer, "protobuf", serializer, deserializer, event) == event
+    context = SerializationContext("protobuf", MessageField.VALUE)
+    expected = ProtobufSerializer(Span, registry_of(writer))(Span(events=[event]), context)
+    for settings in ({}, {"use.latest.version": True}):
+        other = ProtobufSerializer(Span, registry_of(reader), {"auto.register.schemas": False, **settings})
+        assert other(Span(events=[event]), context) == expected
+    assert "message Span {" in registry_of(reader).get_latest_version("protobuf-value").schema.schema_str
+
+
+def test_the_serializers_of_all_three_types_work_and_their_schemas_survive_a_kill():
+    with Node() as node:
+        assert registry_of(node).get_subjects() == []
+        assert not children_of(node.pid) and "_schemas" not in dlog(node, "topic", "list")
+        check_serializers(node, node)
+        subjects = registry_of(node).get_subjects()
+        node.kill()
+        node.start()
+        registry = registry_of(node)
+        assert registry.get_subjects() == subjects
+        assert registry.get_referenced_by("Customer", 1) == [registry.get_latest_version("avro-value").schema_id]
+        assert error_code(registry.delete_subject, "Customer") == 42206
+        assert error_code(registry.register_schema, "Customer", avro("Customer", {"name": "a", "type": "int"})) == 409
+        assert error_code(registry.register_schema, "large", Schema('"' + "a" * 1_100_000 + '"')) == 42209
+        nested = 'syntax = "proto3";' + "message M {" * 70_000 + "}" * 70_000
+        assert error_code(registry.register_schema, "deep", Schema(nested, "PROTOBUF")) in (42201, 42209)
+        assert registry.test_compatibility("Customer", avro("Customer", {"name": "a", "type": "int", "default": 0}))
+        assert node.stop() == 0
+
+
+def test_the_acls_of_a_topic_protect_its_subjects(tmp_path):
+    port = free_port()
+    with Node(settings={"listen": f"sasl://127.0.0.1:{port}"}, port=port) as node:
+        owner = f"unix:{node.data}/dlog.sock"
+        for user in ("ann", "bob"):
+            (tmp_path / user).touch(0o600)
+            (tmp_path / user).write_text(f"{user}-password")
+            dlog_at(owner, "user", "add", user, "--password-file", tmp_path / user)
+            dlog_at(owner, "acl", "add", "--allow", user, "--produce", "--topic", user)
+        ann, bob = registry_of(node, user="ann"), registry_of(node, user="bob")
+        number = ann.register_schema("ann-value", avro("Salary"))
+        assert bob.get_subjects() == []
+        assert error_code(bob.get_schema, number) == 40301
+        assert error_code(bob.register_schema, "ann-key", avro("Squatter")) == 40301
+        assert error_code(ann.delete_subject, "ann-value") == 40301
+        assert error_code(registry_of(node, user="eve").get_subjects) == 401
+        as_ann = ("-X", "sasl.username=ann", "-X", f"sasl.password.file={tmp_path / 'ann'}")
+        assert dlog(node, "registry", "list", *as_ann) == "ann-value\n"
+        assert json.loads(dlog(node, "registry", "get", "--id", number, *as_ann))["name"] == "Salary"
+        assert "requires the privilege delete" in dlog(node, "registry", "delete", "ann-value", *as_ann, code=1)
+        retention = ("topic", "alter", "_schemas", "--config", "cleanup.policy=compact,delete")
+        assert "needs cleanup.policy=compact" in dlog_at(owner, *retention, code=1)
+        events = map(json.loads, dlog_at(owner, "consume", "__audit").splitlines())
+        outcomes = {each["principal"]: each["outcome"] for each in events if each["action"] == "RegisterSchema"}
+        assert outcomes == {"User:ann": "done", "User:bob": 'This requires the privilege write on the topic "ann".'}
+
+
+@pytest.mark.full
+def test_three_nodes_share_one_registry_and_outlive_a_node(tmp_path):
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
+        nodes = list(cluster.nodes.values())
+
+        def register(number: int) -> int:
+            found = registry_of(nodes[number % len(nodes)]).register_schema(f"s{number}", avro(f"R{number}"))
+            assert f'"R{number}"' in registry_of(nodes[(number + 1) % len(nodes)]).get_schema(found).schema_str
+            return found
+
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            assert sorted(pool.map(register, range(24))) == list(range(1, 25))
+        check_serializers(nodes[0], nodes[1])
+        described = json.loads(dlog(nodes[0], "topic", "describe", "_schemas", "--json"))[0]["partitions"][0]
+        assert len(described["replicas"]) == 3
+        leader = cluster.nodes[described["leader"]]
+        leader.kill()
+        nodes.remove(leader)
+        last = register(24)
+        leader.start()
+        assert registry_of(leader).get_latest_version("s24").schema_id == last
+
+
+@pytest.mark.full
+def test_franz_go_uses_three_nodes_in_turn(tmp_path):
+    program = built_with_go("registry-franz", pathlib.Path(__file__).with_name("franz"))
+    with NodeCluster(tmp_path) as cluster:
+        urls = map(url_of, cluster.nodes.values())
+        subprocess.run([program, cluster.nodes[1].bootstrap, *urls], check=True, timeout=PATIENCE_S)
+
+
+@pytest.mark.full
+def test_a_backup_and_a_mirror_keep_the_ids(tmp_path):
+    with Node() as source, Node() as restored, Node() as mirror:
+        ids = [registry_of(source).register_schema(name, avro(name)) for name in ("a", "b")]
+        dlog(source, "backup", "create", tmp_path / "backup")
+        dlog(restored, "backup", "restore", tmp_path / "backup")
+        pair = ("--from", source.bootstrap, "--to", mirror.bootstrap)
+        dlog_at(None, "mirror", *pair, "--once")
+        eventually(registry_of(mirror).get_subjects, "the mirror has the subjects", equals=["a", "b"])
+        assert registry_of(mirror).register_schema("b", avro("b")) == ids[1]
+        assert error_code(registry_of(mirror).register_schema, "c", avro("c")) == 42205
+        dlog_at(None, "mirror", "failover", *pair)
+        for node in (restored, mirror):
+            assert [registry_of(node).register_schema(name, avro(name)) for name in "cba"] == [3, *reversed(ids)]
