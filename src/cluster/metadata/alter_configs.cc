@@ -23,11 +23,13 @@
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
+#include "metadata/pipeline_settings.h"
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "metadata/value_rules.h"
 #include "schema/authors.h"
 #include "schema/live.h"
 
@@ -231,6 +233,7 @@ class ConfigAlteration {
             if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
         }
         std::string reason = fault_of_new_settings(state_, topic.configs, *next);
+        if (reason.empty()) reason = fault_of_new_checks(topic.configs, *next);
         if (reason.empty()) reason = fault_of_replaced_query(state_, author_, topic.configs, *next);
         if (reason.empty()) {
             reason =
@@ -266,6 +269,7 @@ class ConfigAlteration {
             return schema::is_empty_live_setting(entry.first, entry.second);
         });
         keep_origin(now, next);
+        DLOG_TRY(record_pipeline_owner(author_, now, next));
         return record_authors(state_, author_, now, next);
     }
 

@@ -51,6 +51,27 @@ TEST_CASE("a topic that has such a setting already can be altered before the upg
     CHECK(cluster.set("retention.ms", "1000").code == ErrorCode::kNone);
 }
 
+TEST_CASE("a rule is rejected until the cluster is upgraded") {
+    OlderCluster cluster;
+    CHECK(cluster.set("rule", "value.n > 0").message.contains("needs feature level 17"));
+    REQUIRE(cluster.ask(UpgradeFeature{.level = kLatestFeatureLevel}).code == ErrorCode::kNone);
+    CHECK(cluster.set("rule", "value.n > 0").code == ErrorCode::kNone);
+}
+
+TEST_CASE("only a validated table that has an untranslatable CHECK already may keep it") {
+    OlderCluster cluster;
+    REQUIRE(cluster.ask(UpgradeFeature{.level = kLatestFeatureLevel}).code == ErrorCode::kNone);
+    REQUIRE(cluster.set("schema", "t TEXT").code == ErrorCode::kNone);
+    REQUIRE(cluster.set("constraints", "c CHECK (t = lower(t));").code == ErrorCode::kNone);
+    CHECK(cluster.set("schema.validation", "true").message.contains("c cannot be translated"));
+    TopicConfigRecord record;
+    record.topic_id = cluster.state.topic("orders")->id;
+    record.name = "schema.validation";
+    record.value = "true";
+    cluster.apply({record});
+    CHECK(cluster.set("retention.ms", "1000").code == ErrorCode::kNone);
+}
+
 TEST_CASE("a schema with a MEMBER clause is rejected until the cluster is upgraded") {
     OlderCluster cluster;
     CHECK(cluster.set("schema", "cost INT").code == ErrorCode::kNone);

@@ -5,10 +5,13 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
+#include "cdc/topic_settings.h"
 #include "metadata/compaction_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
+#include "metadata/pipeline_settings.h"
 #include "metadata/value_rules.h"
+#include "rules/record_rule.h"
 #include "schema/columns.h"
 #include "schema/comments.h"
 #include "schema/constraints.h"
@@ -160,7 +163,7 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Confi
     return {};
 }
 
-/// Validates the settings whose values use SQL syntax. Accepts any value for other settings.
+/// Validates the settings whose values are SQL or CEL. Accepts any value for other settings.
 std::expected<void, std::string> check_sql_setting(std::string_view name, std::string_view value) {
     const auto verdict = [](const auto& parsed) -> std::expected<void, std::string> {
         if (!parsed) return std::unexpected(parsed.error());
@@ -171,6 +174,8 @@ std::expected<void, std::string> check_sql_setting(std::string_view name, std::s
     if (name == schema::kConstraintsSetting) return verdict(schema::parse_constraints(value));
     if (name == schema::kCommentsSetting) return verdict(schema::parse_comments(value));
     if (name == schema::kSequenceSetting) return verdict(schema::parse_sequence(value));
+    if (name == kRuleSetting && !trim(value).empty())
+        return verdict(rules::RecordRule::compile_condition(value));
     return {};
 }
 
@@ -256,7 +261,10 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     }
     if (auto check = check_model(topic, broker); !check) return check;
     if (auto check = check_strategy(topic); !check) return check;
+    if (const auto format = cdc::table_format_of(topic); !format)
+        return std::unexpected("Configuration " + format.error() + '.');
     if (auto check = check_unclean_election(topic); !check) return check;
+    if (auto check = check_pipeline_settings(topic); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
         return std::unexpected(

@@ -27,6 +27,7 @@
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "metadata/value_rules.h"
 
 namespace dlog::metadata {
 
@@ -222,10 +223,11 @@ std::int64_t first_producer_id(std::string_view cluster_id) {
     return std::int64_t{1 + codec::crc32c(as_bytes(cluster_id)) % kRanges} << kRangeBits;
 }
 
-/// Returns an error message if the settings need a higher feature level, else an empty string.
+/// Returns an error message if a new topic cannot have the settings, else an empty string.
 std::string fault_of_configs(const State& state, const ConfigMap& configs,
                              const Defaults& defaults) {
     if (std::string fault = fault_of_new_settings(state, {}, configs); !fault.empty()) return fault;
+    if (std::string fault = fault_of_new_checks({}, configs); !fault.empty()) return fault;
     const TopicConfig config = effective_topic_config(configs, defaults.broker);
     if (config.is_copy)
         return feature_level_error(state, kCopiesLevel, "Configuration mirror.source");

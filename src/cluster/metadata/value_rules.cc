@@ -3,7 +3,10 @@
 #include <string_view>
 #include <utility>
 
+#include "base/trim.h"
+#include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
+#include "rules/topic_rules.h"
 #include "schema/columns.h"
 
 namespace dlog::metadata {
@@ -12,12 +15,21 @@ namespace {
 
 constexpr std::string_view kValidation = "schema.validation";
 
+std::string_view rule_input(const ConfigMap& topic, std::string_view name) {
+    const auto found = topic.find(name);
+    return found == topic.end() ? std::string_view() : trim(found->second);
+}
+
 }  // namespace
+
+bool is_validated(const ConfigMap& topic) {
+    const auto validation = topic.find(kValidation);
+    return validation != topic.end() && parse_boolean(validation->second).value_or(false);
+}
 
 std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
     const ConfigMap& topic) {
-    const auto validation = topic.find(kValidation);
-    if (validation == topic.end() || !parse_boolean(validation->second).value_or(false)) return {};
+    if (!is_validated(topic)) return {};
     const auto text = topic.find(schema::kSetting);
     if (text == topic.end()) return {};
     if (model_of(topic) == "document") {
@@ -33,6 +45,34 @@ std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
             "Invalid value true for configuration schema.validation: " + rules.error() + ".");
     }
     return std::optional(*std::move(rules));
+}
+
+std::vector<schema::Column> rule_columns_of(const ConfigMap& topic) {
+    if (model_of(topic) == "document") return {};
+    return schema::parse_columns(rule_input(topic, schema::kSetting))
+        .value_or(std::vector<schema::Column>());
+}
+
+std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic) {
+    const std::string_view rule = rule_input(topic, kRuleSetting);
+    if (rule.empty() && !is_validated(topic)) return nullptr;
+    auto rules = std::make_shared<const rules::TopicRules>(
+        rule, rule_columns_of(topic), is_validated(topic),
+        schema::parse_constraints(rule_input(topic, schema::kConstraintsSetting))
+            .value_or(std::vector<schema::Constraint>()));
+    return rules->is_empty() ? nullptr : rules;
+}
+
+std::string fault_of_new_checks(const ConfigMap& present, const ConfigMap& next) {
+    const auto untranslated = [](const ConfigMap& topic) {
+        const auto rules = topic_rules_of(topic);
+        return rules ? rules->untranslated() : "";
+    };
+    const std::string fault = untranslated(next);
+    const bool is_new_copy = present.empty() && !rule_input(next, kMirrorSourceSetting).empty();
+    if (fault.empty() || is_new_copy || fault == untranslated(present)) return {};
+    return "Configuration schema.validation=true makes each CHECK bind Kafka's writers, but " +
+           fault + ". Simplify or drop the constraint, or set schema.validation=false.";
 }
 
 }  // namespace dlog::metadata

@@ -2,17 +2,37 @@
 #pragma once
 
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "metadata/config_definition.h"
 #include "schema/value_rules.h"
 
+namespace dlog::rules {
+class TopicRules;
+}
+
 namespace dlog::metadata {
+
+inline constexpr std::string_view kRuleSetting = "rule";
+
+/// The setting schema.validation.
+[[nodiscard]] bool is_validated(const ConfigMap& topic);
 
 /// Returns no rules unless the topic has both schema.validation and a schema. Returns an error
 /// message if the topic's settings conflict.
 [[nodiscard]] std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
     const ConfigMap& topic);
+
+/// Returns the columns that give a rule's `value` its types. A document has none.
+[[nodiscard]] std::vector<schema::Column> rule_columns_of(const ConfigMap& topic);
+/// Returns null if the topic has no rule, and no constraint that binds Kafka's writers.
+[[nodiscard]] std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic);
+/// Returns an error message if `next` gets a CHECK that validation cannot enforce, else an empty
+/// string. A topic that had one before level 17 keeps it, and so do its copies.
+[[nodiscard]] std::string fault_of_new_checks(const ConfigMap& present, const ConfigMap& next);
 
 }  // namespace dlog::metadata

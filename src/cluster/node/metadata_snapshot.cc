@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
 #include "metadata/topic_name.h"
 
@@ -44,6 +45,10 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
     // The settings were validated when they were set.
     view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
+    view->is_validated = metadata::is_validated(topic->configs);
+    view->rules = metadata::topic_rules_of(topic->configs);
+    view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
+    view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = metadata::is_internal_topic(topic->name);
     view->core_count = viewer.core_count;
     view->self = viewer.self;

@@ -53,6 +53,8 @@ constexpr Series kSeries[] = {
      &CoreMetrics::produced_bytes},
     {"dlog_produce_errors_total", "counter", "Per-partition errors in produce requests.",
      &CoreMetrics::produce_errors},
+    {"dlog_rule_violations_total", "counter",
+     "Records rejected by a topic's rule or constraints.", &CoreMetrics::rule_violations},
     {"dlog_fetch_bytes_total", "counter", "Bytes of record batches served.",
      &CoreMetrics::fetched_bytes},
     {"dlog_fetch_errors_total", "counter", "Per-partition errors in fetch requests.",

@@ -84,6 +84,7 @@ struct CoreMetrics {
     std::uint64_t produced_records = 0;
     std::uint64_t produced_bytes = 0;
     std::uint64_t produce_errors = 0;
+    std::uint64_t rule_violations = 0;
     std::uint64_t fetched_bytes = 0;
     std::uint64_t fetch_errors = 0;
     ThrottleMetrics produce_throttles;

@@ -40,6 +40,7 @@ class RecordAppender {
 
     /// Fits `rows` to their columns' types in place.
     void add(duckdb::DataChunk& rows) {
+        reject_unchecked_values(rows);
         fit_columns(context_, table_, rows, false);
         rows_.read(context_, rows);
         collector_.add_after(rows);
@@ -63,6 +64,18 @@ class RecordAppender {
     }
 
   private:
+    /// Constraints are checked on a row's columns, which are all NULL if it has a `_value`.
+    void reject_unchecked_values(duckdb::DataChunk& rows) const {
+        const auto& sources = table_.sources();
+        const auto value = std::ranges::find(sources, Source::kValue);
+        if (value == sources.end() || !constraints_of(context_, *table_.topic())) return;
+        duckdb::Vector& values = rows.data[static_cast<idx_t>(value - sources.begin())];
+        if (!duckdb::VectorOperations::HasNotNull(values, rows.size())) return;
+        raise(sqlstate::kFeatureNotSupported,
+              "cannot insert _value into \"" + table_.name + "\", which has constraints",
+              "Insert the columns instead.");
+    }
+
     void flush() {
         if (records_.empty()) return;
         auto& log = LogTransaction::of(context_, table_.ParentCatalog()).staged();

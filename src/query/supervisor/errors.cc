@@ -8,6 +8,7 @@
 #include "metadata/catalog/changes.h"
 #include "metadata/copy_origin.h"
 #include "record/expectation.h"
+#include "rules/topic_rules.h"
 
 namespace dlog::supervisor {
 
@@ -70,6 +71,9 @@ contract::Error engine_error(const client::Error& error) {
                 .detail = error.text(),
                 .hint = "Run the transaction again."};
     }
+    if (const std::size_t at = error.detail.find(rules::kViolationText);
+        error.code == ErrorCode::kInvalidRecord && at != std::string::npos)
+        return {.sqlstate = sqlstate::kCheckViolation, .message = error.detail.substr(at)};
     if (is_fenced(error)) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "the transaction was aborted by its coordinator",

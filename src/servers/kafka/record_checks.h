@@ -7,13 +7,17 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "kafka/key_formats.h"
 #include "kafka/record_errors.h"
 #include "node/metadata_snapshot.h"
 #include "record/reader.h"
 #include "record/validate.h"
+#include "rules/topic_rules.h"
 #include "storage/latest_records.h"
+#include "subjects/batch_decoder.h"
 
 namespace dlog::kafka {
 
@@ -23,6 +27,24 @@ class RecordChecks final : public record::RecordObserver {
     /// writes (docs/conditional-records.md). `topic` must outlive this object.
     RecordChecks(const node::TopicView& topic, std::int32_t partition, std::size_t batch_bytes,
                  std::optional<storage::HashKey> secret);
+
+    /// Call it before the first record, if the topic's records may need decoding.
+    void decode_with(subjects::BatchSchemas schemas, std::size_t work_bytes_max) {
+        decoder_.emplace(topic_, std::move(schemas), work_bytes_max);
+    }
+    [[nodiscard]] const std::optional<subjects::BatchDecoder>& decoder() const { return decoder_; }
+
+    /// Call it before the first record, if the topic has rules. `schemas` may be null.
+    void check_rules_with(std::uint64_t steps_max, bool is_from_sql,
+                          const decoding::TopicSchemas* schemas);
+    [[nodiscard]] const rules::BatchCheck& rule_check() const { return rule_check_; }
+    [[nodiscard]] std::uint32_t violations() const { return violations_; }
+
+    /// Call it before the first record, unless SQL has written the batch.
+    void check_keys(bool may_adopt) {
+        if (KeyChecks::are_needed(topic_)) key_checks_.emplace(topic_, may_adopt);
+    }
+    [[nodiscard]] const std::optional<KeyChecks>& key_checks() const { return key_checks_; }
 
     /// False if no check applies, so that the faster validation without an observer is enough.
     [[nodiscard]] bool are_needed() const;
@@ -44,6 +66,10 @@ class RecordChecks final : public record::RecordObserver {
     bool is_key_placed_;
     std::optional<storage::HashKey> secret_;
     std::unique_ptr<storage::BatchKeys> keys_;
+    std::optional<subjects::BatchDecoder> decoder_;
+    rules::BatchCheck rule_check_;
+    std::uint32_t violations_ = 0;
+    std::optional<KeyChecks> key_checks_;
     RecordErrors errors_;
 };
 

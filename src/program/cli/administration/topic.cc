@@ -5,16 +5,13 @@
 #include <string>
 #include <vector>
 
-#include "base/ascii.h"
 #include "base/joined.h"
 #include "base/json.h"
-#include "base/quotes.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/administration/replication.h"
 #include "cli/exit_code.h"
-#include "cli/first_value.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
@@ -23,7 +20,6 @@
 #include "client/admin/descriptions.h"
 #include "client/admin/dropped_topics.h"
 #include "client/admin/topic_check.h"
-#include "schema/columns.h"
 
 namespace dlog::cli {
 
@@ -62,6 +58,7 @@ std::expected<CreatePlan, std::string> plan_create(const Invocation& invocation)
         DLOG_TRY_ASSIGN(auto setting, parse_setting("--config ", text));
         model.configs.push_back(std::move(setting));
     }
+    if (invocation.is_given("rule")) model.configs.emplace_back("rule", invocation.option("rule"));
     for (const std::string& name : invocation.arguments) {
         plan.topics.push_back(model);
         plan.topics.back().name = name;
@@ -169,6 +166,10 @@ std::expected<AlterPlan, std::string> plan_alter(const Invocation& invocation) {
     for (const std::string& name : invocation.all("delete-config")) {
         plan.changes.push_back({name, std::nullopt});
     }
+    if (invocation.is_given("rule")) {
+        const std::string rule(invocation.option("rule"));
+        plan.changes.push_back({"rule", rule.empty() ? std::nullopt : std::optional(rule)});
+    }
     if (invocation.is_given("replicas")) {
         DLOG_TRY_ASSIGN(const std::int64_t count,
                         whole_number("replicas", invocation.option("replicas"), 1, 16));
@@ -184,46 +185,13 @@ std::expected<AlterPlan, std::string> plan_alter(const Invocation& invocation) {
         return unexpected("--all works only with --replicas");
     if (!has_other_changes && !plan.replica_count) {
         return unexpected(
-            "nothing to alter: give --config, --delete-config, --partitions or --replicas");
+            "nothing to alter: give --config, --delete-config, --rule, --partitions or --replicas");
     }
     return plan;
 }
 
-/// Rejects a PRIMARY KEY over keys such as `{"id":1}`, because every row would have a NULL key.
-port::Task<client::Result<void>> check_record_keys(Session& session, std::string topic,
-                                                   std::string columns_text) {
-    std::string condition;
-    const auto columns = schema::parse_columns(columns_text);
-    if (!columns) co_return {};
-    for (const schema::Column& column : *columns) {
-        if (!column.is_key || upper_ascii(column.type).starts_with("JSON")) continue;
-        condition +=
-            " OR contains(_key, " + in_quotes(json_string(column.member()) + ':', '\'') + ')';
-    }
-    if (condition.empty()) co_return {};
-    // Reading records needs SQL and the read privilege, which altering a topic does not. The query
-    // also fails if the topic has a PRIMARY KEY already, because such a table has no `_value`.
-    const auto sql =
-        co_await client::SqlSession::open(&session.cluster, session.deadline(), session.timeout);
-    if (!sql) co_return {};
-    const auto key = co_await first_value(
-        sql->get(), "SELECT _key FROM (SELECT _key FROM " + in_quotes(topic, '"') +
-                        " WHERE _value IS NOT NULL LIMIT 1000) WHERE _key LIKE '{%' AND (false" +
-                        condition + ") LIMIT 1");
-    if (!key || !*key) co_return {};
-    co_return unexpected(client::Error{
-        .kind = client::ErrorKind::kRefused,
-        .detail = "a PRIMARY KEY cannot be read from JSON keys such as " + (*key)->substr(0, 100) +
-                  ": declare the columns without it, or have Kafka Connect write plain keys, with "
-                  "the transform ExtractField$Key and key.converter StringConverter"});
-}
-
 port::Task<client::Result<void>> alter_one(Session& session, const AlterPlan* plan,
                                            std::string name) {
-    for (const client::SettingChange& change : plan->changes) {
-        if (change.name == schema::kSetting && change.value)
-            DLOG_CO_TRY(co_await check_record_keys(session, name, *change.value));
-    }
     const Instant deadline = session.deadline();
     if (!plan->changes.empty()) {
         DLOG_CO_TRY(co_await client::alter_settings(session.cluster,

@@ -9,6 +9,12 @@ Option dry_run_option() {
     return {.name = "dry-run", .documentation = "Validate the change without applying it."};
 }
 
+Option rule_option() {
+    return {.name = "rule",
+            .value_name = "CONDITION",
+            .documentation = "Reject records that violate this CEL condition. '' means no rule."};
+}
+
 Command topic_create_command() {
     return {
         .name = "topic create",
@@ -32,6 +38,7 @@ Command topic_create_command() {
                      .documentation = "A topic setting, by its Kafka name. Repeatable. Sizes may "
                                       "have a unit: segment.bytes=64MiB.",
                      .is_repeated = true},
+                    rule_option(),
                     {.name = "if-not-exists",
                      .documentation = "Succeed if the topic already exists."},
                     dry_run_option(),
@@ -333,6 +340,7 @@ Command topic_alter_command() {
               .documentation = "A topic setting, by its Kafka name. Repeatable. Sizes may have a "
                                "unit: segment.bytes=64MiB.",
               .is_repeated = true},
+             rule_option(),
              {.name = "delete-config",
               .letter = 'd',
               .value_name = "KEY",
@@ -357,6 +365,7 @@ Command topic_alter_command() {
         .examples = {{"dlog topic alter orders --config retention.ms=86400000", "Retain one day"},
                      {"dlog topic alter orders --delete-config retention.ms",
                       "Use the node's retention"},
+                     {"dlog topic alter orders --rule 'value.amount > 0'", "Reject other records"},
                      {"dlog topic alter orders --partitions 16", "Grow to 16 partitions"},
                      {"dlog topic alter --all --replicas 3", "Give every topic 3 replicas"}},
     };

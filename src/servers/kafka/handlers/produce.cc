@@ -338,6 +338,7 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
             write_part(*owner, *part, std::move(partition), owner->ports.clock.wall_now());
         } else {
             ++owner->metrics.produce_errors;
+            owner->metrics.rule_violations += part->rule_violations;
         }
     }
     part->waiting->is_done = true;
@@ -370,6 +371,7 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     prepare_on_loop(owner, part, work, *partition, now, budget);
     if (part.stage == BatchStage::kRejected) {
         ++owner.metrics.produce_errors;
+        owner.metrics.rule_violations += part.rule_violations;
         return;
     }
     if (part.stage == BatchStage::kAppend && part.topic->config.encrypts_values) {

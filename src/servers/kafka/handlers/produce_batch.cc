@@ -16,6 +16,7 @@
 #include "record/builder.h"
 #include "record/recompressor.h"
 #include "record/validate.h"
+#include "subjects/topic_subjects.h"
 
 namespace dlog::kafka {
 
@@ -26,6 +27,10 @@ using protocol::ErrorCode;
 /// If each record is decoded and checked, each byte counts this many times against
 /// kLoopBudgetBytes.
 constexpr std::size_t kRecordCheckWeight = 8;
+/// A step of a rule (cel/value.h) counts as this many bytes against kLoopBudgetBytes.
+constexpr std::size_t kRuleStepWeight = 16;
+/// About a second in the compute pool.
+constexpr std::uint64_t kBatchRuleStepsMax = 100'000'000;
 /// Other jobs of the compute pool, such as password hashing, run between steps of this size.
 constexpr std::size_t kCompressionStepBytes = 64 << 10;
 
@@ -96,15 +101,43 @@ struct Validation {
     Timestamp now;
 };
 
+/// On the event loop, rules get no more steps than the batch's size justifies, so that a costly
+/// rule cannot stall a core with small requests. The rest runs in the compute pool, which users
+/// share fairly.
+std::uint64_t rule_steps_max(const ProducePart& part, std::size_t budget) {
+    if (budget > kLoopBudgetBytes) return kBatchRuleStepsMax;
+    return std::min(budget / kRuleStepWeight, 4096 + 8 * part.batch.size());
+}
+
+/// Returns false if the rules need the compute pool. `steps_max` was their budget.
+bool finish_rules(ProducePart& part, RecordChecks& checks, std::uint64_t steps_max,
+                  std::size_t& budget) {
+    const rules::BatchCheck& check = checks.rule_check();
+    budget -= std::min(budget, (steps_max - check.steps_left) * kRuleStepWeight);
+    part.rule_violations = checks.violations();
+    if (!check.is_unfinished) return true;
+    if (steps_max < kBatchRuleStepsMax) return false;
+    reject_produce(*part.answer, ErrorCode::kMessageTooLarge,
+                   "The topic's rules take too many steps for this batch. Send smaller batches.");
+    return true;
+}
+
 /// Validates each record, and lists rejected records in the response. Returns nothing if the budget
-/// is too small.
+/// is too small, or if the batch needs newer schemas or a key format.
 std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& part,
                                                                   const Validation& validation) {
     RecordChecks checks(
         *part.topic, part.partition, part.batch.size(),
         validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
-    const bool is_observed = checks.are_needed();
     std::size_t& budget = validation.budget;
+    if (subjects::checks_schemas(*part.topic) && (part.schemas.are_possible || part.topic->cdc))
+        checks.decode_with(part.schemas, budget / kRecordCheckWeight);
+    const std::uint64_t rule_steps = rule_steps_max(part, budget);
+    if (part.topic->rules)
+        checks.check_rules_with(rule_steps, part.definition.is_checked(),
+                                part.schemas.schemas.get());
+    if (!part.definition.is_checked()) checks.check_keys(part.may_adopt_key_format);
+    const bool is_observed = checks.are_needed();
     const std::size_t affordable = is_observed ? budget / kRecordCheckWeight : budget;
     if (part.batch.size() > affordable) return std::nullopt;
     record::ProduceLimits limits = part.topic->limits;
@@ -122,6 +155,14 @@ std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& p
     DLOG_ASSERT(checked->records_bytes <= affordable, checked->records_bytes, affordable);
     const std::size_t walked_bytes = std::max(checked->records_bytes, part.batch.size());
     budget -= walked_bytes * (is_observed ? kRecordCheckWeight : 1);
+    if (checks.key_checks()) part.foreign_key = checks.key_checks()->foreign_key();
+    if (!part.foreign_key.empty()) return std::nullopt;
+    if (const auto& decoder = checks.decoder()) {
+        budget -= std::min(budget, decoder->work_bytes() * kRecordCheckWeight);
+        part.needs_schemas = decoder->needs_current_schemas();
+        if (part.needs_schemas || decoder->is_over_budget()) return std::nullopt;
+    }
+    if (part.topic->rules && !finish_rules(part, checks, rule_steps, budget)) return std::nullopt;
     part.keys = checks.take_keys(checked->header);
     if (!checks.errors().is_empty())
         checks.errors().reject(ErrorCode::kInvalidRecord, *part.answer);
@@ -191,7 +232,10 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
         return BatchStage::kRejected;
     }
     const metadata::TopicConfig& config = part.topic->config;
-    if (const RecordRules rules(config, validation.now); !rules.are_kept_by(checked)) {
+    // A table's format gives a better reason for a missing key.
+    const bool has_reason = part.topic->cdc && part.answer->error_code != ErrorCode::kNone;
+    if (const RecordRules rules(config, validation.now);
+        !has_reason && !rules.are_kept_by(checked)) {
         const std::size_t cost = checked.records_bytes * kRecordCheckWeight;
         if (cost > validation.budget) return BatchStage::kValidate;
         validation.budget -= cost;
@@ -254,48 +298,52 @@ port::Task<std::optional<guard::MemoryBudget::Hold>> take_slot(
     co_return std::nullopt;
 }
 
-}  // namespace
-
-void reject_produce(ProduceResult& answer, ErrorCode code, std::string message) {
-    answer.error_code = code;
-    answer.base_offset = -1;
-    answer.log_append_time_ms = -1;
-    answer.record_errors.clear();
-    answer.error_message.reset();
-    if (!message.empty()) answer.error_message = std::move(message);
+/// Returns false if the batch must wait for the registry.
+bool take_cached_schemas(node::Core& owner, ProducePart& part) {
+    if (!subjects::checks_schemas(*part.topic)) return true;
+    auto& registry = owner.part<subjects::TopicSubjects>();
+    if (!registry.has_registry()) return true;
+    const std::string_view stem = subjects::subject_stem(*part.topic);
+    const auto cached = registry.cached(stem);
+    part.schemas = {.schemas = cached.value_or(nullptr), .are_possible = !stem.empty()};
+    part.needs_schemas = !cached;
+    return cached.has_value();
 }
 
-BatchStage reject_batch(ProducePart& part, record::Error error) {
-    reject_produce(*part.answer, node::error_code_of(error),
-                   std::string(record::error_text(error)));
-    return BatchStage::kRejected;
-}
-
-void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& work,
-                     partition::Partition& partition, Timestamp now, std::size_t& budget) {
-    part.stage = validate_batch(
-        part, work, {owner.scratch, budget, partition.key_secret(), partition.knows_keys(), now});
-    if (part.stage == BatchStage::kValidate) {
-        // The producer id is needed to keep the batch in order with its producer's other batches.
-        const auto header = record::read_batch_header(part.batch.view());
-        part.producer.id = header ? header->producer_id : kNoProducer;
+/// Rejects the batch if the registry is unavailable.
+port::Task<void> await_schemas(node::Core* owner, ProducePart* part) {
+    auto found = co_await owner->part<subjects::TopicSubjects>().find(
+        std::string(subjects::subject_stem(*part->topic)), subjects::Freshness::kCurrent);
+    part->needs_schemas = false;
+    if (found) {
+        part->schemas = {.schemas = *std::move(found), .are_current = true, .are_possible = true};
+        co_return;
     }
-    if (part.stage != BatchStage::kRecompress) return;
-    const metadata::TopicConfig& config = part.topic->config;
-    const codec::Compression target = *target_codec(config.compression_type);
-    // A codec's set-up takes time even for a tiny batch.
-    constexpr std::size_t kSetUpBytes = 1024;
-    const std::size_t cost =
-        (part.records_bytes + kSetUpBytes) * compression_weight(config, target);
-    if (cost > budget) return;
-    budget -= cost;
-    part.stage = take_recompressed(
-        part,
-        record::recompress(part.batch.view(), target, level_of(config, target), owner.scratch));
+    // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
+    const bool is_retriable = found.error().is_retriable;
+    reject_produce(*part->answer,
+                   is_retriable ? ErrorCode::kNotEnoughReplicas : ErrorCode::kInvalidRecord,
+                   "The batch cannot be validated: " + found.error().message + '.');
+    part->stage = BatchStage::kRejected;
 }
 
-port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
-                                 partition::Partition* partition) {
+/// Afterwards the batch is validated against the table's new definition, unless it is rejected.
+port::Task<void> await_key_format(node::Core* owner, ProducePart* part) {
+    part->may_adopt_key_format = false;
+    metadata::Rejection rejection =
+        co_await adopt_key_format(owner, part->topic_id, std::exchange(part->foreign_key, {}));
+    if (rejection.code != ErrorCode::kNone) {
+        reject_produce(*part->answer, rejection.code, std::move(rejection.message));
+        part->stage = BatchStage::kRejected;
+        co_return;
+    }
+    const auto current = owner->view->topics().find(part->topic_id);
+    if (current != owner->view->topics().end())
+        part->topic = (part->sql_topic = current->second).get();
+}
+
+port::Task<void> run_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                             partition::Partition* partition) {
     const auto slot = co_await take_slot(owner, part, work, partition);
     if (!slot) co_return;
     const auto is_due = [&](BatchStage stage) {
@@ -326,7 +374,63 @@ port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const Pro
         co_await spawn.offload([&] { batch = step(); });
         if (!batch || !batch->empty()) part->stage = take_recompressed(*part, std::move(batch));
     }
-    part->offloaded = owner->ports.clock.exact_now() - start;
+    part->offloaded = part->offloaded + (owner->ports.clock.exact_now() - start);
+}
+
+}  // namespace
+
+void reject_produce(ProduceResult& answer, ErrorCode code, std::string message) {
+    answer.error_code = code;
+    answer.base_offset = -1;
+    answer.log_append_time_ms = -1;
+    answer.record_errors.clear();
+    answer.error_message.reset();
+    if (!message.empty()) answer.error_message = std::move(message);
+}
+
+BatchStage reject_batch(ProducePart& part, record::Error error) {
+    reject_produce(*part.answer, node::error_code_of(error),
+                   std::string(record::error_text(error)));
+    return BatchStage::kRejected;
+}
+
+void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& work,
+                     partition::Partition& partition, Timestamp now, std::size_t& budget) {
+    if (take_cached_schemas(owner, part)) {
+        part.stage = validate_batch(
+            part, work,
+            {owner.scratch, budget, partition.key_secret(), partition.knows_keys(), now});
+    }
+    if (part.stage == BatchStage::kValidate) {
+        // The producer id is needed to keep the batch in order with its producer's other batches.
+        const auto header = record::read_batch_header(part.batch.view());
+        part.producer.id = header ? header->producer_id : kNoProducer;
+    }
+    if (part.stage != BatchStage::kRecompress) return;
+    const metadata::TopicConfig& config = part.topic->config;
+    const codec::Compression target = *target_codec(config.compression_type);
+    // A codec's set-up takes time even for a tiny batch.
+    constexpr std::size_t kSetUpBytes = 1024;
+    const std::size_t cost =
+        (part.records_bytes + kSetUpBytes) * compression_weight(config, target);
+    if (cost > budget) return;
+    budget -= cost;
+    part.stage = take_recompressed(
+        part,
+        record::recompress(part.batch.view(), target, level_of(config, target), owner.scratch));
+}
+
+port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                                 partition::Partition* partition) {
+    const auto must_wait = [part] { return part->needs_schemas || !part->foreign_key.empty(); };
+    // Each wait happens at most once. It holds no slot of the pool, which other topics need.
+    do {
+        if (!part->foreign_key.empty()) co_await await_key_format(owner, part);
+        if (part->stage != BatchStage::kRejected && part->needs_schemas)
+            co_await await_schemas(owner, part);
+        if (part->stage != BatchStage::kRejected)
+            co_await run_in_pool(owner, part, work, partition);
+    } while (part->stage == BatchStage::kValidate && must_wait());
 }
 
 port::Task<bool> encrypt_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,

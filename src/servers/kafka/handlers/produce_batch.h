@@ -18,6 +18,7 @@
 #include "node/expected_definition.h"
 #include "node/metadata_snapshot.h"
 #include "storage/latest_records.h"
+#include "subjects/batch_decoder.h"
 
 namespace dlog::kafka {
 
@@ -40,14 +41,21 @@ struct ProducePart {
     const node::TopicView* topic = nullptr;  // kept alive by ProduceWork::view
     std::int32_t partition = 0;
     node::ExpectedDefinition definition;
-    /// Keeps `topic` alive, if an SQL batch needs another than that of the request's metadata.
+    /// Keeps `topic` alive, if the batch needs another than that of the request's metadata.
     node::TopicViewPtr sql_topic;
     std::uint32_t order = 0;  // position in the request
     Buffer batch;
     BatchStage stage = BatchStage::kValidate;
+    subjects::BatchSchemas schemas;
+    /// Validation must wait for the schema registry.
+    bool needs_schemas = false;
+    /// Validation must wait until the table has the format of this key (key_formats.h).
+    std::string foreign_key;
+    bool may_adopt_key_format = true;
     /// The decompressed size; known after validation.
     std::size_t records_bytes = 0;
     std::int32_t record_count = 0;
+    std::uint32_t rule_violations = 0;
     /// The time spent in the compute pool.
     Duration offloaded;
     coordination::transaction::Producer producer;
