@@ -110,6 +110,7 @@ def test_the_condition_is_shown_copied_and_deleted_with_its_acl(tmp_path):
             dlog_at(owner, "backup", "restore", tmp_path / "backup")
             dlog(restored, *test, "--claim", "team=pay")
             dlog(restored, *test, "--claim", "team=ads", code=1)
+        assert "once" in dlog(node, "acl", "delete", "--if", "true", "--if", OWN_TEAM, code=2)
         dlog(node, "acl", "delete", "--if", OWN_TEAM)
         dlog(node, *test, "--claim", "team=pay", code=1)
 

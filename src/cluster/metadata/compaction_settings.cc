@@ -82,8 +82,8 @@ std::expected<void, std::string> check_strategy(const ConfigMap& topic) {
     if (!fault.empty()) return std::unexpected("Configuration " + std::string(fault));
     const auto compiled = rules::compile_strategy(uncompiled_strategy(topic));
     if (compiled) return {};
-    return std::unexpected("Configuration compaction.strategy.rule is invalid: " +
-                           compiled.error() + ". The rule can read value and headers.");
+    return std::unexpected(
+        "Configuration compaction.strategy.rule is invalid: " + compiled.error() + ".");
 }
 
 }  // namespace dlog::metadata

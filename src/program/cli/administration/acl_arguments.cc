@@ -87,12 +87,14 @@ std::expected<std::vector<std::string>, std::string> named_hosts(const Invocatio
         return unexpected("--host " + host +
                           ": expected an IP address, such as 192.0.2.10 or 2001:db8::1");
     }
-    if (!invocation.is_given("if")) return hosts;
+    const std::vector<std::string> conditions = invocation.all("if");
+    if (conditions.empty()) return hosts;
+    if (conditions.size() > 1) return unexpected("give --if once: join conditions with && or ||");
     if (!hosts.empty()) {
         return unexpected(
             "--host and --if exclude each other: add user.address == 'ADDRESS' to the condition");
     }
-    hosts.push_back(std::string(access::kConditionPrefix) + std::string(invocation.option("if")));
+    hosts.push_back(std::string(access::kConditionPrefix) + conditions.front());
     return hosts;
 }
 

@@ -113,7 +113,8 @@ std::vector<Option> rule_options() {
                        .value_name = "EXPRESSION",
                        .documentation = "A condition in CEL over user.name, user.groups, "
                                         "user.address, user.claims.NAME and resource.name. An "
-                                        "evaluation error denies."});
+                                        "evaluation error denies.",
+                       .is_repeated = true});
     options.push_back({.name = "host",
                        .value_name = "ADDRESS",
                        .documentation = "Apply only to clients at this IP address.",
