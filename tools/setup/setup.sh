@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh build|package|test|sanitize|full|bench|ml|kubernetes: installs the dependencies of that level on Debian 12.
+# setup.sh build|functions|package|test|sanitize|full|bench|ml|kubernetes: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
@@ -8,11 +8,12 @@
 # conda-forge (into .cache/kubernetes). A stamp in .cache/setup holds a hash of those lists and of the machine's id:
 # while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
-# package and test include build; all others include test; full includes all but bench, ml and kubernetes.
+# functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
+# package and test include functions; all others include test; full includes all but bench, ml and kubernetes.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|package|test|sanitize|full|bench|ml|kubernetes}
+level=${1:?usage: setup.sh build|functions|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -155,7 +156,7 @@ exec 8>"$stamps/lock"
 flock -n 8 || step "waiting for another setup" flock 8
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 case $level in
-build) install_apt build ;;
+build | functions) install_apt build ;;
 package | test) install_apt build "$level" ;;
 ml | kubernetes) install_apt build test ;;
 sanitize | bench) install_apt build test "$level" ;;
@@ -164,10 +165,13 @@ full) install_apt build package test sanitize full ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
 step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
+if [ "$level" != build ]; then
+    step "fetching wasmtime" "$setup/wasmtime.sh" "$root/.cache/wasmtime" || die "pip could not fetch wasmtime"
+fi
 if [[ $level =~ package|full ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
-[[ $level =~ build|package ]] && packages=build || packages=test
+[[ $level =~ build|functions|package ]] && packages=build || packages=test
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then
@@ -182,7 +186,7 @@ full | bench)
     ;;
 esac
 [ "$level" != full ] || install_jars unpack keycloak
-[ "$level" != full ] || install_jars copy spark sql-frameworks
+[ "$level" != full ] || install_jars copy spark sql-frameworks debezium
 [[ ! $level =~ full|bench ]] || install_npm
 [ "$level" != bench ] || install_jars copy models
 if [ "$level" = ml ]; then

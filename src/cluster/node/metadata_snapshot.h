@@ -20,6 +20,14 @@
 #include "replicas/partition_owner.h"
 #include "storage/log_config.h"
 
+namespace dlog::cdc {
+struct TableFormat;
+}
+
+namespace dlog::rules {
+class TopicRules;
+}
+
 namespace dlog::node {
 
 struct TopicView {
@@ -28,6 +36,14 @@ struct TopicView {
     storage::LogConfig log_config;
     record::ProduceLimits limits;
     std::optional<schema::ValueRules> value_rules = {};
+    /// The setting `schema.validation`, which also applies to the topic's subjects in the registry.
+    bool is_validated = false;
+    /// Null if the topic has no rules.
+    std::shared_ptr<const rules::TopicRules> rules = {};
+    /// Null unless the topic has `format=debezium` or a `key.format`.
+    std::shared_ptr<const cdc::TableFormat> cdc = {};
+    /// The key columns, if the table may still adopt a `key.format`.
+    std::vector<schema::Column> undecided_key = {};
     std::uint32_t core_count = 1;
     /// True for a topic that only the brokers write.
     bool is_internal = false;

@@ -16,6 +16,7 @@
 #include "partition/commit_times.h"
 #include "port/run_all.h"
 #include "port/time_slice.h"
+#include "record/batch.h"
 #include "snapshots/coverage.h"
 #include "snapshots/node_call.h"
 #include "snapshots/push.h"
@@ -34,6 +35,8 @@ constexpr Duration kPushInterval = milliseconds(50);
 /// Every coordinator may look up every producer of a push, and its core does nothing else
 /// meanwhile.
 constexpr std::size_t kPushedProducersMax = 1024;
+/// The search for the last batch with records passes this many markers and empty batches.
+constexpr int kLastBatchReadsMax = 32;
 
 std::string gap_text(const storage::CommitGap& gap) {
     const std::string text =
@@ -227,11 +230,16 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
 
 Task<void> CoreCutter::add_last_batch(CutSlot* slot) {
     Cut& cut = **slot->result;
-    if (cut.range.first == cut.range.end) co_return;
-    const auto batch = co_await slot->log->read_records(
-        {.from = cut.range.end - 1, .max_bytes = 1, .at_least_one = true});
-    if (!batch) co_return fail(*slot, batch.error());
-    cut.last_batch = as_text(batch->view());
+    Offset end = cut.range.end;
+    for (int reads = 0; reads < kLastBatchReadsMax && end > cut.range.first; ++reads) {
+        const auto batch = co_await slot->log->read_records(
+            {.from = end - 1, .max_bytes = 1, .at_least_one = true});
+        if (!batch) co_return fail(*slot, batch.error());
+        cut.last_batch = as_text(batch->view());
+        const auto header = record::read_batch_header(batch->view());
+        if (!header || (!header->is_control() && header->record_count > 0)) break;
+        end = header->base_offset;
+    }
 }
 
 bool CoreCutter::are_exclusions_final(CutSlot& slot, const storage::PartitionCut& cut) {

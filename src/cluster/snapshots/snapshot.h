@@ -39,7 +39,7 @@ struct Cut {
     /// False if the records at the cut were copied, or written before feature level 14.
     bool has_commit_times = true;
     NodeId leader = {};
-    /// If requested, the batch before `range.end`. Empty if the range is.
+    /// If requested, the last batch with records, or else one without. Empty if the range is.
     std::string last_batch = {};
 };
 

@@ -123,7 +123,7 @@ std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::L
     if (count == 1 || filter == nullptr) return {};
     const auto key = find_whole_key(context, *filter, get, table);
     if (!key || key->empty()) return {};
-    return {home_of(record_key_of(table, *key), count)};
+    return {home_of(*table.topic(), record_key_of(table, *key))};
 }
 
 std::string rows_for(ClientContext& context, const KeyedScanData& scan,
@@ -487,7 +487,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     const contract::TopicPtr& topic = table.topic();
     const std::string text = record_key_of(table, key);
-    const std::int32_t home = home_of(text, topic->partition_count);
+    const std::int32_t home = home_of(*topic, text);
     const bool is_autocommit = context.transaction.IsAutoCommit();
     const bool can_renew = transaction.can_renew_snapshot();
     // An autocommit statement needs no read set: it either writes the row that it reads, or writes
@@ -529,8 +529,7 @@ std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
         if (!found) found.emplace(bytes_at(rows.data[0], row));
     };
     std::vector<std::int32_t> homes;
-    for (const std::string& text : keys)
-        homes.push_back(home_of(text, table.topic()->partition_count));
+    for (const std::string& text : keys) homes.push_back(home_of(*table.topic(), text));
     sort_unique(homes);
     lookup_in(context, table, {key}, homes).search_keys({keys.begin(), keys.end()}, take);
     // COMMIT validates written keys. A key rejected as a duplicate is not written, so it counts as

@@ -39,7 +39,7 @@ bool is_in_sorted(std::span<const std::string_view> values, std::string_view byt
 RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table,
                      std::span<const StoreAt> views, std::vector<idx_t> columns)
     : context_(context),
-      partition_count_(table.topic()->partition_count),
+      topic_(table.topic()),
       key_text_column_(table.sources().size() + static_cast<idx_t>(RowPart::kKey)),
       columns_(std::move(columns)) {
     for (const StoreAt& store : views) {
@@ -62,9 +62,9 @@ bool RowLookup::find_by_keys(std::vector<std::string_view> keys, const FindMerge
     const bool is_routed = partitions_.size() > 1 && key_column_;
     std::vector<std::vector<std::string_view>> by_home;
     if (is_routed) {
-        by_home.resize(static_cast<std::size_t>(partition_count_));
+        by_home.resize(static_cast<std::size_t>(topic_->partition_count));
         for (const std::string_view key : keys)
-            by_home[static_cast<std::size_t>(home_of(key, partition_count_))].push_back(key);
+            by_home[static_cast<std::size_t>(home_of(*topic_, key))].push_back(key);
     }
     std::vector<Candidates> all;
     for (auto& [view, parts] : partitions_) {

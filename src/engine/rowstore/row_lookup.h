@@ -81,7 +81,7 @@ class RowLookup {
               std::span<const std::string_view> values, const Use& use);
 
     duckdb::ClientContext& context_;
-    const std::int32_t partition_count_;
+    const contract::TopicPtr topic_;
     const duckdb::idx_t key_text_column_;  ///< the position of `RowPart::kKey`
     const std::vector<duckdb::idx_t> columns_;
     std::optional<duckdb::idx_t> key_column_;  ///< the first PRIMARY KEY column

@@ -9,6 +9,7 @@
 #include <duckdb/common/types/hash.hpp>
 
 #include "base/sqlstate.h"
+#include "cdc/table_format.h"
 #include "duck/errors.h"
 #include "rowstore/store_files.h"
 #include "types/json_fields.h"
@@ -28,6 +29,8 @@ std::string version_of(const contract::Topic& topic) {
     std::string described = kStoreFormat;
     if (topic.is_document()) described += "\tdocument";
     described += topic.secrecy + '\t' + std::to_string(topic.partition_count);
+    if (!topic.subjects.digest.empty()) described += "\tsubjects " + topic.subjects.digest;
+    if (topic.cdc) described += "\tcdc " + topic.cdc->version;
     for (const auto& field : topic.fields)
         described += '\n' + field.name + '\t' + field.type + decoding_revision(field.type) +
                      (field.is_key ? "\tkey" : "") +

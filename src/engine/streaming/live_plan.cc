@@ -11,6 +11,7 @@
 #include "base/hex.h"
 #include "base/joined.h"
 #include "base/sqlstate.h"
+#include "changefeed/changefeed.h"
 #include "ddl/syntax.h"
 #include "digest/hash.h"
 #include "duck/errors.h"
@@ -483,6 +484,7 @@ class LivePlanner {
                 plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
+            if (!first.clock) described += topic->subjects.digest;
             // For a windowed view, changes to unused columns or to type decoding must not trigger a
             // rebuild, which would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)
@@ -526,6 +528,19 @@ std::string_view LivePlan::strategy_name() const {
 }
 
 LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table) {
+    if (definition.options.is_changefeed) {
+        if (definition.target.empty() || definition.closes_windows())
+            reject("only a continuous query without EMIT can have an envelope",
+                   "CREATE CONTINUOUS QUERY name WITH (envelope = 'debezium') INTO topic AS ...");
+        // The plan of a view has the input and the columns.
+        LivePlan feed = LivePlanner(session, {.query = definition.query}, "").make();
+        const bool is_direct = feed.named.size() == 1 && feed.inputs.size() == 1;
+        check_changefeed(definition.query, is_direct ? feed.inputs[0].get() : nullptr);
+        feed.definition = std::move(definition);
+        feed.way = LivePlan::Strategy::kMerge;
+        feed.reason.clear();
+        return feed;
+    }
     LivePlan plan = LivePlanner(session, std::move(definition), std::move(state_table)).make();
     declare_key(plan);
     return plan;

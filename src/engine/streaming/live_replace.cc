@@ -92,6 +92,8 @@ void replace_live_query(ddl::Database& database, LiveSession& session,
         reject("cannot replace " + ddl::quoted(existing->name) + " while it is a copy",
                "Replace the original, or fail over first.");
     const live::Definition was = value_or_raise(live::read_definition(existing->live.query));
+    if (was.options.is_changefeed || plan.definition.options.is_changefeed)
+        reject_replacement(*existing, "a changefeed has no other form");
     if (was.target != plan.definition.target)
         reject_replacement(*existing, "its target must remain " + ddl::quoted(was.target));
     if (std::set(was.options.key.begin(), was.options.key.end()) !=

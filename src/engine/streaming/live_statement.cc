@@ -257,14 +257,15 @@ class CreateStatement final : public contract::Statement {
 
   private:
     Result<live::Definition> read_definition(ddl::Database& database, SqlReader& reader,
-                                             const TopicPtr& replaced) {
+                                             const TopicPtr& replaced, bool is_changefeed) {
         std::string target;
         if (reader.take({"into"})) {
             DLOG_TRY_ASSIGN(target, ddl::read_relation(reader));
         }
         if (!reader.take({"as"})) return ddl::syntax_error(reader);
         std::string_view query = ddl::rest_of(reader);
-        is_filled_ = take_data_clause(query) && !is_continuous_;
+        // The first refresh of a changefeed fixes its start, which must precede later changes.
+        is_filled_ = take_data_clause(query) && (!is_continuous_ || is_changefeed);
         DLOG_TRY_ASSIGN(live::Definition definition, live::read_definition(query));
         if (definition.target.empty()) definition.target = std::move(target);
         if (!definition.target.empty()) {
@@ -278,6 +279,7 @@ class CreateStatement final : public contract::Statement {
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
         // An earlier release may have stored the stars, and the query of windows cannot change.
         if (!is_continuous_ && has_query(replaced, definition)) return definition;
+        if (is_changefeed) return definition;  // Its events follow the table's columns.
         const auto fix = is_continuous_ ? ddl::with_fixed_output : ddl::with_stars_expanded;
         DLOG_TRY_ASSIGN(definition.query, fix(database, definition.query));
         return definition;
@@ -354,7 +356,9 @@ class CreateStatement final : public contract::Statement {
         }
         has_replaced_ = *replaced != nullptr;
         if (has_replaced_) name_ = (*replaced)->name;
-        DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader, *replaced));
+        DLOG_TRY_ASSIGN(
+            live::Definition definition,
+            read_definition(database, reader, *replaced, settings.contains("envelope")));
         DLOG_TRY_ASSIGN(has_live_options_, session_.state().log->has_live_options());
         DLOG_TRY_ASSIGN(definition.options, read_options(database, settings));
         // Use the transaction's log, because the transaction may have created the inputs.

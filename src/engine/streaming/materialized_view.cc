@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "changefeed/changefeed.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
@@ -267,6 +268,27 @@ std::optional<std::string> read_progress(contract::Log& log, const TopicPtr& vie
     return std::nullopt;
 }
 
+Refreshed refresh_changefeed(LiveSession& session, const LivePlan& plan,
+                             const PinnedLog::Ranges& cuts, live::Progress progress,
+                             LiveStore& store) {
+    const ChangefeedTarget target{
+        .partition_count = find_exact_topic(session.log(), plan.definition.target)->partition_count,
+        .put = [&](std::vector<NewRecord> events) { store.put(std::move(events)); }};
+    const ChangefeedStep step = advance_changefeed(
+        session, plan.inputs[0], cuts, plan.definition.options.skips_snapshot, target, progress);
+    contract::Pause::Watched watched{.topic = plan.inputs[0]->name, .ends = {}};
+    for (const contract::OffsetRange& cut : cuts) {
+        watched.ends.push_back(cut.end);
+        watched.firsts.push_back(cut.first);
+    }
+    // Progress without events is stored too, or compaction could pass the stored one.
+    return {.progress = std::move(progress),
+            .has_worked = step.has_advanced,
+            .must_store = step.has_advanced,
+            .is_behind = step.is_behind,
+            .watched = {std::move(watched)}};
+}
+
 /// Earlier versions declared averages and quotients as DOUBLE, and all integer sums as HUGEINT.
 /// Their views keep running, and keep those column types.
 bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::LogicalType& declared) {
@@ -292,6 +314,7 @@ bool is_window_key(const LivePlan& plan, const std::string& column) {
 }  // namespace
 
 std::vector<contract::Field> fields_of(const LivePlan& plan) {
+    if (plan.definition.options.is_changefeed) return change_event_fields();
     std::vector<contract::Field> fields;
     const RowEncoder encoder(plan);
     for (const std::size_t place : encoder.places())
@@ -469,10 +492,12 @@ bool MaterializedView::refresh_once(std::optional<InputCuts> cuts, bool checks_r
             skippable_inputs(*plan_),
             checks_rows ? storable_rows_check(session_, plan_->first_stage()) : ResultCheck());
     Refreshed refreshed =
-        duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress, store,
-                      {.only_appends = plan_->is_continuous(),
-                       .is_stored = true,
-                       .state = state ? &*state : nullptr});
+        plan_->definition.options.is_changefeed
+            ? refresh_changefeed(session_, *plan_, cuts->front(), memory_->progress, store)
+            : duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress, store,
+                            {.only_appends = plan_->is_continuous(),
+                             .is_stored = true,
+                             .state = state ? &*state : nullptr});
     const FailedRecords failed = session_.take_failed_records();
     ErrorChanges errors =
         error_changes(session_, *view_, *plan_, failed, memory_->progress, refreshed.progress);

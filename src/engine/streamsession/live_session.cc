@@ -214,4 +214,25 @@ std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
     return images;
 }
 
+std::vector<RowImage> LiveSession::rows_of(const contract::TopicPtr& topic, std::int32_t partition,
+                                           std::span<const contract::Record> records) {
+    check_interrupt();
+    std::vector<RowImage> images;
+    session_->state().is_describing = false;
+    read_in_transaction(*session_, [&] {
+        KeyedTable* const table = find_keyed_table(context(), "", topic->name);
+        if (table == nullptr) reject('"' + topic->name + "\" cannot be read as a table");
+        ImageWriter writer(context(), *table);
+        KeyedRows rows(context(), RowShape(*table, partition),
+                       std::max<std::size_t>(records.size(), 1));
+        for (const contract::Record& record : records) rows.add(record);
+        duckdb::DataChunk chosen;
+        for (const duckdb::idx_t place : writer.places())
+            chosen.data.emplace_back(rows.chunk().data[place]);
+        for (duckdb::idx_t row = 0; row < records.size(); ++row) writer.add(chosen, row);
+        images = writer.finish();
+    });
+    return images;
+}
+
 }  // namespace dlog::duck

@@ -55,6 +55,10 @@ class LiveSession {
     std::vector<RowImage> look_up(const contract::TopicPtr& topic,
                                   std::span<const std::vector<std::string>> keys,
                                   const PinnedLog::Ranges& earlier = {});
+    /// Returns the rows that these records of a keyed topic's partition stand for, in order. There
+    /// may be at most STANDARD_VECTOR_SIZE.
+    std::vector<RowImage> rows_of(const contract::TopicPtr& topic, std::int32_t partition,
+                                  std::span<const contract::Record> records);
 
   private:
     Collected execute(QueryTree query);

@@ -8,7 +8,9 @@
 
 #include "base/key_partition.h"
 #include "base/row_key.h"
+#include "cdc/event_reader.h"
 #include "ddl/column_types.h"
+#include "decoding/table_keys.h"
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"
 #include "tables/row_records.h"
@@ -95,13 +97,17 @@ std::string cell_text(const Vector& vector, std::size_t row) {
 
 }  // namespace
 
-std::int32_t home_of(std::string_view key, std::int32_t partition_count) {
-    return partition_count == 1 ? 0 : partition_for_key(as_bytes(key), partition_count);
+std::int32_t home_of(const contract::Topic& topic, std::string_view key) {
+    if (topic.partition_count == 1) return 0;
+    std::optional<std::string> stored;
+    if (topic.cdc && topic.cdc->keys)
+        stored = decoding::stored_key(*topic.cdc->keys, topic.subjects.schemas.get(), key);
+    return partition_for_key(as_bytes(stored ? *stored : key), topic.partition_count);
 }
 
 std::optional<std::int32_t> misplaced_in(const contract::Topic& topic, std::int32_t partition,
                                          std::string_view key) {
-    if (home_of(key, topic.partition_count) == partition) return std::nullopt;
+    if (home_of(topic, key) == partition) return std::nullopt;
     return partition;
 }
 
@@ -114,7 +120,7 @@ std::optional<std::string> escaped_key(std::string_view key) {
 
 RowShape::RowShape(const KeyedTable& table, std::optional<std::int32_t> of_partition)
     : types(KeyedRows::types(table)),
-      partition_count(table.topic()->partition_count),
+      topic(table.topic()),
       partition(of_partition),
       is_document(table.topic()->is_document()),
       is_facts(table.topic()->model == "facts"),
@@ -147,7 +153,7 @@ duckdb::vector<LogicalType> KeyedRows::types(const KeyedTable& table) {
 KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std::size_t capacity)
     : own_count_(shape.fields.size()),
       is_document_(shape.is_document),
-      partition_count_(shape.partition_count),
+      topic_(shape.topic),
       partition_(shape.partition),
       json_(context) {
     chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), shape.types, capacity);
@@ -168,11 +174,15 @@ void KeyedRows::add(const contract::Record& record, std::optional<std::int32_t> 
     error_.clear();
     // One record must not make its table unreadable. Escaping can expand each byte to four.
     const bool is_too_long = !fits_value_limit(4 * record.value.size());
-    const std::string_view value = is_too_long ? std::string_view() : record.value;
+    const std::string_view whole = is_too_long ? std::string_view() : record.value;
+    const auto [value, unread] = topic_->cdc && topic_->cdc->unwraps_values
+                                     ? cdc::split_error(whole, event_)
+                                     : cdc::EventRow{whole};
     if (is_document_)
         read_document(value, row);
     else
         json_.read(value, fields_, row, &error_, &rest_);
+    if (!unread.empty()) error_ = unread;
     if (is_too_long)
         error_ = "the value has " + std::to_string(record.value.size()) +
                  " bytes, which is too long for sql.memory.bytes";
@@ -212,7 +222,7 @@ void KeyedRows::read_document(std::string_view value, std::size_t row) {
 
 std::int32_t KeyedRows::read_key(std::string_view key, std::optional<std::int32_t> found_in,
                                  std::size_t row) {
-    const std::int32_t home = home_of(key, partition_count_);
+    const std::int32_t home = home_of(*topic_, key);
     const std::int32_t partition = found_in.value_or(home);
     if (key_.empty()) return partition;  // a materialized view
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, false);
@@ -231,6 +241,8 @@ std::int32_t KeyedRows::read_key(std::string_view key, std::optional<std::int32_
 
 std::string KeyedRows::fill_key(std::string_view key, std::size_t row) {
     if (key.size() > kKeyBytesMax) return "the key is longer than 2 MiB";
+    if (topic_->cdc && topic_->cdc->keys && key.starts_with(decoding::kMisfitKeyMark))
+        return "the key is not spelled as the table's key.format";
     if (!Value::StringIsValid(key.data(), key.size())) return "the key is not valid UTF-8";
     if (key_.size() > 1) return fill_list(key, row);
     const auto& part = key_.front();

@@ -29,7 +29,8 @@ struct RowShape {
     std::vector<contract::Field> fields;
     /// The result of `KeyedRows::types`.
     duckdb::vector<duckdb::LogicalType> types;
-    std::int32_t partition_count = 1;
+    /// Determines each key's partition.
+    contract::TopicPtr topic;
     /// The partition that the records are in. If unset, each is assumed to be in its key's
     /// partition.
     std::optional<std::int32_t> partition;
@@ -41,7 +42,7 @@ struct RowShape {
 };
 
 /// Returns the partition that a record with this key belongs in.
-[[nodiscard]] std::int32_t home_of(std::string_view key, std::int32_t partition_count);
+[[nodiscard]] std::int32_t home_of(const contract::Topic& topic, std::string_view key);
 /// Returns `partition` if a record with this key belongs in another partition, and otherwise
 /// nothing. See `RowChange::misplaced`.
 [[nodiscard]] std::optional<std::int32_t> misplaced_in(const contract::Topic& topic,
@@ -92,7 +93,7 @@ class KeyedRows {
 
     std::size_t own_count_;
     bool is_document_;
-    std::int32_t partition_count_;
+    contract::TopicPtr topic_;
     std::optional<std::int32_t> partition_;
     std::vector<JsonFields::Target> fields_;
     std::vector<JsonFields::Target> key_;
@@ -102,7 +103,8 @@ class KeyedRows {
     duckdb::DataChunk chunk_;
     std::string error_;
     std::string rest_;
-    std::string list_;  ///< the key as `RowKeys` writes it
+    std::string event_;  ///< the row and the error of a change event
+    std::string list_;   ///< the key as `RowKeys` writes it
 };
 
 /// Encodes record keys from rows of the table's own columns: plain text for one key column, or a

@@ -20,11 +20,11 @@
 namespace dlog::ipc {
 
 /// The messages from the node to the engine.
-using ToEngine =
-    std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession, CopiesRequest,
-                 Failed, Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall,
-                 Appended, LockList, SessionList, RoleList, PrivilegeList, WarningList,
-                 ActivityRequest, OpenRequest, LockGrants, WatchedList, RefreshedViews>;
+using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
+                              CopiesRequest, Failed, Done, Truth, TopicList, RangeList, OffsetList,
+                              Batches, CopyPiece, Recall, Appended, LockList, SessionList, RoleList,
+                              PrivilegeList, WarningList, ActivityRequest, OpenRequest, LockGrants,
+                              WatchedList, RefreshedViews, SchemaList, CommitTimeList>;
 /// The messages from the engine to the node.
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
@@ -34,7 +34,7 @@ using ToNode =
                  ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks, ListLocks, ListSessions,
                  SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
                  ListPrivileges, StageAccess, CommitAccess, ActivityList, CheckPrivilege,
-                 FindWatched, RefreshViews>;
+                 FindWatched, RefreshViews, FindSchemas, FindCommitTimes>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

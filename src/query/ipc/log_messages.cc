@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/sqlstate.h"
+#include "cdc/table_format.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
 
@@ -123,10 +124,15 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->owner = message.owner;
     topic->start_offsets = message.start_offsets;
     topic->log_name = message.log_name;
+    topic->pipeline = text_in(message.pipeline);
     if (auto parsed = schema::parse_schema(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value, member] : parsed->columns)
             topic->fields.push_back({name, type, is_key, is_required, default_value, member});
         topic->dropped = std::move(parsed->dropped);
+        const cdc::Settings settings{message.format, as_text(message.key_format), message.time_unit,
+                                     message.decimals};
+        // The controller has validated the settings.
+        topic->cdc = cdc::TableFormat::of(settings, std::move(parsed->columns)).value_or(nullptr);
     }
     if (message.requires_authors) {
         schema::AuthorList authors(topic->authors);

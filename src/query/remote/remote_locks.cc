@@ -11,7 +11,9 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "cdc/table_format.h"
 #include "contract/log.h"
+#include "decoding/table_keys.h"
 #include "ipc/node_messages.h"
 #include "ipc/start_options.h"
 #include "remote/request.h"
@@ -40,6 +42,15 @@ class RemoteLocks final : public contract::Locks {
     contract::Result<std::vector<contract::RowGrant>> lock_rows(
         const contract::TopicPtr& topic, std::span<const std::string> keys,
         const contract::LockOptions& options, std::size_t grants_max) override {
+        std::vector<std::string> stored;
+        if (topic->cdc && topic->cdc->keys) {
+            // No record has a key that the format cannot express, so any text will do for it.
+            for (const std::string& key : keys)
+                stored.push_back(
+                    decoding::stored_key(*topic->cdc->keys, topic->subjects.schemas.get(), key)
+                        .value_or(key));
+            keys = stored;
+        }
         const std::lock_guard lock(mutex_);
         ipc::AcquireLocks request = make_request(*topic, options);
         std::vector<contract::RowGrant> grants;

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
+#include "remote/decoding_cursor.h"
 #include "remote/remote_cursor.h"
 #include "remote/remote_writer.h"
 #include "remote/request.h"
@@ -182,13 +183,13 @@ contract::Result<std::vector<contract::TopicPtr>> RemoteLog::topics() {
     }
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, ipc::ListTopics()));
     is_metered_ = told.message.is_metered;
-    std::vector<contract::TopicPtr> topics;
-    for (const auto& topic : told.message.topics) topics.push_back(ipc::topic_in(topic));
+    bool is_lasting = true;
+    std::vector<contract::TopicPtr> topics = complete_topics(told.message, is_lasting);
     const auto is_plain = [](const contract::TopicPtr& topic) { return topic->secrecy.empty(); };
     const std::lock_guard lock(mutex_);
     listed_.reset();
     // As in `find`, encrypted topics are not cached.
-    if (topics.size() <= kKnownMax && std::ranges::all_of(topics, is_plain))
+    if (is_lasting && topics.size() <= kKnownMax && std::ranges::all_of(topics, is_plain))
         listed_.emplace(told.message.version, topics);
     return topics;
 }
@@ -201,21 +202,30 @@ std::optional<RemoteLog::KnownTopic> RemoteLog::known(std::string_view name) {
 }
 
 contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
-    if (const auto topic = known(name)) return topic->topic;
+    if (const auto topic = known(name); topic && !topic->is_volatile) return topic->topic;
     ipc::FindTopic question;
     question.name = name;
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, question));
     is_metered_ = told.message.is_metered;
     if (told.message.topics.empty()) return nullptr;
-    const contract::TopicPtr topic = ipc::topic_in(told.message.topics.front());
+    const ipc::TopicList::TopicData& found = told.message.topics.front();
+    if (found.is_volatile) {
+        // The same object keeps prepared statements and catalog entries valid.
+        const std::lock_guard lock(mutex_);
+        const auto before = known_.find(name);
+        if (before != known_.end() && before->second.version == told.message.version)
+            return before->second.topic;
+    }
+    bool is_lasting = true;
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, complete_topic(found, is_lasting));
     const std::lock_guard lock(mutex_);
     // Do not cache encrypted topics: their values can become unreadable without a version change.
     if (known_.size() >= kKnownMax || !topic->secrecy.empty()) known_.clear();
-    if (topic->secrecy.empty()) {
-        known_.insert_or_assign(std::string(name),
-                                KnownTopic{.version = told.message.version,
-                                           .topic = topic,
-                                           .is_writable = told.message.topics.front().is_writable});
+    if (topic->secrecy.empty() && is_lasting) {
+        known_.insert_or_assign(std::string(name), KnownTopic{.version = told.message.version,
+                                                              .topic = topic,
+                                                              .is_writable = found.is_writable,
+                                                              .is_volatile = found.is_volatile});
     }
     return topic;
 }
@@ -227,16 +237,16 @@ contract::Result<contract::TopicPtr> RemoteLog::find_at(std::string_view name,
     request.time = std::max<std::int64_t>(time_ns, 0);
     DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, request));
     if (response.message.topics.empty()) return nullptr;
-    return ipc::topic_in(response.message.topics.front());
+    bool is_lasting = true;
+    return complete_topic(response.message.topics.front(), is_lasting);
 }
 
 contract::Result<std::vector<contract::TopicPtr>> RemoteLog::dropped_topics() {
     ipc::ListTopics request;
     request.is_dropped = true;
     DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, request));
-    std::vector<contract::TopicPtr> topics;
-    for (const auto& topic : response.message.topics) topics.push_back(ipc::topic_in(topic));
-    return topics;
+    bool is_lasting = true;
+    return complete_topics(response.message, is_lasting);
 }
 
 contract::Result<bool> RemoteLog::has_catalog() {
@@ -376,9 +386,16 @@ contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::
 std::unique_ptr<contract::Cursor> RemoteLog::read(contract::Scan scan) {
     auto cursor = open_cursor(link_, session_, ++last_number_, scan);
     // Row stores watch compaction themselves.
-    if (!scan.must_be_complete || scan.topic->is_keyed() || scan.range.compacted_end == INT64_MAX)
-        return cursor;
-    return std::make_unique<CompactionCheckCursor>(*this, std::move(scan), std::move(cursor));
+    if (scan.must_be_complete && !scan.topic->is_keyed() && scan.range.compacted_end != INT64_MAX)
+        cursor = std::make_unique<CompactionCheckCursor>(*this, scan, std::move(cursor));
+    if (!may_need_decoding(*scan.topic)) return cursor;
+    const auto find_current =
+        [this, topic = scan.topic]() -> contract::Result<decoding::TopicSchemasPtr> {
+        DLOG_TRY_ASSIGN(const auto now, request_subjects(topic->id, topic->subjects, true));
+        if (now.digest != topic->subjects.digest) forget_topics();
+        return now.schemas;
+    };
+    return decode_records(std::move(cursor), scan, find_current);
 }
 
 contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std::int32_t partition,
@@ -392,6 +409,23 @@ contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std
     question.epoch = read.epoch;
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::Truth>(link_, session_, question));
     return told.message.is_true;
+}
+
+contract::Result<contract::CommitTimes> RemoteLog::commit_times(const contract::TopicPtr& topic,
+                                                                std::int32_t partition,
+                                                                std::int64_t from) {
+    ipc::FindCommitTimes request;
+    request.topic = topic->address();
+    request.topic_id = topic->id;
+    request.partition = partition;
+    request.from = from;
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::CommitTimeList>(link_, session_, request));
+    contract::CommitTimes times;
+    for (const auto& [end, time_ns, is_exact] : response.message.runs)
+        times.runs.push_back({end, time_ns, is_exact});
+    for (const auto& [producer, first, marker, time_ns] : response.message.transactions)
+        times.transactions.push_back({producer, first, marker, time_ns});
+    return times;
 }
 
 std::unique_ptr<contract::TableCopy> RemoteLog::find_copy(const contract::TopicPtr& topic,
@@ -440,7 +474,8 @@ contract::Result<contract::TopicPtr> RemoteLog::create_hidden(contract::NewTopic
     DLOG_TRY_ASSIGN(const auto response, ask_create<ipc::TopicList>(link_, session_, topic, false));
     if (response.message.topics.empty())
         return std::unexpected(contract::outdated_definition(topic.name));
-    return ipc::topic_in(response.message.topics.front());
+    bool is_lasting = true;
+    return complete_topic(response.message.topics.front(), is_lasting);
 }
 
 contract::Result<void> RemoteLog::check_change(const contract::CatalogChange& change) {

@@ -61,6 +61,9 @@ class RemoteLog final : public contract::Log {
     std::unique_ptr<contract::Cursor> read(contract::Scan scan) override;
     contract::Result<bool> still_has(const contract::TopicPtr& topic, std::int32_t partition,
                                      const contract::ReadMark& read) override;
+    contract::Result<contract::CommitTimes> commit_times(const contract::TopicPtr& topic,
+                                                         std::int32_t partition,
+                                                         std::int64_t from) override;
     std::unique_ptr<contract::TableCopy> find_copy(const contract::TopicPtr& topic,
                                                    const std::string& version,
                                                    std::int64_t least) override;
@@ -85,6 +88,20 @@ class RemoteLog final : public contract::Log {
     /// Adds `topics` to the request, and sends it to the node.
     contract::Result<contract::SnapshotRanges> request_ranges(
         std::span<const contract::TopicPtr> topics, ipc::FindRanges request);
+    /// Returns the topic's subjects without a message. `known` saves their transfer.
+    contract::Result<contract::Subjects> request_subjects(const std::string& topic_id,
+                                                          const contract::Subjects& known,
+                                                          bool is_current);
+    /// Converts a topic of a response, and adds its subjects. Clears `is_lasting` if the result can
+    /// change without a new metadata version.
+    contract::Result<contract::TopicPtr> complete_topic(const ipc::TopicList::TopicData& message,
+                                                        bool& is_lasting);
+    /// Like `complete_topic`, but a topic whose subjects cannot be read is listed as unreadable.
+    std::vector<contract::TopicPtr> complete_topics(const ipc::TopicList& list, bool& is_lasting);
+    /// Returns the Protobuf message of one of the topic's records, or an empty string.
+    contract::Result<std::string> peek_message(const contract::TopicPtr& topic,
+                                               const decoding::TopicSchemas& schemas);
+
     NodeLink& link_;
     const std::int64_t session_;
     const NodePages pages_;
@@ -97,6 +114,8 @@ class RemoteLog final : public contract::Log {
         std::int64_t version = 0;
         contract::TopicPtr topic;
         bool is_writable = false;
+        /// Each lookup must check with the node that `version` is still current.
+        bool is_volatile = false;
     };
     /// Returns the topic's cached metadata, if it is still valid.
     [[nodiscard]] std::optional<KnownTopic> known(std::string_view name);
@@ -113,6 +132,7 @@ class RemoteLog final : public contract::Log {
     std::atomic<bool> has_catalog_ = false;  ///< A feature level never decreases.
     std::mutex mutex_;
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< keyed by the requested name
+    std::map<std::string, contract::Subjects> subjects_;    ///< keyed by topic id
     /// The last result of `topics`, and its metadata version.
     std::optional<std::pair<std::int64_t, std::vector<contract::TopicPtr>>> listed_;
     /// For each topic id, the versions of the metadata and of the definition at its last cut.

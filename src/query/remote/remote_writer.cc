@@ -1,6 +1,7 @@
 #include "remote/remote_writer.h"
 
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -8,7 +9,11 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
+#include "cdc/table_format.h"
+#include "decoding/table_keys.h"
 #include "ipc/log_messages.h"
+#include "remote/registry_tables.h"
 #include "remote/request.h"
 
 namespace dlog::remote {
@@ -27,6 +32,28 @@ std::size_t bytes_in(const contract::NewRecord& record) {
         bytes += name.size() + (value ? value->size() : 0);
     }
     return bytes;
+}
+
+/// Gives a row's key the spelling of the table's connector.
+contract::Result<void> apply_table_format(contract::NewRecord& record) {
+    const contract::Topic& topic = *record.topic;
+    if (topic.cdc->has_events && record.value) {
+        return contract::fail(
+            sqlstate::kFeatureNotSupported,
+            "cannot write rows to \"" + topic.name + "\", which has format=debezium",
+            "Change the rows in the source database, and the columns with dlog "
+            "topic alter.");
+    }
+    if (!topic.cdc->keys || !record.key) return {};
+    auto stored = decoding::stored_key(*topic.cdc->keys, topic.subjects.schemas.get(), *record.key);
+    if (!stored) {
+        return contract::fail(
+            sqlstate::kInvalidParameterValue,
+            "the primary key of a row cannot be written in the key.format of \"" + topic.name + '"',
+            "A time or a decimal may have more digits than that format.");
+    }
+    record.key = std::move(stored);
+    return {};
 }
 
 class RemoteWriter final : public contract::Writer {
@@ -50,6 +77,8 @@ class RemoteWriter final : public contract::Writer {
                 DLOG_TRY(check(*record.topic));
                 checked = record.topic;
             }
+            if (record.topic->cdc) DLOG_TRY(apply_table_format(record));
+            if (record.topic->subjects.schemas) DLOG_TRY(encode(record));
             // The commit keeps a record, whose timestamp is above all that the transaction read.
             if (held_bytes_ > kBatchMax) DLOG_TRY(send_held(false));
             held_bytes_ += bytes_in(record);
@@ -89,6 +118,14 @@ class RemoteWriter final : public contract::Writer {
         return {};
     }
 
+    contract::Result<void> encode(contract::NewRecord& record) {
+        if (!encoder_ || encoder_->topic() != record.topic) {
+            encoder_.emplace(record.topic);
+            encoded_ids_.insert(record.topic->id);
+        }
+        return encoder_->encode(record);
+    }
+
     contract::Result<void> send_held(bool is_commit,
                                      std::span<const contract::TopicEnds> read = {}) {
         ipc::WriteRecords message = ipc::to_message(held_);
@@ -115,6 +152,8 @@ class RemoteWriter final : public contract::Writer {
     contract::Result<void> send(ipc::WriteRecords message) {
         DLOG_TRY_ASSIGN(auto response, ask<ipc::Appended>(link_, session_, std::move(message)));
         for (auto& run : response.message.runs) {
+            // A schema can change a row, as Protobuf does with NULL, so it must be read back.
+            if (encoded_ids_.contains(run.topic_id)) continue;
             appended_.push_back({.topic_id = std::move(run.topic_id),
                                  .partition = run.partition,
                                  .first = run.first,
@@ -131,6 +170,8 @@ class RemoteWriter final : public contract::Writer {
     const std::int64_t number_;
     const WriterHooks hooks_;
     std::set<std::string> checked_;
+    std::optional<RowEncoder> encoder_;
+    std::set<std::string> encoded_ids_;
     std::vector<contract::NewRecord> held_;
     std::size_t held_bytes_ = 0;
     std::vector<contract::CatalogChange> changes_;

@@ -9,7 +9,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/json_children.h"
+
 namespace dlog::builtins {
+
+using dlog::JsonChild;
+using dlog::JsonChildren;
+using dlog::string_in;
 
 /// Declared in `jsonb` sort order.
 enum class JsonKind : std::uint8_t { kNull, kString, kNumber, kBoolean, kArray, kObject };
@@ -20,27 +26,9 @@ enum class JsonKind : std::uint8_t { kNull, kString, kNumber, kBoolean, kArray, 
     return kind < JsonKind::kArray;
 }
 
-struct JsonChild {
-    std::string_view key;  ///< with its quotes; empty in an array
-    std::string_view value;
-};
-
-/// Iterates over the elements of an array or the members of an object. A scalar has none.
-class JsonChildren {
-  public:
-    explicit JsonChildren(std::string_view json);
-    [[nodiscard]] std::optional<JsonChild> next();
-
-  private:
-    std::string_view rest_;
-    bool is_object_;
-};
-
 [[nodiscard]] std::vector<JsonChild> children_of(std::string_view json);
 [[nodiscard]] std::size_t count_children(std::string_view json);
 
-/// Unquotes and unescapes a JSON string. A lone surrogate becomes U+FFFD.
-[[nodiscard]] std::string string_in(std::string_view quoted);
 /// Appends `text` as a JSON string, escaped as PostgreSQL does.
 void append_string(std::string& to, std::string_view text);
 /// Converts a value as `->>` does: a string loses its quotes, and null gives `nullopt`.

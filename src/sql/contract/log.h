@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "contract/commit_times.h"
 #include "contract/error.h"
 #include "contract/offset_range.h"
 #include "contract/read_mark.h"
@@ -23,6 +24,17 @@ struct Header {
     std::optional<std::string_view> value;
 };
 
+/// The parts of a decoded record that few readers need.
+struct Decoding {
+    /// The decoded key, or else the stored one.
+    std::string_view key;
+    std::string_view stored_value;
+    /// Why the record could not be decoded. Empty if there is no error.
+    std::string_view error;
+};
+
+/// A cursor decodes a value in the registry's wire format to JSON. It decodes the key too, except
+/// in a keyed table without `key.format`, whose rows are identified by their stored keys.
 struct Record {
     std::int64_t offset = 0;
     std::int64_t timestamp_ms = 0;
@@ -33,6 +45,8 @@ struct Record {
     std::span<const Header> headers;
     /// The producer id, if the record is part of a Kafka transaction.
     std::int64_t producer = kNoTransaction;
+    /// Null if the record is as it is stored, and has no decoding error.
+    const Decoding* decoding = nullptr;
 };
 
 /// Records of one partition in offset order. Owns the memory that they point to.
@@ -78,6 +92,8 @@ struct Scan {
     /// Fails with 72000 if retention or a DeleteRecords request deletes records of the range before
     /// they are read. Otherwise the cursor skips them.
     bool must_be_complete = false;
+    /// The reader decodes the values itself with `Topic::subjects`, or needs none.
+    bool keeps_frames = false;
 };
 
 class Locks;
@@ -131,6 +147,12 @@ class Log {
     /// epoch of the range's end.
     [[nodiscard]] virtual Result<bool> still_has(const TopicPtr& topic, std::int32_t partition,
                                                  const ReadMark& read) = 0;
+    /// Returns a limited number of runs from the offset `from` on, and none at the end of the log.
+    [[nodiscard]] virtual Result<CommitTimes> commit_times(const TopicPtr& /*topic*/,
+                                                           std::int32_t /*partition*/,
+                                                           std::int64_t /*from*/) {
+        return CommitTimes();
+    }
     /// Fetches the most up-to-date row store file of a keyed topic from another engine (see
     /// `Engine::copy_table`). Returns null if no file has all records before offset `least`.
     [[nodiscard]] virtual std::unique_ptr<TableCopy> find_copy(const TopicPtr& /*topic*/,

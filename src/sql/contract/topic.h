@@ -13,6 +13,14 @@
 #include "base/ascii.h"
 #include "base/compaction_strategy.h"
 
+namespace dlog::cdc {
+struct TableFormat;
+}
+
+namespace dlog::decoding {
+struct TopicSchemas;
+}
+
 namespace dlog::contract {
 
 /// A column of a topic's schema. The type is SQL text, such as "BIGINT" or "DECIMAL(18,2)".
@@ -58,6 +66,19 @@ struct Live {
     bool is_copy = false;
 
     bool operator==(const Live&) const = default;
+};
+
+/// A topic's subjects in the schema registry (docs/registry.md).
+struct Subjects {
+    /// Null if the topic has none.
+    std::shared_ptr<const decoding::TopicSchemas> schemas = {};
+    /// Changes with every version, and thus with the way in which records are decoded. Caches of
+    /// rows include it in their version. Empty if the topic has no subject.
+    std::string digest = {};
+    /// Whether SQL writes values with a schema of the registry.
+    bool encodes_values = false;
+    /// The full name of the Protobuf message that gives the columns, and that SQL writes.
+    std::string message = {};
 };
 
 /// A value of `Topic::version` that the log does not check.
@@ -121,6 +142,13 @@ struct Topic {
     /// The topic's present name in the log, if that is not `name`: the topic is hidden, the
     /// definition is an earlier one, or a transaction is renaming it.
     std::string log_name = {};
+    /// Without a `schema` setting, `fields` are those of the latest version of the value subject.
+    Subjects subjects = {};
+    /// Null unless a connector's keys or change events are converted (docs/cdc.md). The log does
+    /// that in its cursors, writers and locks.
+    std::shared_ptr<const cdc::TableFormat> cdc = {};
+    /// The raw setting `pipeline.definition`.
+    std::string pipeline = {};
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }

@@ -32,10 +32,26 @@ std::optional<std::vector<std::string>> parse_key_columns(const std::string& val
     return names;
 }
 
+contract::Result<Options> take_changefeed_options(NamedValues& given) {
+    for (const char* const name : {"on_error", "key", "idle_timeout"})
+        if (given.contains(name))
+            return invalid_option(name, given.at(name), "A changefeed does not have this option.");
+    const auto entry = given.extract("snapshot");
+    const std::string mode = entry ? lower_ascii(entry.mapped()) : "initial";
+    if (mode != "initial" && mode != "never")
+        return invalid_option(entry.key(), entry.mapped(), "Use 'initial' or 'never'.");
+    return Options{.is_changefeed = true, .skips_snapshot = mode == "never"};
+}
+
 }  // namespace
 
 contract::Result<Options> take_options(NamedValues& given, Options defaults) {
     Options options = std::move(defaults);
+    if (const auto entry = given.extract("envelope")) {
+        if (lower_ascii(entry.mapped()) != "debezium")
+            return invalid_option(entry.key(), entry.mapped(), "Use 'debezium'.");
+        return take_changefeed_options(given);
+    }
     if (const auto entry = given.extract("on_error")) {
         const std::string action = lower_ascii(entry.mapped());
         if (action != "skip" && action != "stop")
@@ -56,6 +72,8 @@ contract::Result<Options> take_options(NamedValues& given, Options defaults) {
 
 NamedValues option_values(const Options& options) {
     NamedValues values;
+    if (options.is_changefeed) values["envelope"] = "debezium";
+    if (options.skips_snapshot) values["snapshot"] = "never";
     if (options.declares_stop) values["on_error"] = "stop";
     if (options.skips_errors) values["on_error"] = "skip";
     if (!options.key.empty()) values["key"] = schema::identifiers_text(options.key);

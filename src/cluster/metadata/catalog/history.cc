@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "cdc/table_format.h"
 #include "metadata/column_settings.h"
 #include "metadata/topic_config.h"
 #include "schema/authors.h"
@@ -52,6 +53,10 @@ bool is_definition_setting(std::string_view name) {
     static constexpr std::string_view kNames[] = {schema::kSetting,
                                                   "model",
                                                   "view",
+                                                  cdc::kFormatSetting,
+                                                  cdc::kKeyFormatSetting,
+                                                  cdc::kTimeUnitSetting,
+                                                  cdc::kDecimalsSetting,
                                                   schema::kConstraintsSetting,
                                                   schema::kIndexesSetting,
                                                   schema::kCommentsSetting,

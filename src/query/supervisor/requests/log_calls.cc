@@ -16,7 +16,9 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/commit_times.h"
 #include "supervisor/requests/find_ranges.h"
+#include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -128,8 +130,9 @@ void LogCalls::tell_done(std::int64_t call, const contract::Result<void>& result
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::ListTopics question) {
+    const auto loaded = co_await await_registry(&log_, subjects::Freshness::kLocal);
+    if (!loaded) co_return fail(call, loaded.error());
     tell(call, question.is_dropped ? log_.list_dropped() : log_.list_topics());
-    co_return;
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindTopic question) {
@@ -137,11 +140,26 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindTopic question) {
         const contract::Result<void> settled = co_await log_.await_settled(question.name);
         if (!settled) co_return fail(call, settled.error());
     }
-    if (question.time < 0) co_return tell(call, log_.find_topic(question.name));
     node::TopicView earlier;
-    const auto found = log_.find_topic_at(question.name, HybridTime(question.time), earlier);
+    const auto find = [&]() -> contract::Result<ipc::TopicList> {
+        if (question.time < 0) return log_.find_topic(question.name);
+        return log_.find_topic_at(question.name, HybridTime(question.time), earlier);
+    };
+    auto found = find();
+    if (const auto freshness = found ? freshness_for(core_, *found) : std::nullopt) {
+        const auto updated = co_await await_registry(&log_, *freshness);
+        if (!updated) co_return fail(call, updated.error());
+        found = find();
+    }
     if (!found) co_return fail(call, found.error());
-    tell(call, *found);
+    tell(call, *std::move(found));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindSchemas request) {
+    decoding::TopicSchemasPtr schemas;
+    auto list = co_await find_schemas(&log_, std::move(request), &schemas);
+    if (!list) co_return fail(call, list.error());
+    tell(call, *std::move(list));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::MayKnow question) {
@@ -200,6 +218,12 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckMark question) {
     ipc::Truth truth;
     truth.is_true = *has;
     tell(call, truth);
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindCommitTimes request) {
+    auto times = co_await find_commit_times(&log_, std::move(request));
+    if (!times) co_return fail(call, times.error());
+    tell(call, *std::move(times));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
@@ -334,6 +358,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::EndWrite question) {
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CreateTopic question) {
     if (!question.is_hidden) co_return tell_done(call, co_await log_.create(question));
+    const auto loaded = co_await await_registry(&log_, subjects::Freshness::kLocal);
+    if (!loaded) co_return fail(call, loaded.error());
     const auto id = co_await ddl_.create_hidden(std::move(question));
     if (!id) co_return fail(call, id.error());
     tell(call, log_.list_one(*id));

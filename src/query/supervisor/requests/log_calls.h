@@ -72,11 +72,13 @@ class LogCalls {
 
     port::Task<void> answer(std::int64_t call, ipc::ListTopics question);
     port::Task<void> answer(std::int64_t call, ipc::FindTopic question);
+    port::Task<void> answer(std::int64_t call, ipc::FindSchemas request);
     port::Task<void> answer(std::int64_t call, ipc::MayKnow question);
     port::Task<void> answer(std::int64_t call, ipc::CheckPrivilege request);
     port::Task<void> answer(std::int64_t call, ipc::FindRanges question);
     port::Task<void> answer(std::int64_t call, ipc::FindOffsets question);
     port::Task<void> answer(std::int64_t call, ipc::CheckMark question);
+    port::Task<void> answer(std::int64_t call, ipc::FindCommitTimes request);
     port::Task<void> answer(std::int64_t call, ipc::ReadNext question);
     port::Task<void> answer(std::int64_t call, ipc::EndRead question);
     port::Task<void> answer(std::int64_t call, ipc::CheckWrite question);

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/time_text.h"
+#include "cdc/topic_settings.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
 #include "client/admin/topic_check.h"
@@ -43,10 +44,12 @@
 #include "schema/constraints.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 #include "schema/sequence.h"
 #include "supervisor/column_policy.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/topic_settings.h"
 
@@ -225,6 +228,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
     topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
     topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
+    topic.pipeline = as_bytes(setting_of(view, schema::kPipelineSetting));
     topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =
@@ -238,11 +242,21 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         topic.is_own = owner->principal == privileges_.caller().principal &&
                        owner->is_owner == privileges_.caller().is_owner;
     }
+    const cdc::Settings formats = cdc::format_settings_of(view.topic->configs);
+    topic.format = formats.format;
+    topic.key_format = as_bytes(formats.key_format);
+    topic.time_unit = formats.time_unit;
+    topic.decimals = formats.decimals;
+    describe_subjects(core_, view.topic->id, topic);
     if (view.config.encrypts_values) {
         const auto erasures = core_.part<keyrings::Keyrings>().erasure_count(view.topic->id);
         topic.secrecy = std::to_string(erasures.value_or(0));
     }
     return topic;
+}
+
+std::int64_t NodeLog::version() const {
+    return core_.part<subjects::TopicSubjects>().definitions_version();
 }
 
 ipc::TopicList NodeLog::empty_list() const {

@@ -7,19 +7,19 @@
 #include <variant>
 #include <vector>
 
-#include "control/catalog_calls.h"
 #include "control/controller.h"
-#include "definitions/barrier.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
+#include "kafka/key_formats.h"
+#include "kafka/redefinition.h"
+#include "metadata/catalog/changes.h"
 #include "metadata/catalog/history.h"
 #include "metadata/copy_origin.h"
 #include "node/broker_config.h"
 #include "node/core.h"
-#include "partition/hybrid_clock.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "schema/authors.h"
@@ -41,8 +41,6 @@ metadata::ConfigOperation operation_of(
     return static_cast<metadata::ConfigOperation>(config.config_operation);
 }
 
-/// Covers an election. Meanwhile, the statements on the table wait.
-constexpr Duration kRedefinitionTimeout = seconds(10);
 constexpr Duration kAlterConflictWait = seconds(3);
 constexpr Duration kAlterConflictPause = milliseconds(20);
 
@@ -81,49 +79,6 @@ std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
     return change;
 }
 
-/// Commits like DDL without rows (supervisor/commits/ddl.h), so that the timestamp is above every
-/// snapshot that has been read under the old definition.
-port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::TopicChange change,
-                                                    metadata::Author author) {
-    port::Clock& clock = core->ports.clock;
-    const Instant deadline = clock.now() + kRedefinitionTimeout;
-    const TopicId id = change.id;
-    metadata::Finish finish{.id = control::random_id(*core)};
-    metadata::Prepare prepare{.id = finish.id, .topics = {}, .author = std::move(author)};
-    prepare.topics.push_back(std::move(change));
-    const auto prepared = co_await control::prepare_change(core, std::move(prepare), deadline);
-    metadata::Rejection rejection = prepared ? metadata::Rejection{} : prepared.error();
-    if (!prepared && rejection.code != protocol::ErrorCode::kRequestTimedOut) co_return rejection;
-    if (prepared) {
-        std::vector<coordinators::LogPlace> places;
-        const node::TopicView* const topic = core->view->find(id);
-        for (std::int32_t i = 0; topic != nullptr && i < topic->partition_count(); ++i) {
-            places.push_back({id, PartitionId(i)});
-        }
-        const auto passed = co_await definitions::await_prepared(
-            core, finish.id, std::move(places),
-            [&clock, deadline] { return clock.now() >= deadline; });
-        finish.commits = passed.has_value();
-        if (passed) {
-            finish.time = core->shard.hybrid_clock().stamp(*passed);
-        } else {
-            rejection = {protocol::ErrorCode::kLeaderNotAvailable,
-                         "The definition was not changed, because partition " +
-                             std::to_string(passed.error().partition.value) + " has no leader."};
-        }
-    }
-    // The controller finishes the changes only of nodes that have failed.
-    const auto finished = co_await control::finish_change(core, finish, kNever);
-    if (!finish.commits) co_return rejection;
-    if (!finished) co_return finished.error();
-    if (!finished->is_committed) {
-        co_return metadata::Rejection{metadata::kCatalogConflict,
-                                      "The controller has discarded the change."};
-    }
-    co_await definitions::await_finished(core, finish.id);
-    co_return metadata::Rejection{};
-}
-
 /// Only the SQL engine can check that a new query fits the view's rows and progress. A mirror,
 /// which is a super user, copies a query that has passed these checks.
 bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& request,
@@ -158,6 +113,11 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
                         "Configurations live.query and live.inputs can only be changed by CREATE "
                         "OR REPLACE."};
             continue;
+        }
+        if (!alteration.validate_only) {
+            reply[i] =
+                co_await add_key_format(request->core, &resources[i], alteration.replaces_all);
+            if (reply[i].code != protocol::ErrorCode::kNone) continue;
         }
         auto change = find_redefinition(*request->core, alteration, resources[i]);
         if (change && times_named[{resources[i].type, resources[i].name}] == 1) {

@@ -1,0 +1,160 @@
+#include "cdc/event_reader.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/json_children.h"
+#include "base/json_text.h"
+#include "base/text.h"
+
+namespace dlog::cdc {
+
+namespace {
+
+/// PostgreSQL's WAL omits a TOASTed value that an UPDATE has not changed. Debezium then sends a
+/// placeholder, in a form that depends on the column's type, and alone in an array.
+constexpr std::string_view kUnavailableValues[] = {
+    R"("__debezium_unavailable_value")",
+    R"("X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==")",
+    R"("b68a35a7-17ad-35b3-af2a-ae46edb4545a")",
+    R"({"__debezium_unavailable_value":"__debezium_unavailable_value"})",
+    R"("{\"__debezium_unavailable_value\":\"__debezium_unavailable_value\"}")",
+    "95,95,100,101,98,101,122,105,117,109,95,117,110,97,118,97,105,108,97,98,108,101,95,118,97,108,"
+    "117,101",
+};
+
+/// The start of a row that JsonConverter has wrapped.
+constexpr std::string_view kWrappedRow = R"({"schema":{"type":"struct","fields":[)";
+constexpr std::string_view kErrorMember = R"({"\u0000error":)";
+
+bool is_unavailable(std::string_view value) {
+    if (value.size() > 1 && value[0] == '[') value = value.substr(1, value.size() - 2);
+    return std::ranges::count(kUnavailableValues, value) > 0;
+}
+
+}  // namespace
+
+std::string row_with_error(const EventRow& read) {
+    std::string row(kErrorMember);
+    append_json_string(row, read.error);
+    return row.append(read.row == "{}" ? "" : ",").append(read.row.substr(1));
+}
+
+EventRow split_error(std::string_view row, std::string& memory) {
+    if (!row.starts_with(kErrorMember)) return {row};
+    row.remove_prefix(kErrorMember.size());
+    const std::size_t quoted_size = json_value_size(row);
+    memory = string_in(row.substr(0, quoted_size));
+    if (!is_utf8(memory)) memory = "the event is not valid UTF-8";
+    const std::size_t error_size = memory.size();
+    row.remove_prefix(quoted_size);
+    memory.append("{").append(row.substr(row.starts_with(',') ? 1 : 0));
+    const std::string_view both = memory;
+    return {both.substr(error_size), both.substr(0, error_size)};
+}
+
+EventReader::EventReader(TableFormatPtr format) : format_(std::move(format)) {
+    choose_encodings({}, false);
+}
+
+void EventReader::choose_encodings(std::string_view schema, bool is_typed) {
+    Assumptions assumptions = format_->assumptions;
+    assumptions.is_typed = is_typed_ = is_typed;
+    encodings_.clear();
+    if (format_->has_events) {
+        for (const auto& [part, row_schema] : fields_of_schema(std::exchange(schema, {})))
+            if (part == "after") schema = row_schema;
+    }
+    for (const auto& [name, field] : fields_of_schema(schema))
+        encodings_[name] = encoding_of_schema(field);
+    for (const schema::Column& column : format_->columns) {
+        const auto [entry, is_new] = encodings_.try_emplace(column.member());
+        const auto stated = is_new ? std::nullopt : std::optional(entry->second);
+        entry->second = choose_encoding(encoding_of_type(column.type), stated, assumptions);
+    }
+}
+
+std::string_view EventReader::unwrap(std::string_view event, bool is_typed) {
+    if (!wrapper_.empty() && is_typed == is_typed_ && event.starts_with(wrapper_))
+        return event.substr(wrapper_.size());
+    const auto first = JsonChildren(event).next();
+    const bool is_wrapped = first && (first->key == "\"schema\"" || first->key == "\"payload\"");
+    const std::string_view payload = is_wrapped ? find_member(event, "payload") : "";
+    if (payload.empty()) {
+        if (!std::exchange(wrapper_, {}).empty() || is_typed != is_typed_)
+            choose_encodings({}, is_typed);
+        return event;
+    }
+    const std::string_view schema = find_member(event, "schema");
+    choose_encodings(schema, is_typed);
+    // A prefix identifies the schema only if it contains it.
+    const bool is_first = !schema.empty() && schema.data() < payload.data();
+    wrapper_.assign(event.data(), is_first ? payload.data() : event.data() + event.size());
+    if (!is_first) wrapper_ += '\0';
+    return payload;
+}
+
+EventRow EventReader::read(std::string_view event, bool is_typed) {
+    if (event.data() == nullptr) return {};
+    if (!format_->has_events && !event.starts_with(kWrappedRow)) return {event};
+    const std::string_view payload = unwrap(event, is_typed);
+    if (payload.starts_with("null")) return {};
+    if (!format_->has_events) {
+        write_row(payload, {});
+        return {row_, error_};
+    }
+    std::string_view before;
+    std::string_view after;
+    std::string_view operation;
+    for (JsonChildren members(payload); const auto member = members.next();) {
+        if (member->key == "\"before\"") before = member->value;
+        if (member->key == "\"after\"") after = member->value;
+        if (member->key == "\"op\"") operation = member->value;
+    }
+    if (operation == "\"d\"") return {};
+    const bool has_row = operation == "\"c\"" || operation == "\"u\"" || operation == "\"r\"";
+    if (!has_row || !after.starts_with('{'))
+        return {"{}", "the value is not a Debezium event with the op c, u, r or d, and a row"};
+    write_row(after, before);
+    return {row_, error_};
+}
+
+void EventReader::write_row(std::string_view after, std::string_view before) {
+    row_ = '{';
+    error_.clear();
+    // Searching `before` for each member would take quadratic time.
+    std::optional<std::map<std::string_view, std::string_view>> old_values;
+    for (JsonChildren members(after); const auto member = members.next();) {
+        std::string_view value = member->value;
+        // A JSON column reads null as a value, so SQL's NULL is an absent member.
+        if (value == "null") continue;
+        if (is_unavailable(value)) {
+            if (!old_values) {
+                old_values.emplace();
+                for (JsonChildren all(before); const auto old = all.next();)
+                    if (old->value != "null") old_values->emplace(old->key, old->value);
+            }
+            if (old_values->contains(member->key)) value = old_values->at(member->key);
+        }
+        const std::size_t size = row_.size();
+        row_.append(size == 1 ? "" : ",").append(member->key).push_back(':');
+        const std::string name = string_in(member->key);
+        const auto found = encodings_.find(name);
+        Result<void> written = std::unexpected(std::string());
+        if (is_unavailable(value))
+            written.error() =
+                "the event lacks this unchanged TOASTed value: set REPLICA IDENTITY FULL on the "
+                "source table";
+        else
+            written = append_sql_value(row_, value,
+                                       found == encodings_.end() ? Encoding() : found->second);
+        if (written) continue;
+        row_.resize(size);
+        if (error_.empty()) error_ = name.substr(0, 100) + ": " + written.error();
+    }
+    row_ += '}';
+    if (!is_utf8(error_)) error_ = "a member of the row cannot be converted";
+}
+
+}  // namespace dlog::cdc

@@ -1,0 +1,65 @@
+#include "cdc/topic_settings.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/rank.h"
+#include "schema/live.h"
+#include "schema/sequence.h"
+
+namespace dlog::cdc {
+
+namespace {
+
+std::string_view raw_setting(const TopicSettings& topic, std::string_view name) {
+    const auto found = topic.find(name);
+    return found == topic.end() ? std::string_view() : found->second;
+}
+
+std::vector<schema::Column> declared_columns(const TopicSettings& topic) {
+    return schema::parse_columns(raw_setting(topic, schema::kSetting))
+        .value_or(std::vector<schema::Column>());
+}
+
+bool has_own_records(const TopicSettings& topic) {
+    return raw_setting(topic, "model") == "facts" || raw_setting(topic, "model") == "graph" ||
+           !raw_setting(topic, schema::kLiveQuerySetting).empty() ||
+           !raw_setting(topic, schema::kSequenceSetting).empty();
+}
+
+}  // namespace
+
+Settings format_settings_of(const TopicSettings& topic) {
+    return {.format = raw_setting(topic, kFormatSetting),
+            .key_format = raw_setting(topic, kKeyFormatSetting),
+            .time_unit = raw_setting(topic, kTimeUnitSetting),
+            .decimals = raw_setting(topic, kDecimalsSetting)};
+}
+
+Result<TableFormatPtr> table_format_of(const TopicSettings& topic) {
+    const Settings settings = format_settings_of(topic);
+    if (settings.format.empty() && settings.key_format.empty()) return nullptr;
+    auto format = TableFormat::of(settings, declared_columns(topic));
+    if (!format || *format == nullptr) return format;
+    if (has_own_records(topic))
+        return std::unexpected("format and key.format apply only to tables that producers write");
+    const std::string_view strategy = raw_setting(topic, kStrategySetting);
+    // Compaction would rank the stored events, and SQL the rows and tombstones that they become.
+    if ((*format)->has_events && !strategy.empty() && strategy != "offset")
+        return std::unexpected("format=debezium needs compaction.strategy=offset");
+    return format;
+}
+
+std::vector<schema::Column> undecided_key_of(const TopicSettings& topic) {
+    if (has_own_records(topic) || !raw_setting(topic, "mirror.source").empty() ||
+        !raw_setting(topic, kKeyFormatSetting).empty())
+        return {};
+    std::vector<schema::Column> key = declared_columns(topic);
+    std::erase_if(key, [](const schema::Column& column) { return !column.is_key; });
+    // An object is a canonical key of such a column.
+    if (key.size() == 1 && encoding_of_type(key[0].type).kind == Kind::kJson) return {};
+    return key;
+}
+
+}  // namespace dlog::cdc

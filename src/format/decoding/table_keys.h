@@ -1,0 +1,26 @@
+/// Converts the keys of a table with `key.format` (cdc/key_format.h), also in the registry's wire
+/// format. The SQL engine sees only canonical keys, and the log only stored ones.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cdc/key_format.h"
+#include "decoding/topic_schemas.h"
+
+namespace dlog::decoding {
+
+/// Precedes a stored key that does not have the table's format. No canonical key starts with it,
+/// because it is not UTF-8, so such a record is a row of its own, which DELETE can remove.
+inline constexpr char kMisfitKeyMark = '\xFF';
+
+/// The two functions are inverses. `schemas` may be null.
+[[nodiscard]] std::string canonical_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
+                                        std::string_view stored);
+/// Returns nothing if the format cannot express the key.
+[[nodiscard]] std::optional<std::string> stored_key(const cdc::KeyFormat& format,
+                                                    const TopicSchemas* schemas,
+                                                    std::string_view canonical);
+
+}  // namespace dlog::decoding

@@ -1,0 +1,15 @@
+/// Reads a partition's commit timestamps for an SQL session.
+#pragma once
+
+#include "contract/error.h"
+#include "ipc/messages/log.h"
+#include "port/task.h"
+#include "supervisor/requests/node_log.h"
+
+namespace dlog::supervisor {
+
+/// See `contract::Log::commit_times`. It needs the privilege to read the topic.
+[[nodiscard]] port::Task<contract::Result<ipc::CommitTimeList>> find_commit_times(
+    NodeLog* log, ipc::FindCommitTimes request);
+
+}  // namespace dlog::supervisor

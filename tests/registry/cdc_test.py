@@ -1,0 +1,257 @@
+"""Connect's keys, `format=debezium` and changefeeds, on records that are written by hand."""
+
+import datetime
+import decimal
+import itertools
+import json
+import random
+
+import confluent_kafka
+import psycopg
+import pytest
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from dlog_command import dlog
+from node import Node, NodeCluster
+from sql_clients import connect
+from waiting import PATIENCE_S, eventually
+
+
+@pytest.fixture(scope="module")
+def node():
+    with Node() as started:
+        yield started
+
+
+@pytest.fixture
+def sql(node):
+    return lambda statement: run(node, statement)
+
+
+def run(node: Node, statement: str) -> list:
+    with connect(node) as connection:
+        cursor = connection.execute(statement)
+        return cursor.fetchall() if cursor.description else []
+
+
+def compact(value) -> bytes | None:
+    return value if value is None or isinstance(value, bytes) else json.dumps(value, separators=(",", ":")).encode()
+
+
+def produce(node: Node, topic: str, *records: tuple, **settings) -> str:
+    """Writes (key, value) pairs as Kafka Connect does, and returns the delivery errors."""
+    errors = []
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "partitioner": "murmur2", **settings})
+    if settings:
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+    for key, value in records:
+        producer.produce(topic, compact(value), compact(key), on_delivery=lambda error, _: errors.append(error))
+    assert producer.flush(PATIENCE_S) == 0
+    if settings:
+        producer.commit_transaction(PATIENCE_S)
+    return " ".join(str(error) for error in errors if error)
+
+
+def rejection(node: Node, topic: str, line: str) -> str:
+    return dlog(node, "produce", topic, "--key-separator", "|", text=line + "\n", code=1)
+
+
+def event(operation: str, after: dict | None, before: dict | None = None) -> dict:
+    return {"before": before, "after": after, "source": {}, "op": operation}
+
+
+def events(node: Node, feed: str, topic: str) -> list[tuple]:
+    """The key and the value of each record that the changefeed has committed."""
+    run(node, f"REFRESH CONTINUOUS QUERY {feed}")
+    rows = run(node, f"SELECT _key, _value FROM {topic} ORDER BY _partition, _offset")
+    return [(key and json.loads(key), value and json.loads(value)) for key, value in rows]
+
+
+def changes(found: list[tuple]) -> list[tuple]:
+    return [value and (value["op"], value["before"], value["after"]) for _, value in found]
+
+
+def test_sql_and_connect_write_the_same_rows(node, sql):
+    sql("CREATE TABLE mixed (a TEXT, b INT, v TEXT, PRIMARY KEY (a, b)) WITH (partitions = 3)")
+    assert not produce(node, "mixed", *(({"b": b, "a": "x"}, {"v": "connect"}) for b in range(9)))
+    for b in range(9):
+        assert sql(f"SELECT v, _error FROM mixed WHERE a = 'x' AND b = {b}") == [("connect", None)]
+    with pytest.raises(psycopg.errors.UniqueViolation):
+        sql("INSERT INTO mixed VALUES ('x', 1, 'again')")
+    sql("""INSERT INTO mixed VALUES ('x', 2, 'sql'), ('x', 9, 'sql'), ('x', 10, 'sql')
+        ON CONFLICT (a, b) DO UPDATE SET v = 'sql'""")
+    sql("BEGIN; UPDATE mixed SET v = 'sql' WHERE a = 'x' AND b = 3; DELETE FROM mixed WHERE b > 3 AND b < 9; COMMIT")
+    assert not produce(node, "mixed", ({"b": 0, "a": "x"}, None), ({"b": 9, "a": "x"}, {"v": "connect"}))
+    assert sql("SELECT b, v FROM mixed ORDER BY b") == [
+        (1, "connect"),
+        (2, "sql"),
+        (3, "sql"),
+        (9, "connect"),
+        (10, "sql"),
+    ]
+    assert set(dlog(node, "consume", "mixed", "--format", "%k\n").split()) == {
+        f'{{"b":{b},"a":"x"}}' for b in range(11)
+    }
+    assert "key.format" in rejection(node, "mixed", '{"a":"x","b":1}|{}')
+
+
+def test_a_primary_key_over_existing_keys_adopts_their_format(node, sql):
+    dlog(node, "topic", "create", "later", "--partitions", "2", "--config", "cleanup.policy=compact")
+    assert not produce(node, "later", (b"1", {"v": 0}))
+    wrap = lambda number: {"schema": {"type": "struct", "fields": [{"field": "id"}]}, "payload": {"id": number}}
+    assert not produce(
+        node, "later", *((wrap(i), wrap(i) | {"payload": {"v": i}}) for i in range(8)), **{"transactional.id": "later"}
+    )
+    assert "not a column" in dlog(node, "topic", "alter", "later", "--config", "schema=other INT PRIMARY KEY", code=1)
+    dlog(node, "topic", "alter", "later", "--config", "schema=id INT PRIMARY KEY, v INT")
+    assert sql("SELECT v FROM later WHERE id = 1") == [(1,)]
+    assert sql("DELETE FROM later WHERE id IS NULL RETURNING v") == [(0,)]
+    assert sql("SELECT count(*), count(id) FROM later") == [(8, 8)]
+
+
+def test_a_table_with_plain_keys_rejects_those_of_connect(node, sql):
+    sql("CREATE TABLE seeded (id INT PRIMARY KEY, v TEXT); INSERT INTO seeded VALUES (1, 'sql')")
+    assert "has plain keys" in rejection(node, "seeded", '{"id":1}|{"v":"connect"}')
+    sql("DROP TABLE seeded; CREATE TABLE seeded (id INT PRIMARY KEY, v TEXT)")
+    assert not produce(node, "seeded", ({"id": 1}, {"v": "connect"}))
+    sql("""CREATE TABLE declared (id INT PRIMARY KEY) WITH (key.format = '{"id":0}');
+        INSERT INTO declared VALUES (1)""")
+    assert not produce(node, "declared", ({"id": 1}, {}))
+    assert sql("SELECT id FROM seeded UNION ALL SELECT id FROM declared") == [(1,), (1,)]
+
+
+def test_change_events_become_rows(node, sql):
+    sql("CREATE TABLE sales (id INT PRIMARY KEY, note TEXT, at TIMESTAMP) WITH (format = 'debezium')")
+    sql("CREATE MATERIALIZED VIEW sale_count AS SELECT count(*) AS n FROM sales")
+    assert not produce(
+        node,
+        "sales",
+        ({"id": 1}, event("r", {"id": 1, "note": "a", "extra": 1})),
+        ({"id": 2}, event("c", {"id": 2, "note": "b"})),
+        ({"id": 2}, event("d", None, {"id": 2})),
+        ({"id": 3}, event("u", {"id": 3, "note": "__debezium_unavailable_value"})),
+        ({"id": 4}, event("c", {"id": 4, "note": "d", "at": 1_500_000})),
+    )
+    one, three, four = sql("SELECT id, note, _rest, _error FROM sales ORDER BY id")
+    assert one == (1, "a", {"extra": 1}, None)
+    assert three[:3] == (3, None, None) and "REPLICA IDENTITY FULL" in three[3]
+    assert four[:3] == (4, "d", None) and "debezium.time.unit" in four[3]
+    dlog(node, "topic", "alter", "sales", "--config", "debezium.time.unit=us", "--config", "schema.validation=true")
+    assert sql("SELECT at FROM sales WHERE id = 4") == [(datetime.datetime(1970, 1, 1, 0, 0, 1, 500_000),)]
+    assert "not a Debezium event" in rejection(node, "sales", '{"id":5}|{"id":5}')
+    assert not produce(node, "sales", ({"id": 4}, event("d", None)), ({"id": 5}, event("c", {"id": 5, "at": 1})))
+    assert "TRUNCATE" in dlog(node, "produce", "sales", text='{"op":"t"}\n', code=1)
+    with pytest.raises(psycopg.errors.FeatureNotSupported, match="format=debezium"):
+        sql("UPDATE sales SET note = 'x'")
+    sql("REFRESH MATERIALIZED VIEW sale_count")
+    assert sql("SELECT n FROM sale_count") == [(3,)]
+
+
+def test_keys_and_events_may_be_avro(node, sql):
+    sql("CREATE TABLE framed (id BIGINT PRIMARY KEY, price NUMERIC(9,2)) WITH (format = 'debezium', partitions = 2)")
+    registry = SchemaRegistryClient({"url": f"http://127.0.0.1:{node.http_port}"})
+
+    def serializer(field: str, name: str, *fields: tuple):
+        schema = {"type": "record", "name": name, "fields": [{"name": n, "type": t} for n, t in fields]}
+        encode = AvroSerializer(registry, json.dumps(schema), conf={"subject.name.strategy.type": "TOPIC"})
+        return lambda value: encode(value, SerializationContext("framed", field))
+
+    price = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+    row = {
+        "type": "record",
+        "name": "Value",
+        "fields": [{"name": "id", "type": "long"}, {"name": "price", "type": price}],
+    }
+    key = serializer(MessageField.KEY, "Key", ("id", "long"))
+    value = serializer(
+        MessageField.VALUE, "Envelope", ("before", ["null", row]), ("after", ["null", "Value"]), ("op", "string")
+    )
+    rows = [{"id": 100 * i, "price": decimal.Decimal("12.34")} for i in range(6)]
+    assert not produce(
+        node, "framed", *((key(r), value(event("c", r))) for r in rows), (key(rows[0]), value(event("d", None)))
+    )
+    sql("DELETE FROM framed WHERE id = 100")
+    found = [sql(f"SELECT price FROM framed WHERE id = {r['id']}") for r in rows]
+    assert found == 2 * [[]] + 4 * [[(decimal.Decimal("12.34"),)]]
+
+
+def test_a_changefeed_has_each_change_with_its_commit_timestamp(node, sql):
+    sql("CREATE TABLE stock (id INT PRIMARY KEY, n INT) WITH (partitions = 2); INSERT INTO stock VALUES (1, 1)")
+    sql("CREATE CONTINUOUS QUERY feed WITH (envelope = 'debezium') INTO stock_changes AS SELECT * FROM stock")
+    assert not produce(node, "stock", (b"1", {"n": 2}), (b"1", {"n": 3}), (b"1", None), (b"1", None))
+    found = events(node, "feed", "stock_changes")
+    row = lambda n: {"id": 1, "n": n}
+    assert changes(found) == [
+        ("r", None, row(1)),
+        ("u", row(1), row(2)),
+        ("u", row(2), row(3)),
+        ("d", row(3), None),
+        None,
+    ]
+    assert all(key == {"id": 1} for key, _ in found)
+
+    sql("INSERT INTO stock SELECT i, 0 FROM generate_series(1, 8) AS t(i)")
+    sources = [value["source"] for _, value in events(node, "feed", "stock_changes")[5:]]
+    assert {source["partition"] for source in sources} == {0, 1} and all(source["ts_exact"] for source in sources)
+    (time_us,) = {source["ts_us"] for source in sources}
+    count_at = lambda us: sql(f"SELECT count(*) FROM stock AT (TIMESTAMP => make_timestamptz({us}))")
+    assert (count_at(time_us - 1), count_at(time_us)) == ([(0,)], [(8,)])
+
+    sql("ALTER TABLE stock ADD COLUMN note TEXT")
+    sql("UPDATE stock SET note = 'new' WHERE id = 1")
+    updated = ("u", row(0) | {"note": None}, row(0) | {"note": "new"})
+    assert changes(events(node, "feed", "stock_changes")[13:]) == [updated]
+
+    dlog(node, "topic", "delete", "stock")
+    sql("CREATE TABLE stock (id INT PRIMARY KEY, n INT); INSERT INTO stock VALUES (1, 7)")
+    truncated, inserted = changes(events(node, "feed", "stock_changes")[14:])
+    assert (truncated, inserted[1:]) == (("t", None, None), (None, row(7)))
+
+
+@pytest.mark.full
+def test_a_changefeed_needs_all_of_a_table_with_history(node, sql):
+    sql("CREATE TABLE brief (id INT PRIMARY KEY) WITH (min.compaction.lag.ms = 0); CREATE TABLE unkeyed (id INT)")
+    create = "CREATE CONTINUOUS QUERY bad WITH (envelope = 'debezium') INTO bad_changes AS SELECT "
+    for query, reason in [
+        ("* FROM brief", "history"),
+        ("* FROM unkeyed", "PRIMARY KEY"),
+        ("* FROM brief WHERE id > 1", "SELECT"),
+    ]:
+        with pytest.raises(psycopg.Error, match=reason):
+            sql(create + query)
+    sql("INSERT INTO unkeyed VALUES (1)")
+    sql("CREATE MATERIALIZED VIEW totals AS SELECT id, count(*) AS n FROM unkeyed GROUP BY id")
+    sql("""CREATE CONTINUOUS QUERY of_view WITH (envelope = 'debezium', snapshot = 'never')
+        INTO total_changes AS SELECT * FROM totals""")
+    sql("INSERT INTO unkeyed VALUES (1)")
+    assert changes(events(node, "of_view", "total_changes")) == [("u", {"id": 1, "n": 1}, {"id": 1, "n": 2})]
+
+
+@pytest.mark.full
+def test_a_changefeed_writes_each_change_once_while_nodes_are_killed(tmp_path):
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
+        first = cluster.nodes[1]
+        run(first, "CREATE TABLE counters (id INT PRIMARY KEY, n INT) WITH (partitions = 3)")
+        run(first, "CREATE CONTINUOUS QUERY feed WITH (envelope = 'debezium') INTO counted AS SELECT * FROM counters")
+        producer = confluent_kafka.Producer(
+            {
+                "bootstrap.servers": ",".join(node.bootstrap for node in cluster.nodes.values()),
+                "partitioner": "murmur2",
+                "enable.idempotence": True,
+            }
+        )
+        chance, written = random.Random(1), dict.fromkeys(range(20), 0)
+        for node in cluster.nodes.values():
+            for _ in range(300):
+                key = chance.randrange(20)
+                written[key] += 1
+                producer.produce("counters", compact({"n": written[key]}), compact({"id": key}))
+            assert producer.flush(PATIENCE_S) == 0
+            node.kill()
+            node.start()
+        found = eventually(lambda: events(first, "feed", "counted"), "the events", ignoring=psycopg.Error)
+        for key, count in written.items():
+            rows = [None] + [{"id": key, "n": n + 1} for n in range(count)]
+            assert [(v["before"], v["after"]) for k, v in found if k == {"id": key}] == list(itertools.pairwise(rows))

@@ -1,0 +1,188 @@
+"""The guide of docs/cdc.md, with PostgreSQL, and with Kafka Connect and Debezium from Maven."""
+
+import functools
+import os
+import pathlib
+import random
+import re
+import subprocess
+
+import psycopg
+import pytest
+from drivers import CACHE
+from node import BINARY, ROOT, Node, free_port
+from postgresql import PostgreSql
+from sql_clients import connect
+from waiting import eventually
+
+import console
+
+pytestmark = pytest.mark.full
+
+PLUGIN = CACHE / "jars" / "debezium"
+GUIDE = (ROOT / "docs/cdc.md").read_text().split("\n## ")[1]
+TYPES = """id int, at timestamptz, day date, price numeric(12,3), amount numeric, ms timestamp(3), us timestamp,
+    clock time, span interval, token uuid, doc jsonb, bytes bytea, flag boolean, real8 float8, list int[], big text,
+    PRIMARY KEY (id, at)"""
+TYPED_ROWS = (
+    r"""
+    (1, '2026-01-02 03:04:05.5+02', '1969-12-31', -0.001, 12345.678901, '1960-01-01 00:00:00.123',
+     '2026-01-02 03:04:05.000006', '23:59:59.999999', '3 days 04:05:06.5', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11',
+     '{"a": [1, null]}', '\x00ff5c', true, 'Infinity', '{1,NULL}',
+     (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i)),
+    (2, '2026-01-02 03:04:05+00'"""
+    + 14 * ", NULL"
+    + ")"
+)
+
+
+class Site:
+    """PostgreSQL, a node and a Connect worker."""
+
+    def __init__(self, folder: pathlib.Path, postgres: PostgreSql, node: Node):
+        self.folder, self.postgres, self.node = folder, postgres, node
+        self.worker: subprocess.Popen | None = None
+        self.log = folder / "connect.log"
+
+    def start_worker(self, *files: str) -> None:
+        options = ["-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={self.folder}"]
+        command = [
+            "java",
+            *options,
+            "-cp",
+            f"{CACHE}/jars/frameworks/*",
+            "org.apache.kafka.connect.cli.ConnectStandalone",
+        ]
+        with self.log.open("ab") as log:
+            self.worker = subprocess.Popen([*command, *files], stdout=log, stderr=log, cwd=self.folder)
+
+    def kill_worker(self) -> None:
+        if self.worker:
+            self.worker.kill()
+            self.worker.wait()
+
+    def follow_guide(self, settings: str) -> None:
+        """`settings` are added to the connector's."""
+        (self.folder / "plugins").mkdir()
+        (self.folder / "plugins/debezium").symlink_to(PLUGIN)
+        text = re.sub(r"<!-- not run:.*-->\n", "", GUIDE).replace("\nname=shop\n", f"\nname=shop\n{settings}\n")
+        ports = {"9092": self.node.port, "5433": self.postgres.port, "8083": free_port()}
+        text = re.sub("|".join(ports), lambda port: str(ports[port[0]]), text)
+        environment = {
+            **os.environ,
+            "PATH": f"{BINARY.parent}:{os.environ['PATH']}",
+            "DLOG_BOOTSTRAP": self.node.bootstrap,
+        }
+        for command, expected in console.steps(text):
+            if command.startswith("connect-standalone.sh"):
+                self.start_worker(*command.split()[2:])
+                continue
+            run = functools.partial(console.run, command, self.folder, environment)
+            eventually(run, f"{command} prints {expected}", until=functools.partial(console.matches, expected))
+
+    def source(self, statement: str) -> None:
+        with self.postgres.connect() as connection:
+            connection.execute(statement)
+
+    def target(self, statement: str) -> list:
+        with connect(self.node) as connection:
+            cursor = connection.execute(statement)
+            return cursor.fetchall() if cursor.description else []
+
+    def expect_equal(self, table: str) -> None:
+        with self.postgres.connect() as connection:
+            rows = [(*row, None) for row in connection.execute(f"SELECT * FROM {table} ORDER BY id")]
+        query = f'SELECT *, _error FROM "shop.public.{table}" ORDER BY id'
+        eventually(lambda: self.target(query), f"the rows of {table}", equals=rows, ignoring=psycopg.OperationalError)
+
+
+@pytest.fixture
+def site(tmp_path, postgres_path):
+    if not PLUGIN.exists():
+        pytest.skip("Debezium is missing: run ./dev setup full")
+    postgres = PostgreSql(postgres_path, {"wal_level": "logical"})
+    with Node() as node:
+        started = Site(tmp_path, postgres, node)
+        try:
+            postgres.connect().close()
+            yield started
+        finally:
+            started.kill_worker()
+            postgres.close()
+            print(started.log.read_text(errors="replace")[-4000:] if started.log.exists() else "")
+
+
+def check_types(site: Site, settings: str, table_settings: str) -> None:
+    """Covers the snapshot, the WAL, an unchanged TOASTed value and a change of the primary key."""
+    site.source(f"CREATE TABLE typed ({TYPES}); ALTER TABLE typed REPLICA IDENTITY FULL")
+    site.source(f"INSERT INTO typed VALUES {TYPED_ROWS}")
+    options = "format = 'debezium', partitions = 3" + table_settings
+    site.target(f'CREATE TABLE "shop.public.typed" ({TYPES}) WITH ({options})')
+    site.follow_guide(settings)
+    site.expect_equal("typed")
+    site.source("UPDATE typed SET flag = false; UPDATE typed SET id = 3 WHERE id = 1")
+    site.source("INSERT INTO typed VALUES " + TYPED_ROWS.replace("(2,", "(4,"))
+    site.expect_equal("typed")
+
+
+def test_the_table_equals_postgresql_after_kills_of_each_part(site):
+    check_types(site, "errors.retry.delay.max.ms=500\nretriable.restart.connector.wait.ms=500", "")
+    site.source("UPDATE typed SET day = 'infinity', us = '-infinity' WHERE id = 2")
+    query = """SELECT day::text, us::text FROM "shop.public.typed" WHERE id = 2"""
+    eventually(lambda: site.target(query), "infinite times", equals=[("infinity", "-infinity")])
+    # A worker that has stored no offset would take a new snapshot.
+    eventually((site.folder / "connect.offsets").exists, "the worker stores its offsets")
+    chance = random.Random(1)
+
+    def change_rows() -> None:
+        with site.postgres.connect() as connection:
+            for _ in range(100):
+                key, amount = chance.randrange(30), chance.randrange(10_000) / 100
+                connection.execute(
+                    chance.choice(
+                        [
+                            (f"INSERT INTO sales VALUES ({key}, 't{key % 3}', {amount}, now()) "
+                            f"ON CONFLICT (id) DO UPDATE SET amount = {amount}"),
+                            f"UPDATE sales SET id = {chance.randrange(30, 1 << 30)} WHERE id = {key}",
+                            f"DELETE FROM sales WHERE id = {key}",
+                        ]
+                    )
+                )
+
+    def kill_worker() -> None:
+        site.kill_worker()
+        site.start_worker("worker.properties", "shop.properties")
+
+    def kill_node() -> None:
+        site.node.kill()
+        site.node.start()
+
+    def kill_postgres() -> None:
+        site.postgres.process.send_signal(3)  # An immediate shutdown, after which it recovers from its WAL.
+        site.postgres.process.wait()
+        site.postgres.start()
+
+    for kill in (kill_worker, kill_node, kill_postgres):
+        change_rows()
+        kill()
+        change_rows()
+        site.expect_equal("sales")
+    with site.postgres.connect() as connection:
+        totals = connection.execute("SELECT town, sum(amount) FROM sales GROUP BY town ORDER BY town").fetchall()
+    eventually(lambda: site.target("SELECT * FROM town_sales ORDER BY town"), "the view", equals=totals)
+
+
+def test_events_without_schemas_need_only_the_documented_settings(site):
+    converters = "".join(
+        f"{part}.converter=org.apache.kafka.connect.json.JsonConverter\n{part}.converter.schemas.enable=false\n"
+        for part in ("key", "value")
+    )
+    settings = converters + "time.precision.mode=isostring\ndecimal.handling.mode=string"
+    check_types(site, settings, ", debezium.decimals = 'string'")
+    site.source("ALTER TABLE typed REPLICA IDENTITY DEFAULT; UPDATE typed SET flag = true WHERE id = 3")
+    query = """SELECT big, _error LIKE 'big: %REPLICA IDENTITY FULL%' FROM "shop.public.typed" WHERE id = 3"""
+    eventually(lambda: site.target(query), "the error for the TOASTed value", equals=[(None, True)])
+    site.source("TRUNCATE sales")
+    eventually(
+        lambda: "TRUNCATE this table too" in site.log.read_text(errors="replace"), "the connector reports the TRUNCATE"
+    )
