@@ -34,12 +34,6 @@ constexpr const char* kSpill = "/sql-spill";
 constexpr const char* kTables = "/sql-tables";
 constexpr std::chrono::hours kUnusedMax(7 * 24);
 
-std::string find_program() {
-    const std::string dir = program_dir();
-    const std::string installed = dir + "/../lib/dlog/" + std::string(kProgram);
-    return ::access(installed.c_str(), X_OK) == 0 ? installed : dir + "/" + std::string(kProgram);
-}
-
 /// Returns the CPU budget for building column files. The default is higher with OTLP enabled,
 /// because the normal budget handles only a few thousand spans per second.
 std::uint32_t columns_cpu_percent(const Config& config) {
@@ -78,7 +72,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
         .columns_cpu_percent = columns_cpu_percent(config),
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count)};
-    return {.program = find_program(),
+    return {.program = find_program(kProgram),
             .arguments = ipc::to_arguments(options),
             .inherited = {"LD_LIBRARY_PATH="},
             .stream_count = supervisor::kStreamsOfCore * core_count,
@@ -88,7 +82,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
 }
 
 bool is_engine_compiling() {
-    const std::string program = find_program();
+    const std::string program = find_program(kProgram);
     if (::access(program.c_str(), X_OK) == 0) return false;
     const int marker = ::open((program + ".building").c_str(), O_RDONLY | O_CLOEXEC);
     if (marker < 0) return false;

@@ -64,6 +64,12 @@ std::string program_dir() {
     return file.substr(0, file.rfind('/'));
 }
 
+std::string find_program(std::string_view name) {
+    const std::string dir = program_dir();
+    const std::string installed = dir + "/../lib/dlog/" + std::string(name);
+    return ::access(installed.c_str(), X_OK) == 0 ? installed : dir + "/" + std::string(name);
+}
+
 std::string own_program() {
     return is_bundled() ? program_dir() + "/dlog" : kOwnFile;
 }

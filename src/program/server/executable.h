@@ -6,11 +6,16 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace dlog::server {
 
 /// Returns the directory of the running executable, with symbolic links resolved. Empty if unknown.
 [[nodiscard]] std::string program_dir();
+
+/// Returns the path of another of DLog's programs: in ../lib/dlog once installed, and otherwise
+/// next to the running one.
+[[nodiscard]] std::string find_program(std::string_view name);
 
 /// Returns a path that starts another instance of this program.
 [[nodiscard]] std::string own_program();

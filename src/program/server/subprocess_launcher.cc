@@ -1,0 +1,18 @@
+#include "server/subprocess_launcher.h"
+
+#include <string>
+
+#include "server/executable.h"
+
+namespace dlog::server {
+
+subprocess::Launcher subprocess_launcher(reactor::Reactor& reactor) {
+    return [&reactor](const std::string& program, std::size_t memory_bytes) {
+        return reactor.start_process({.program = find_program(program),
+                                      .arguments = {std::to_string(memory_bytes)},
+                                      .inherited = {"LD_LIBRARY_PATH="},
+                                      .stream_count = 1});
+    };
+}
+
+}  // namespace dlog::server
