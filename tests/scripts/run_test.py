@@ -69,6 +69,19 @@ def test_a_program_of_the_same_commit_runs_without_a_set_up_or_a_build(clone):
     assert (ran.stdout, ran.stderr) == ("the prebuilt program: topic list \n", "")
 
 
+def test_an_optional_component_is_installed_only_on_request(clone):
+    script(clone.root / "tools/setup/setup.sh", "echo set up $1")
+    script(clone.root / "build/release/dlog", 'echo dlog "$@"')
+
+    def run(*words: str) -> subprocess.CompletedProcess:
+        return subprocess.run([clone.root / "run", *words], env=ENVIRONMENT, capture_output=True, text=True)
+
+    assert run("topic", "list").stdout == "set up build\nbuilt\ndlog topic list\n"
+    assert run("--with", "all", "topic", "list").stdout == "set up build\nset up functions\nbuilt\ndlog topic list\n"
+    assert "set up functions" in run("function", "deploy").stdout
+    assert "--with takes functions or all" in run("--with", "typo").stderr
+
+
 def test_a_program_of_another_commit_is_not_used(clone):
     program = clone.prebuilt()
     clone.commit()

@@ -32,7 +32,8 @@ def needed_libraries(release: Release) -> str:
     (release.scratch / "debian").mkdir(exist_ok=True)
     (release.scratch / "debian/control").write_text("Source: dlog\n\nPackage: dlog\nArchitecture: amd64\n")
     command = ["dpkg-shlibdeps", "-O", "--ignore-missing-info", f"-l{release.scratch}"]
-    found = output_of(*command, release.dlog, release.engine, release.duckdb, folder=release.scratch)
+    binaries = [release.dlog, *release.children, release.duckdb, release.wasmtime]
+    found = output_of(*command, *binaries, folder=release.scratch)
     return found.strip().removeprefix("shlibs:Depends=")
 
 

@@ -64,6 +64,7 @@ def of_console() -> dict[str, str]:
 def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> str:
     """`bundled` are Debian packages with files in this one. If there are any, the common licences are included."""
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
+    sections["Wasmtime"] = (ROOT / ".cache/wasmtime/LICENSE").read_text()
     sections |= of_duckdb() | of_nanoarrow() | of_console() | of_debian([*compiled_in(release), *bundled])
     if bundled:
         named = re.findall(rf"{COMMON}/([\w.-]*\w)", HEAD + "".join(sections.values()))

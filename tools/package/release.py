@@ -15,6 +15,9 @@ DEPLOY = ROOT / "deploy"
 SUMMARY = "Kafka broker and SQL database in one program"
 LOADER = "ld-linux-x86-64.so.2"
 DUCKDB = "libduckdb.so"
+WASMTIME = "libwasmtime-51.so"
+# The programs that a node starts.
+CHILDREN = ("dlog-engine", "dlog-functions", "dlog-schemas")
 COMPLETIONS = {
     "bash": "bash-completion/completions/dlog",
     "zsh": "zsh/vendor-completions/_dlog",
@@ -65,11 +68,12 @@ class Release:
 
     def __init__(self, build: pathlib.Path, scratch: pathlib.Path, is_fast: bool):
         self.scratch, self.is_fast = scratch, is_fast
-        for name in ("dlog", "dlog-engine", DUCKDB):
+        for name in ("dlog", *CHILDREN, DUCKDB, WASMTIME):
             if not (build / name).exists():
                 raise PackageError(f"{build} has no {name}: specify a finished release build, such as build/release")
             output_of("strip", "--strip-unneeded", "--remove-section=.comment", "-o", scratch / name, build / name)
-        self.dlog, self.engine, self.duckdb = scratch / "dlog", scratch / "dlog-engine", scratch / DUCKDB
+        self.dlog, self.duckdb, self.wasmtime = scratch / "dlog", scratch / DUCKDB, scratch / WASMTIME
+        self.children = [scratch / name for name in CHILDREN]
 
         said = output_of(self.dlog, "--version").strip()
         match = re.fullmatch(r"dlog (\S+) \(commit ([0-9a-f]{40,})(-dirty)?\)", said)
@@ -90,7 +94,7 @@ class Release:
     @functools.cached_property
     def libraries(self) -> dict[str, pathlib.Path]:
         """This machine's libraries that the programs load, by the names that they ask for. The loader is among them."""
-        listed = output_of("ldd", self.dlog, self.engine)
+        listed = output_of("ldd", self.dlog, *self.children, self.wasmtime)
         if missing := re.findall(r"(\S+) => not found", listed):
             raise PackageError(f"this machine lacks {missing[0]}: build the packages where the program was built")
         paths = map(pathlib.Path, re.findall(r"^\t(?:\S+ => )?(/.*) \(0x", listed, re.MULTILINE))
@@ -102,9 +106,11 @@ class Release:
         return gzipped(archive, 1 if self.is_fast else 6)
 
     def add_programs(self, files: Files) -> None:
-        """In the places where a node looks for its engine (server/engine_command.cc)."""
+        """In the places where a node looks for its programs (server/executable.cc)."""
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
-        files.add("usr/lib/dlog/dlog-engine", self.engine, PROGRAM)
+        for program in self.children:
+            files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
+        files.add(f"usr/lib/dlog/{WASMTIME}", self.wasmtime)
         files.add(f"usr/lib/dlog/{DUCKDB}", self.duckdb)
 
     def add_help(self, files: Files, share: str) -> None:

@@ -1,10 +1,11 @@
 """The tarball for any Linux on x86-64. It uses no system library, and runs wherever it is unpacked.
 
     bin/dlog                          a link to the launcher
-    lib/dlog/dlog, dlog-engine        launchers (launcher.c)
+    lib/dlog/dlog, dlog-*             launchers (launcher.c)
     lib/dlog/dlog-loader              glibc's loader; server/executable.cc knows this name
-    lib/dlog/names/dlog, dlog-engine  links to the loader, which give the processes their names
+    lib/dlog/names/dlog, dlog-*       links to the loader, which give the processes their names
     lib/dlog/bundled/                 the programs and their libraries
+    lib/dlog/libwasmtime-*.so         opened beside the loader (wasm/library.cc)
     lib/dlog/locale/                  UTF-8 for the SQL shell
 """
 
@@ -29,11 +30,12 @@ def make(release: Release) -> tuple[str, bytes]:
     files = Files()
     files.link("bin/dlog", "../lib/dlog/dlog")
     start = launcher(release)
-    for program in (release.dlog, release.engine):
+    for program in (release.dlog, *release.children):
         files.add(f"lib/dlog/{program.name}", start, PROGRAM)
         files.link(f"lib/dlog/names/{program.name}", "../dlog-loader")
         files.add(f"lib/dlog/bundled/{program.name}", program)
     files.add(f"lib/dlog/bundled/{DUCKDB}", release.duckdb)
+    files.add(f"lib/dlog/{release.wasmtime.name}", release.wasmtime)
     for name, library in release.libraries.items():
         if name == LOADER:
             files.add("lib/dlog/dlog-loader", library, PROGRAM)

@@ -122,6 +122,8 @@ void allow_in_part(Rules& rules) {
     // seccomp cannot inspect the flags of clone3. ENOSYS makes libc fall back to clone.
     rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_clone3, 0, 1));
     rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS));
+    // wasmtime copies a module's initial memory if this call is missing, and fails if it is denied.
+    decide_if(rules, SYS_memfd_create, {}, SECCOMP_RET_ERRNO | ENOSYS);
     // abort() signals a thread of the process itself.
     allow_if(rules, SYS_tgkill, {.bits = kInt, .value = static_cast<std::uint64_t>(::getpid())});
     // Allow reading resource limits but not setting them, because root could raise them.

@@ -1,0 +1,13 @@
+/// The dlog-functions program, which runs one WebAssembly function for a node.
+#include "base/heap.h"
+#include "subprocess/child.h"
+#include "transform/host.h"
+#include "wasm/library.h"
+
+int main(int count, char** arguments) {
+    using namespace dlog;
+    keep_freed_memory();
+    wasm::load_library();
+    subprocess::enter_sandbox(count, arguments);
+    transform::serve({subprocess::read_request, subprocess::write_response});
+}

@@ -1,0 +1,85 @@
+"""WebAssembly on a real node: the sandboxed processes, SQL functions, and a node without the component."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+
+import pytest
+import wasm
+from dlog_command import dlog
+from node import BINARY, Node, children_of
+from waiting import eventually
+
+SIGNATURE = "(bigint) RETURNS bigint"
+
+
+def scalar(body: str) -> str:
+    return f'(module (func (export "f") (param i64) (result i64) {body}))'
+
+
+def deploy(node, directory: pathlib.Path, name: str, text: str, *options: str, code: int = 0) -> str:
+    file = directory / f"{name}.wasm"
+    file.write_bytes(wasm.wat(text))
+    return dlog(node, "function", "deploy", file, *options, code=code)
+
+
+def function_processes(node) -> list[int]:
+    children = children_of(node.process.pid)
+    return [pid for pid in children if pathlib.Path(f"/proc/{pid}/comm").read_text() == "dlog-functions\n"]
+
+
+def test_sql_calls_the_version_that_is_deployed(tmp_path):
+    with Node(settings={"cores": "1"}) as node:
+        def call(code: int = 0) -> str:
+            return dlog(node, "sql", "--format", "csv", "-c", "SELECT f(20) AS n", code=code)
+
+        assert "does not exist" in call(code=1)
+        deploy(node, tmp_path, "f", scalar("(i64.add (local.get 0) (i64.const 1))"), "--sql", SIGNATURE)
+        assert call().split() == ["n", "21"]
+        assert "must export" in deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", "() RETURNS int", code=1)
+        deploy(node, tmp_path, "f", scalar("unreachable"), "--sql", SIGNATURE)
+        assert "function f: the module failed" in call(code=1)
+        dlog(node, "function", "delete", "f")
+        assert "does not exist" in call(code=1)
+        assert node.stop() == 0
+
+
+def test_a_function_has_a_sandboxed_process_that_is_replaced_when_it_dies(tmp_path):
+    with Node(settings={"cores": "2"}) as node:
+        for topic in ("in", "out"):
+            dlog(node, "topic", "create", topic, "--partitions", "1")
+        assert function_processes(node) == []
+        deploy(node, tmp_path, "copy", wasm.IDENTITY, "--from", "in", "--to", "out")
+        [pid] = function_processes(node)
+        assert "Seccomp:\t2" in pathlib.Path(f"/proc/{pid}/status").read_text()
+        os.kill(pid, signal.SIGKILL)
+        dlog(node, "produce", "in", text="a\n")
+        eventually(lambda: dlog(node, "consume", "out", "--isolation", "read_committed"), equals="a\n")
+        assert node.stop() == 0
+
+
+@pytest.mark.full
+def test_a_module_that_loops_or_wants_10_gb_fails_with_the_reason(tmp_path):
+    with Node(settings={"cores": "1"}) as node:
+        for topic in ("in", "out"):
+            dlog(node, "topic", "create", topic, "--partitions", "1")
+        deploy(node, tmp_path, "greedy", wasm.GREEDY, "--from", "in", "--to", "out")
+        deploy(node, tmp_path, "loops", wasm.LOOPS, "--from", "in", "--to", "out")
+        dlog(node, "produce", "in", text="a\n")
+
+        def errors() -> str:
+            return str([one["error"] for one in json.loads(dlog(node, "function", "list", "--json"))])
+
+        eventually(lambda: "memory is limited to 64 MiB" in errors(), "the memory limit is reported")
+        eventually(lambda: "ran out of fuel" in errors(), "the loop is reported")
+        assert node.stop() == 0
+
+
+def test_a_node_without_the_component_names_the_command_that_installs_it(tmp_path):
+    for name in ("dlog", "dlog-functions"):
+        shutil.copy(BINARY.with_name(name), tmp_path)
+    with Node(settings={"cores": "1"}, program=tmp_path / "dlog") as node:
+        error = deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE, code=1)
+        assert "./run --with functions" in error
