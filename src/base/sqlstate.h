@@ -53,6 +53,7 @@ inline constexpr char kInvalidAuthorizationSpecification[] = "28000";
 inline constexpr char kInvalidPassword[] = "28P01";
 inline constexpr char kDependentObjectsStillExist[] = "2BP01";
 inline constexpr char kInvalidCursorName[] = "34000";
+inline constexpr char kExternalRoutineException[] = "38000";
 inline constexpr char kInvalidSavepoint[] = "3B001";
 inline constexpr char kInvalidCatalogName[] = "3D000";
 inline constexpr char kInvalidSchemaName[] = "3F000";

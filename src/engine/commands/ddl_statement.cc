@@ -15,7 +15,6 @@
 #include "duck/transaction_hooks.h"
 #include "operators/keyed_scan.h"
 #include "operators/keyed_write.h"
-#include "operators/plan_privileges.h"
 #include "schema/dropped_limits.h"
 #include "schema/sql_parts.h"
 #include "session/conflict_retries.h"
@@ -30,6 +29,7 @@
 #include "tables/table_expressions.h"
 #include "tables/written_rows.h"
 #include "translate/dependencies.h"
+#include "translate/statement_rules.h"
 #include "types/notice_receiver.h"
 
 namespace dlog::duck {

@@ -19,7 +19,7 @@
 #include "tables/catalog.h"
 #include "tables/table.h"
 #include "tables/table_expressions.h"
-#include "translate/postgres_sql.h"
+#include "translate/statement_rules.h"
 
 namespace dlog::duck {
 namespace {
@@ -190,18 +190,6 @@ void check_plan(duckdb::PlannerExtensionInput& input, const duckdb::BoundStateme
     if (!statement.plan || statement.plan->type == Operator::LOGICAL_EXECUTE) return;
     check_databases(input.binder.GetStatementProperties());
     check_operators(input.context, *statement.plan);
-}
-
-bool is_builtin_entry(duckdb::ClientContext& context, CatalogType type, const std::string& name) {
-    const bool is_macro =
-        type == CatalogType::MACRO_ENTRY || type == CatalogType::TABLE_MACRO_ENTRY;
-    if (is_macro && is_postgres_function(StringUtil::Lower(name))) return true;
-    auto& system = duckdb::Catalog::GetSystemCatalog(context);
-    const duckdb::EntryLookupInfo lookup(type, name);
-    return std::ranges::any_of(std::array{DEFAULT_SCHEMA, "pg_catalog"}, [&](const char* schema) {
-        return static_cast<bool>(
-            system.GetEntry(context, schema, lookup, duckdb::OnEntryNotFound::RETURN_NULL));
-    });
 }
 
 }  // namespace dlog::duck

@@ -14,8 +14,4 @@ namespace dlog::duck {
 /// databases. Call this before the engine adds its own scans to the plan.
 void check_plan(duckdb::PlannerExtensionInput& input, const duckdb::BoundStatement& statement);
 
-/// Whether the system catalog has an entry of this name and type, such as the view `pg_class`.
-bool is_builtin_entry(duckdb::ClientContext& context, duckdb::CatalogType type,
-                      const std::string& name);
-
 }  // namespace dlog::duck

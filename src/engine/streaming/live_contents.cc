@@ -12,6 +12,7 @@
 #include "duck/statement_walk.h"
 #include "tables/keyed_table.h"
 #include "tables/scan_plan.h"
+#include "userfunctions/user_functions.h"
 
 namespace dlog::duck {
 namespace {
@@ -33,6 +34,8 @@ bool depends_on_time(const duckdb::BoundFunctionExpression& call) {
 void add_contents(const duckdb::Expression& expression, QueryContents& contents) {
     if (expression.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION) {
         const auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
+        if (is_user_function(call.function))
+            reject_user_function("a live query", call.function.name);
         contents.is_timed |= depends_on_time(call);
         contents.has_time_window |= call.function.name == "dlog_window";
     }

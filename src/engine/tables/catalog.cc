@@ -14,6 +14,7 @@
 #include "tables/stored_view.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
+#include "userfunctions/user_functions.h"
 
 namespace dlog::duck {
 namespace {
@@ -47,6 +48,12 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
 
     optional_ptr<CatalogEntry> LookupEntry(CatalogTransaction transaction,
                                            const duckdb::EntryLookupInfo& lookup) override {
+        if (lookup.GetCatalogType() == CatalogType::SCALAR_FUNCTION_ENTRY) {
+            auto& client = transaction.GetContext();
+            const auto state = SessionState::of(client);
+            return state ? find_user_function(client, *this, *state->log, lookup.GetEntryName())
+                         : nullptr;
+        }
         if (lookup.GetCatalogType() != CatalogType::TABLE_ENTRY) return nullptr;
         if (catalog.Cast<LogCatalog>().is_reserved(lookup.GetEntryName())) return nullptr;
         auto& context = transaction.GetContext();
@@ -101,7 +108,8 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
     optional_ptr<CatalogEntry> CreateFunction(CatalogTransaction /*transaction*/,
                                               duckdb::CreateFunctionInfo& /*info*/) override {
         reject("functions cannot be stored",
-               "Use CREATE TEMP MACRO to define one for this session.");
+               "Use CREATE TEMP MACRO to define one for this session, or deploy a WebAssembly "
+               "module with `dlog function deploy --sql`.");
     }
     optional_ptr<CatalogEntry> CreateSequence(CatalogTransaction /*transaction*/,
                                               duckdb::CreateSequenceInfo& /*info*/) override {

@@ -24,10 +24,12 @@
 #include "duck/plain_select.h"
 #include "duck/sql_trees.h"
 #include "functions/builtin.h"
+#include "schema/pipeline.h"
 #include "tables/authors.h"
 #include "tables/table.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
+#include "userfunctions/user_functions.h"
 
 namespace dlog::duck {
 namespace {
@@ -152,7 +154,9 @@ class Judge {
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
         if (reads_catalog || acts(name) || macros > kMacrosMax) reject_part("the function " + name);
         const auto entry = find_system_function(context_, written);
-        if (!entry) raise(sqlstate::kUndefinedFunction, "function " + name + " does not exist");
+        if (!entry && !value_or_raise(log_of(context_).find(schema::function_topic_of(name))))
+            raise(sqlstate::kUndefinedFunction, "function " + name + " does not exist");
+        if (!entry) reject_user_function(is_default_ ? "a default" : "a constraint", name);
         if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
             for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros)
                 check(*macro->Cast<duckdb::ScalarMacroFunction>().expression, macros + 1);
@@ -269,6 +273,7 @@ void forbid_side_effects(duckdb::Binder& binder, const std::string& subject) {
     binder.SetCatalogLookupCallback(
         [subject, outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
             const std::string name = lower_ascii(plain_name(entry.name));
+            if (is_user_function(entry)) reject_user_function(subject, name);
             if (has_side_effects(entry, name))
                 raise(sqlstate::kInsufficientPrivilege, subject + " may not call " + name,
                       "It runs with the privileges of the querying user, so it must be read-only.");

@@ -1,6 +1,7 @@
 #include "translate/statement_rules.h"
 
 #include <algorithm>
+#include <array>
 
 #include <duckdb/catalog/catalog_entry/type_catalog_entry.hpp>
 #include <duckdb/parser/statement/alter_statement.hpp>
@@ -9,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "translate/allow_list.h"
+#include "translate/postgres_sql.h"
 #include "types/numeric.h"
 #include "types/postgres_types.h"
 
@@ -189,6 +191,18 @@ void drop_denied_functions(duckdb::DatabaseInstance& database) {
                   CatalogType::PRAGMA_FUNCTION_ENTRY})
                 schema.get().Scan(context, type, judge);
         for (duckdb::DropInfo& drop : others) catalog.DropEntry(context, drop);
+    });
+}
+
+bool is_builtin_entry(duckdb::ClientContext& context, CatalogType type, const std::string& name) {
+    const bool is_macro =
+        type == CatalogType::MACRO_ENTRY || type == CatalogType::TABLE_MACRO_ENTRY;
+    if (is_macro && is_postgres_function(StringUtil::Lower(name))) return true;
+    auto& system = duckdb::Catalog::GetSystemCatalog(context);
+    const duckdb::EntryLookupInfo lookup(type, name);
+    return std::ranges::any_of(std::array{DEFAULT_SCHEMA, "pg_catalog"}, [&](const char* schema) {
+        return static_cast<bool>(
+            system.GetEntry(context, schema, lookup, duckdb::OnEntryNotFound::RETURN_NULL));
     });
 }
 

@@ -20,4 +20,8 @@ void define_types(duckdb::ClientContext& context, const std::string& catalog);
 /// Drops all functions that are not in `allow_list.h`, and the replacement scans that read files.
 void drop_denied_functions(duckdb::DatabaseInstance& database);
 
+/// Whether the system catalog has an entry of this name and type, such as the view `pg_class`.
+bool is_builtin_entry(duckdb::ClientContext& context, duckdb::CatalogType type,
+                      const std::string& name);
+
 }  // namespace dlog::duck

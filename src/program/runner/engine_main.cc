@@ -36,6 +36,7 @@
 #include "runner/table_refresher.h"
 #include "runner/ticker.h"
 #include "sandbox/sandbox.h"
+#include "wasm/library.h"
 
 using namespace dlog;
 
@@ -74,6 +75,8 @@ std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& opti
     // Sessions start in UTC regardless of the host's time zone. The zone is read from a file.
     ::setenv("TZ", "UTC", 1);
     ::tzset();
+    // The sandbox cannot open it later. Nothing of it runs before a statement calls a function.
+    if (!options.engine.is_builder) wasm::load_library();
     bool is_held = sandbox::limit_process(options.process_bytes);
     const bool has_files = sandbox::limit_files(
         {options.engine.spill_dir, options.engine.tables_dir, options.engine.columns_dir});
