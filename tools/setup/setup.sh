@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh build|functions|package|test|sanitize|full|bench|ml|kubernetes: installs the dependencies of that level on Debian 12.
+# setup.sh build|functions|package|test|sanitize|full|bench|ml|kubernetes: installs its dependencies on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into

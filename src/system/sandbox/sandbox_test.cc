@@ -84,9 +84,8 @@ int try_to_escape(int stranger, int connected, const std::string& dir) {
         is_rejected(::kill(stranger, 0)) &&
         is_rejected(::syscall(SYS_tgkill, stranger, stranger, 0)) &&
         is_rejected(::ptrace(PTRACE_ATTACH, stranger, 0, 0)) &&
-        is_rejected(::setrlimit(RLIMIT_DATA, &more)) &&
-        ::syscall(SYS_memfd_create, "x", 0) < 0 && errno == ENOSYS &&
-        is_rejected(::syscall(SYS_io_uring_setup, 1, nullptr)) &&
+        is_rejected(::setrlimit(RLIMIT_DATA, &more)) && ::syscall(SYS_memfd_create, "x", 0) < 0 &&
+        errno == ENOSYS && is_rejected(::syscall(SYS_io_uring_setup, 1, nullptr)) &&
         is_rejected(::prctl(PR_SET_DUMPABLE, 1)) && is_rejected(::fork()) &&
         is_rejected(::mkdir((dir + "/deep").c_str(), 0700)) &&
         is_rejected(::lseek(STDERR_FILENO, 0, SEEK_CUR)) &&
