@@ -41,6 +41,11 @@ std::string describe_field(const contract::Field& field) {
            decoding_revision(field.type);
 }
 
+/// A new schema version can change how older records are read, through defaults and aliases.
+std::string describe_decoding(const contract::Topic& topic) {
+    return topic.subjects.digest.empty() ? "" : '\t' + topic.subjects.digest;
+}
+
 /// Returns false if the field id of the column or of one of its children is already taken.
 bool take_ids(const LogicalType& type, std::int32_t id, std::set<std::int32_t>& taken) {
     return taken.insert(id).second &&
@@ -71,8 +76,13 @@ Value ids_of(const LogicalType& type, std::int32_t id) {
 }  // namespace
 
 std::int32_t field_id(const contract::Topic& topic, Source source) {
+    const std::string decoding = describe_decoding(topic);
     if (source >= Source::kField)
-        return hashed_id(describe_field(topic.fields.at(field_index(source))));
+        return hashed_id(describe_field(topic.fields.at(field_index(source))) + decoding);
+    const bool is_decoded = source == Source::kKey || source == Source::kValue ||
+                            source == Source::kError || source == Source::kRest;
+    if (is_decoded && !decoding.empty())
+        return hashed_id(std::to_string(static_cast<int>(source) + 1) + decoding);
     return source == Source::kRow ? 0 : static_cast<std::int32_t>(source) + 1;
 }
 
@@ -95,7 +105,7 @@ duckdb::child_list_t<LogicalType> children_of(const LogicalType& type) {
 }
 
 std::uint32_t hash_of_columns(const contract::Topic& topic) {
-    std::string all(kColumnFormat);
+    std::string all = std::string(kColumnFormat) + describe_decoding(topic);
     // The hash is also Iceberg's schema id, so it covers the names.
     for (const contract::Field& field : topic.fields)
         all +=

@@ -23,14 +23,6 @@ constexpr std::int64_t kSeatSize = std::int64_t{1} << 17;
 /// Fewer records than this are cheaper to read from the log than to extract from a row group.
 constexpr std::int64_t kCutMin = 2000;
 
-Needs needs_of(const ScanRequest& request) {
-    const auto is_offset = [](Source source) {
-        return source == Source::kPartition || source == Source::kOffset || source == Source::kRow;
-    };
-    if (request.has(Source::kHeaders)) return Needs::kHeaders;
-    return std::ranges::all_of(request.sources, is_offset) ? Needs::kOffsets : Needs::kRecords;
-}
-
 std::vector<DeclaredColumn> declared_columns(const LogTable& table) {
     std::vector<DeclaredColumn> columns;
     for (std::size_t i = 0; i < table.sources().size(); ++i)
@@ -60,6 +52,21 @@ std::string wanted_id(const ScanRequest& request) {
         if (is_plain_id(text)) return text;
     }
     return {};
+}
+
+Needs needs_of(const ScanRequest& request) {
+    const auto is_offset = [](Source source) {
+        return source == Source::kPartition || source == Source::kOffset || source == Source::kRow;
+    };
+    const auto needs_no_json = [&](Source source) {
+        return is_offset(source) || source == Source::kTimestamp || source >= Source::kField;
+    };
+    if (request.has(Source::kHeaders)) return Needs::kHeaders;
+    if (std::ranges::all_of(request.sources, is_offset)) return Needs::kOffsets;
+    const bool reads_frames = request.data.table.topic()->subjects.encodes_values &&
+                              std::ranges::all_of(request.sources, needs_no_json) &&
+                              wanted_id(request).empty();
+    return reads_frames ? Needs::kFrames : Needs::kRecords;
 }
 
 }  // namespace

@@ -78,7 +78,8 @@ RecordPosition record_position(const RowImage& row) {
 bool plans_alike(const contract::Topic& one, const contract::Topic& other) {
     const auto parts = [](const contract::Topic& topic) {
         return std::tie(topic.id, topic.version, topic.partition_count, topic.fields, topic.model,
-                        topic.secrecy, topic.view, topic.history_ms, topic.live.error);
+                        topic.secrecy, topic.view, topic.history_ms, topic.live.error,
+                        topic.subjects.digest);
     };
     return parts(one) == parts(other);
 }

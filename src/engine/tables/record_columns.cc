@@ -7,6 +7,7 @@
 
 #include "ddl/column_types.h"
 #include "duck/errors.h"
+#include "serde/frame.h"
 
 namespace dlog::duck {
 namespace {
@@ -250,10 +251,19 @@ void RecordColumns::fill_fields(DataChunk& out) {
     if (targets.empty() && errors == nullptr) return;
     std::string error;
     std::string rest;
+    const bool may_keep_frames = topic_->subjects.encodes_values && !errors && !rests;
     for (std::size_t row = 0; row < chosen_.size(); ++row) {
+        const contract::Record& record = chosen_[row];
+        if (may_keep_frames && record.decoding == nullptr && serde::read_frame(record.value)) {
+            if (!frames_) frames_.emplace(topic_->subjects.schemas, targets);
+            frames_->read(record.value, json_, targets, row);
+            continue;
+        }
         error.clear();
-        json_.read(chosen_[row].value, targets, row, errors == nullptr ? nullptr : &error,
+        json_.read(record.value, targets, row, errors == nullptr ? nullptr : &error,
                    rests == nullptr ? nullptr : &rest);
+        if (record.decoding && !record.decoding->error.empty())
+            error = text_of_bytes(record.decoding->error);
         set_text_if_selected(errors, row, error);
         set_text_if_selected(rests, row, rest);
     }

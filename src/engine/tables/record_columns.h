@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "duck/duckdb.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
+#include "types/frame_fields.h"
 #include "types/json_fields.h"
 
 namespace dlog::duck {
@@ -52,6 +54,8 @@ class RecordColumns {
     const std::vector<Source> sources_;
     const std::vector<DeclaredColumn> declared_;
     JsonFields json_;
+    /// Created at the first value that the cursor has not decoded.
+    std::optional<FrameFields> frames_;
     duckdb::DataChunk unseen_;  ///< the declared columns that are decoded only for `_error`
 
     std::int32_t partition_ = 0;

@@ -304,7 +304,8 @@ std::unique_ptr<contract::Cursor> open_piece(contract::Log& log, const ScanData&
                      .partition = piece.partition,
                      .range = piece.range,
                      .needs_headers = needs == Needs::kHeaders,
-                     .must_be_complete = true});
+                     .must_be_complete = true,
+                     .keeps_frames = needs <= Needs::kFrames});
 }
 
 std::int64_t microseconds(std::int64_t timestamp_ms) {

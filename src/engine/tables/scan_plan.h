@@ -67,6 +67,7 @@ struct Piece {
 /// The parts of each record that a scan needs.
 enum class Needs : std::uint8_t {
     kOffsets,  ///< offsets only: the log is read only if the range may have gaps
+    kFrames,   ///< records whose values may stay in the registry's wire format
     kRecords,
     kHeaders,  ///< records including their headers
 };

@@ -16,6 +16,7 @@
 #include "ddl/column_types.h"
 #include "duck/scaled_integers.h"
 #include "schema/text_cast.h"
+#include "serde/frame.h"
 #include "types/decimals.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
@@ -411,6 +412,13 @@ std::string misfit(const JsonFields::Target& to, yyjson_val* value) {
     return to.name + ": " + shortened(written(value)) + " is not a valid " + to.type.ToString();
 }
 
+std::string unreadable_value(std::string_view value, const yyjson_read_err& reason) {
+    const auto frame = serde::read_frame(value);
+    if (!frame) return std::string("the value is not valid JSON: ") + reason.msg;
+    return "the value is not valid JSON, and the topic's subject cannot decode it with schema id " +
+           std::to_string(frame->schema_id);
+}
+
 /// Returns a JSON object with the members of `object` that are not in `names`.
 std::string other_members(yyjson_val* object, const std::vector<std::string_view>& names) {
     std::string others;
@@ -457,8 +465,8 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     if (has_value) document = reader_.read(json, reason, YYJSON_READ_NUMBER_AS_RAW);
     yyjson_val* const root = yyjson_doc_get_root(document.get());
     if (error != nullptr && has_value && !yyjson_is_obj(root))
-        *error = root == nullptr ? std::string("the value is not valid JSON: ") + reason.msg
-                                 : "the value is not a JSON object";
+        *error =
+            root == nullptr ? unreadable_value(json, reason) : "the value is not a JSON object";
     taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
@@ -470,6 +478,12 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     if (rest == nullptr) return;
     rest->clear();
     if (yyjson_obj_size(root) > taken_.size()) *rest = other_members(root, taken_);
+}
+
+void JsonFields::read_member(std::string_view json, const Target& target, std::size_t row) {
+    yyjson_read_err reason{};
+    const JsonDocument document = reader_.read(json, reason, YYJSON_READ_NUMBER_AS_RAW);
+    fill(target, yyjson_doc_get_root(document.get()), row, nullptr);
 }
 
 Fit JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row, std::string* error) {

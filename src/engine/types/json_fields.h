@@ -45,6 +45,8 @@ class JsonFields {
     /// the members that have no target, or an empty string if there are none.
     void read(std::string_view json, std::vector<Target>& targets, std::size_t row,
               std::string* error, std::string* rest = nullptr);
+    /// Fills one row of one target from the JSON of its member.
+    void read_member(std::string_view json, const Target& target, std::size_t row);
 
   private:
     /// Sets `error` if the value is present, not null, and invalid for the target's type.

@@ -1,5 +1,6 @@
 #include "broker/parts.h"
 
+#include <memory>
 #include <utility>
 
 #include "control/catalog_sweeper.h"
@@ -11,16 +12,32 @@
 #include "definitions/recovery.h"
 #include "guard/core_guard.h"
 #include "kafka/gateway.h"
+#include "kafka/internal_net.h"
 #include "kafka/topic_traffic.h"
 #include "keyrings/keyrings.h"
 #include "ledger/ledgers.h"
 #include "lockmanager/lock_manager.h"
 #include "node/core.h"
 #include "postgres/gateway.h"
+#include "registry/lookup.h"
+#include "registry/schema_log.h"
 #include "snapshots/snapshots.h"
+#include "subjects/topic_subjects.h"
 #include "supervisor/service_part.h"
 
 namespace dlog::broker {
+
+namespace {
+
+registry::KafkaAccess registry_access(node::Core& core) {
+    const auto make_net = [&core] {
+        return std::make_unique<kafka::InternalNet>(core.part<kafka::Gateway>(),
+                                                    access::Caller{.is_owner = true});
+    };
+    return {.make_net = make_net, .address = kafka::inner_address(core.config.node_id)};
+}
+
+}  // namespace
 
 // A core's components (parts) start in the order in which they are added, and stop in reverse
 // order.
@@ -29,6 +46,8 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
     core.parts.add<kafka::TopicTraffic>(core);
     core.parts.add<kafka::Gateway>(core);
+    core.parts.add<registry::Lookup>(core, registry_access(core));
+    core.parts.add<subjects::TopicSubjects>(core);
     core.parts.add<control::UncleanRecoveries>(core);
     core.parts.add<control::Reclaimer>(core);
     core.parts.add<control::CatalogSweeper>(core);

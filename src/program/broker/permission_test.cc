@@ -32,6 +32,7 @@
 #include "protocol/messages/describe_log_dirs.h"
 #include "protocol/messages/describe_producers.h"
 #include "protocol/messages/describe_quorum.h"
+#include "protocol/messages/describe_schemas.h"
 #include "protocol/messages/describe_topic_partitions.h"
 #include "protocol/messages/describe_transactions.h"
 #include "protocol/messages/describe_user_scram_credentials.h"
@@ -303,6 +304,11 @@ const Case kCases[] = {
     {"ReadCommitIndex",
      [](Wire* wire) {
          return request_error(wire, protocol::ReadCommitIndexRequest{.topic = kTopic});
+     },
+     kNoTopic},
+    {"DescribeSchemas",
+     [](Wire* wire) {
+         return request_error(wire, protocol::DescribeSchemasRequest{.topic = kTopic});
      },
      kNoTopic},
     {"ForgetKeys",

@@ -7,13 +7,16 @@
 #include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
+#include "registry/lookup.h"
 #include "storage/log_config.h"
+#include "subjects/topic_subjects.h"
 
 namespace dlog::supervisor {
 
 void SharedMemoryWriter::show_version() {
     if (core_.view == nullptr) return;
-    page_.set_topics_version(static_cast<std::int64_t>(core_.view->version()));
+    page_.set_topics_version(core_.part<subjects::TopicSubjects>().definitions_version());
+    if (!is_listening()) core_.part<registry::Lookup>().changed().add(*this);
 }
 
 void SharedMemoryWriter::show_range(TopicId topic, std::int16_t number) {

@@ -16,7 +16,7 @@
 namespace dlog::supervisor {
 
 /// Belongs to its core. `page` and `observed` must outlive this object.
-class SharedMemoryWriter {
+class SharedMemoryWriter final : private port::Notifier::Listener {
   public:
     SharedMemoryWriter(node::Core& core, shm::Page& page, ObservedTimes& observed)
         : core_(core), page_(page), observed_(observed) {
@@ -33,6 +33,9 @@ class SharedMemoryWriter {
     void show_range(TopicId topic, std::int16_t number);
 
   private:
+    /// The schema registry has changed.
+    void notified() override { show_version(); }
+
     /// Writes a partition's range whenever it changes.
     class Follower final : public port::Notifier::Listener {
       public:

@@ -131,6 +131,7 @@ Task<RouteResult<void>> fill_part(const Request* request, const RecordQuery* que
     };
     RecordSearch search(request->context.turns, request->caller.principal.name, query->topic->name,
                         {range}, direction);
+    search.decode_on(request->core());
     const Offset start = search.boundary();
     while (!search.is_done() &&
            (search.boundary() == start || request->core().ports.clock.now() < until)) {

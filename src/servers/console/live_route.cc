@@ -149,8 +149,10 @@ class LiveStream final : public EventStream {
         return (query_.partition ? 1 : topic.partitions.size()) - ranges.size();
     }
 
-    RecordSearch search_in(const std::vector<OffsetRange>& ranges) const {
-        return {turns_, caller_.principal.name, query_.topic->name, ranges};
+    RecordSearch search_in(const std::vector<OffsetRange>& ranges) {
+        RecordSearch search(turns_, caller_.principal.name, query_.topic->name, ranges);
+        search.decode_on(core());
+        return search;
     }
 
     void send_event(bool begins, std::string records, std::int64_t passed_over,

@@ -8,10 +8,12 @@
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
 #include "client/partition_text.h"
+#include "decoding/stored_record.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"
 #include "record/batch.h"
+#include "subjects/topic_subjects.h"
 
 namespace dlog::console {
 
@@ -111,9 +113,12 @@ record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& sp
                                         const Visit& visit) const {
     record::ReaderScratch scratch;
     std::vector<record::Record> records;
+    const decoding::TopicSchemasPtr schemas = schemas_.value_or(nullptr);
+    decoding::RecordDecoder decoder(schemas, {.is_as_written = true});
     const auto visit_all = [&] {
         if (!is_forward_) std::ranges::reverse(records);
-        for (const record::Record& one : records) {
+        for (record::Record& one : records) {
+            if (schemas) one = decoding::with_parts(one, decoding::decode_stored(decoder, one));
             if (!visit(span.partition, one)) span.wants_more = false;
         }
         records.clear();
@@ -136,6 +141,15 @@ record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& sp
     return {};
 }
 
+Task<decoding::TopicSchemasPtr> RecordSearch::find_schemas() const {
+    const node::TopicView* const topic = decoding_core_->view->find(std::string_view(topic_));
+    if (topic == nullptr) co_return nullptr;
+    const auto found = co_await decoding_core_->part<subjects::TopicSubjects>().find(
+        std::string(subjects::subject_stem(*topic)), subjects::Freshness::kLocal);
+    // The stored bytes are more useful in an outage than an error.
+    co_return found.value_or(nullptr);
+}
+
 bool RecordSearch::move_back(Span& span) {
     if (!span.wants_more || span.from <= span.first) return false;
     const std::int64_t left = span.from.since(span.first);
@@ -153,6 +167,7 @@ bool RecordSearch::move_back(Span& span) {
 
 Task<client::Result<void>> RecordSearch::step(client::Cluster& cluster, const Visit* visit) {
     DLOG_ASSERT(!is_done());
+    if (decoding_core_ != nullptr && !schemas_) schemas_ = co_await find_schemas();
     const ReadTurns::Turn turn = co_await turns_.take(user_);
     Span span = spans_.front();
     DLOG_CO_TRY_ASSIGN(const client::Fetched fetched, co_await fetch(cluster, &span));

@@ -17,6 +17,8 @@
 #include "client/consumer/fetcher.h"
 #include "client/error.h"
 #include "console/record_page.h"
+#include "decoding/topic_schemas.h"
+#include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/reader.h"
@@ -66,6 +68,9 @@ class RecordSearch {
                  const std::vector<OffsetRange>& ranges,
                  Direction direction = Direction::kBackward);
 
+    /// Makes the search decode records in the schema registry's wire format. `core` is its own.
+    void decode_on(node::Core& core) { decoding_core_ = &core; }
+
     /// Performs one fetch. Must not be called once `is_done` is true. Fails with
     /// OFFSET_NOT_AVAILABLE if the leader's committed records end before the range does.
     [[nodiscard]] port::Task<client::Result<void>> step(client::Cluster& cluster,
@@ -93,6 +98,8 @@ class RecordSearch {
                                                                     const Span* span);
     [[nodiscard]] record::Result<void> read(const client::Fetched& fetched, Span& span,
                                             const Visit& visit) const;
+    /// Returns null if the topic has no subject, or the registry is unavailable.
+    [[nodiscard]] port::Task<decoding::TopicSchemasPtr> find_schemas() const;
     /// Moves the span's window to the next older offsets. Returns false if none remain.
     [[nodiscard]] static bool move_back(Span& span);
 
@@ -100,6 +107,8 @@ class RecordSearch {
     const std::string user_;
     const std::string topic_;
     const bool is_forward_;
+    node::Core* decoding_core_ = nullptr;
+    std::optional<decoding::TopicSchemasPtr> schemas_;
     std::deque<Span> spans_;
     std::int64_t unread_ = 0;
     Offset boundary_;

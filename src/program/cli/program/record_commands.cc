@@ -132,6 +132,9 @@ std::vector<Option> consume_options() {
             {.name = "null-marker",
              .value_name = "TEXT",
              .documentation = "Print this for a null key or value."},
+            {.name = "raw",
+             .documentation = "Print the stored bytes of records that have a schema in the "
+                              "registry, instead of JSON."},
             {.name = "follow",
              .letter = 'F',
              .documentation = "Wait for new records instead of stopping at the end."},

@@ -64,6 +64,7 @@ std::expected<ConsumePlan, std::string> plan_consume(const Invocation& invocatio
     DLOG_TRY_ASSIGN(plan.start, client::parse_start_point(invocation.option("from"), now));
     plan.follows = invocation.is_on("follow");
     plan.is_json = invocation.is_on("json");
+    plan.is_raw = invocation.is_on("raw");
     if (invocation.option("isolation") == "read_committed") {
         plan.isolation = client::Isolation::kReadCommitted;
     }

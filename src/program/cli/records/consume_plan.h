@@ -29,6 +29,7 @@ struct ConsumePlan {
     RecordFormat format;
     bool follows = false;
     bool is_json = false;
+    bool is_raw = false;
     client::Isolation isolation = client::Isolation::kReadUncommitted;
     std::uint64_t count_max = UINT64_MAX;
 };

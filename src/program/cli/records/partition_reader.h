@@ -25,7 +25,7 @@ class PartitionReader {
         : session_(session),
           plan_(plan),
           fetcher_(session.cluster, {.isolation = plan.isolation}),
-          printer_(session.ports.spawn, plan) {}
+          printer_(session, plan) {}
 
     void add(const TopicPartition& partition, const PartitionRange& range);
     /// Waits until none of these partitions is being printed, removes them, and returns their

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
 #include "cli/records/consume_plan.h"
 #include "client/consumer/fetcher.h"
-#include "port/spawn.h"
+#include "decoding/record_decoder.h"
 #include "port/task.h"
 #include "record/reader.h"
 
@@ -17,7 +19,8 @@ namespace dlog::cli {
 /// slowly. Owned by one core. Only one `print` may run at a time.
 class RecordPrinter {
   public:
-    RecordPrinter(port::Spawn& spawn, const ConsumePlan& plan) : spawn_(spawn), plan_(plan) {}
+    RecordPrinter(Session& session, const ConsumePlan& plan)
+        : session_(session), plan_(plan), is_raw_(plan.is_raw) {}
 
     /// Prints the records before `end`, up to --count. Returns the offset after the last record
     /// written to standard output, or an error if records cannot be decoded.
@@ -30,10 +33,20 @@ class RecordPrinter {
     [[nodiscard]] record::Result<bool> append(record::BatchReader& reader,
                                               const client::Fetched& fetched, Offset end,
                                               Offset& next);
+    /// Replaces a framed key and value by their text. Returns false if that needs newer schemas.
+    [[nodiscard]] bool decode(const std::string& topic, record::Record& record);
+    [[nodiscard]] port::Task<client::Result<void>> load_schemas(std::string topic);
     [[nodiscard]] port::Task<bool> flush();
 
-    port::Spawn& spawn_;
+    Session& session_;
     const ConsumePlan& plan_;
+    bool is_raw_;
+    /// By topic. An entry is added at the topic's first framed record.
+    std::map<std::string, decoding::RecordDecoder> decoders_;
+    /// Whether the schemas are newer than the fetch that is being printed.
+    bool has_current_schemas_ = false;
+    /// The record that waits for `load_schemas`.
+    std::optional<record::Record> held_;
     record::ReaderScratch scratch_;
     std::string out_;
     std::uint64_t printed_ = 0;

@@ -14,10 +14,12 @@
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/access_calls.h"
+#include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -227,6 +229,12 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
         return contract::fail(sqlstate::kFeatureNotSupported,
                               "a materialized view or continuous query cannot be renamed");
     }
+    if (!next.name.empty() && next.name != current.name &&
+        topic->topic->configs.contains(schema::kPipelineSetting)) {
+        return contract::fail(sqlstate::kFeatureNotSupported,
+                              "a function or trigger cannot be renamed");
+    }
+    if (!next.name.empty()) DLOG_TRY(check_subjects_follow(core, *topic, next.name));
     if (change.owner) {
         DLOG_TRY_ASSIGN(next.owner, authorize_owner(*topic, *change.owner));
     }

@@ -47,7 +47,7 @@ void MaintenanceCalls::read_as(const Privileges& privileges) {
 bool MaintenanceCalls::ask(FromEngine question) {
     using namespace ipc;  // NOLINT(google-build-using-namespace): a list of its messages
     if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadNext, EndRead,
-                   FindCopy, ReadCopy, EndCopy>(question.message))
+                   FindCopy, ReadCopy, EndCopy, FindSchemas>(question.message))
         return false;
     const bool is_owner = calls_ && calls_->privileges().caller().is_owner;
     if ((lane_.is_standing() || lane_.is_builder()) && !is_owner && !lane_.has_ended()) {

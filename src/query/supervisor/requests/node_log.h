@@ -37,9 +37,7 @@ class NodeLog {
 
     /// The version of the topic metadata. It changes with every topic field except `secrecy`, and
     /// is 0 until the metadata is loaded.
-    [[nodiscard]] std::int64_t version() const {
-        return core_.view == nullptr ? 0 : static_cast<std::int64_t>(core_.view->version());
-    }
+    [[nodiscard]] std::int64_t version() const;
     /// Lists the topics that the user may describe, sorted by name. The message points into the
     /// core's metadata, so it must be encoded before any other task runs.
     [[nodiscard]] ipc::TopicList list_topics() const;

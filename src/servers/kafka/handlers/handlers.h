@@ -29,6 +29,7 @@ port::Task<Response> handle_prove_record(Request request);
 port::Task<Response> handle_prove_leaves(Request request);
 port::Task<Response> handle_rotate_log_key(Request request);
 port::Task<Response> handle_forget_keys(Request request);
+port::Task<Response> handle_describe_schemas(Request request);
 port::Task<Response> handle_describe_cluster(Request request);
 port::Task<Response> handle_describe_topic_partitions(Request request);
 port::Task<Response> handle_init_producer_id(Request request);

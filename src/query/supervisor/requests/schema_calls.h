@@ -1,0 +1,37 @@
+/// The SQL engine's access to the schema registry.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "contract/error.h"
+#include "decoding/topic_schemas.h"
+#include "ipc/messages/log.h"
+#include "node/core.h"
+#include "port/task.h"
+#include "subjects/topic_subjects.h"
+#include "supervisor/requests/node_log.h"
+
+namespace dlog::supervisor {
+
+/// Sets `has_subjects` and `is_volatile`, from the node's copy of the registry.
+void describe_subjects(const node::Core& core, TopicId id, ipc::TopicList::TopicData& topic);
+
+/// Updates the node's copy of the registry. An interrupt ends the wait.
+[[nodiscard]] port::Task<contract::Result<void>> await_registry(NodeLog* log,
+                                                                subjects::Freshness freshness);
+/// Returns the freshness that `topics` need. A topic without declared columns needs the latest
+/// change, because a producer may have just registered its columns.
+[[nodiscard]] std::optional<subjects::Freshness> freshness_for(const node::Core& core,
+                                                               const ipc::TopicList& topics);
+
+/// The response points into `schemas`.
+[[nodiscard]] port::Task<contract::Result<ipc::SchemaList>> find_schemas(
+    NodeLog* log, ipc::FindSchemas request, decoding::TopicSchemasPtr* schemas);
+
+/// Fails if the topic's records could not be decoded under the new name.
+[[nodiscard]] contract::Result<void> check_subjects_follow(const node::Core& core,
+                                                           const node::TopicView& topic,
+                                                           const std::string& new_name);
+
+}  // namespace dlog::supervisor

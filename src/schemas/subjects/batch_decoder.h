@@ -1,0 +1,57 @@
+/// Decodes the records of a produced batch once, for `schema.validation` and for rules.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "decoding/record_decoder.h"
+#include "node/metadata_snapshot.h"
+#include "record/reader.h"
+
+namespace dlog::subjects {
+
+/// The schemas with which a produced batch is checked.
+struct BatchSchemas {
+    decoding::TopicSchemasPtr schemas = nullptr;
+    /// They were looked up after the batch arrived, so an unknown id is the producer's error.
+    bool are_current = false;
+    /// False if the cluster has no registry, or the topic can have no subject.
+    bool are_possible = false;
+};
+
+/// False if a produced batch is checked without the registry.
+[[nodiscard]] bool checks_schemas(const node::TopicView& topic);
+
+/// Any thread may use it. `topic` must outlive it.
+class BatchDecoder {
+  public:
+    /// `work_bytes_max` limits `work_bytes`.
+    BatchDecoder(const node::TopicView& topic, BatchSchemas schemas, std::size_t work_bytes_max);
+
+    struct Checked {
+        /// Valid until the next call.
+        record::Record decoded;
+        /// The reason to reject the record.
+        std::optional<std::string> error = {};
+    };
+    [[nodiscard]] Checked check(const record::Record& stored);
+
+    // If one of these is true, the results are void, and the batch must be checked again.
+    [[nodiscard]] bool needs_current_schemas() const { return needs_current_schemas_; }
+    [[nodiscard]] bool is_over_budget() const { return work_bytes() > work_bytes_max_; }
+
+    [[nodiscard]] std::size_t work_bytes() const { return decoder_.work_bytes(); }
+
+  private:
+    [[nodiscard]] std::optional<std::string> find_error(
+        const record::Record& stored, const decoding::DecodedRecord& decoded) const;
+
+    const node::TopicView& topic_;
+    const BatchSchemas schemas_;
+    const std::size_t work_bytes_max_;
+    decoding::RecordDecoder decoder_;
+    bool needs_current_schemas_ = false;
+};
+
+}  // namespace dlog::subjects

@@ -1,0 +1,189 @@
+#include "subjects/topic_subjects.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "base/result.h"
+#include "metadata/features.h"
+#include "metadata/internal_topics.h"
+#include "metadata/topic_config.h"
+#include "node/core.h"
+#include "schema/live.h"
+#include "schema/pipeline.h"
+#include "schema/sequence.h"
+
+namespace dlog::subjects {
+
+namespace {
+
+/// The compiled versions of one topic are sent in one message.
+constexpr std::size_t kTopicBytesMax = 32 << 20;
+constexpr std::size_t kKnownBytesMax = 64 << 20;
+/// The memory of a cache entry without schemas.
+constexpr std::size_t kEntryBytes = 1 << 10;
+
+void add_version(decoding::TopicSchemas& schemas, decoding::Subject& subject,
+                 const registry::CompiledSchemaPtr& schema, bool is_latest) {
+    subject.versions.push_back(
+        {.id = schema->id, .codec = *schema->codec, .compiled = {schema, &schema->bytes}});
+    if (is_latest && schema->has_write_rules) schemas.has_write_rules = true;
+}
+
+registry::LookupError in_context(registry::LookupError error, const std::string& context) {
+    error.message = context + ": " + error.message;
+    return error;
+}
+
+}  // namespace
+
+std::string_view subject_stem(const node::TopicView& topic) {
+    const metadata::ConfigMap& settings = topic.topic->configs;
+    const auto is_set = [&](std::string_view name) {
+        const auto found = settings.find(name);
+        return found != settings.end() && !found->second.empty();
+    };
+    const auto model = metadata::model_of(settings);
+    if (topic.is_internal || topic.topic->name == metadata::kSchemasTopicName || model == "facts" ||
+        model == "graph" || is_set("view") || is_set(schema::kLiveQuerySetting) ||
+        is_set(schema::kSequenceSetting) || is_set(schema::kPipelineSetting))
+        return {};
+    return topic.is_hidden() ? topic.topic->catalog.current.name : topic.topic->name;
+}
+
+bool TopicSubjects::has_registry() const {
+    // An external registry may have written the topic. An older node could not read its records.
+    return core_.view != nullptr && core_.view->state().feature_level() >= metadata::kRulesLevel &&
+           core_.view->find(metadata::kSchemasTopicName) != nullptr;
+}
+
+std::uint64_t TopicSubjects::generation() const {
+    return core_.part<registry::Lookup>().generation();
+}
+
+std::int64_t TopicSubjects::definitions_version() const {
+    return core_.view == nullptr ? 0
+                                 : static_cast<std::int64_t>(core_.view->version() + generation());
+}
+
+bool TopicSubjects::is_caught_up(Freshness freshness) const {
+    if (!has_registry()) return true;
+    return freshness == Freshness::kLocal && is_loaded_ &&
+           core_.part<registry::Lookup>().is_loaded();
+}
+
+port::Task<registry::LookupResult<void>> TopicSubjects::catch_up(Freshness freshness) {
+    if (is_caught_up(freshness)) co_return {};
+    // The lookup of any subject updates the whole copy.
+    const auto read = co_await core_.part<registry::Lookup>().versions({});
+    if (!read)
+        co_return std::unexpected(in_context(read.error(), "cannot read the schema registry"));
+    is_loaded_ = true;
+    co_return {};
+}
+
+std::vector<std::int32_t> TopicSubjects::ids_of(const std::string& subject) const {
+    auto versions = core_.part<registry::Lookup>().cached_versions(subject);
+    std::ranges::sort(versions, {}, [](const registry::SubjectVersion& one) {
+        return std::pair(!one.is_deleted, one.version);
+    });
+    std::vector<std::int32_t> ids;
+    std::set<std::int32_t> seen;
+    for (auto version = versions.rbegin(); version != versions.rend(); ++version) {
+        if (seen.insert(version->id).second) ids.push_back(version->id);
+    }
+    std::ranges::reverse(ids);
+    return ids;
+}
+
+bool TopicSubjects::has_subjects(std::string_view topic) const {
+    if (topic.empty() || !has_registry()) return false;
+    const decoding::TopicSchemas names(topic);
+    return !ids_of(names.value.name).empty() || !ids_of(names.key.name).empty();
+}
+
+std::optional<std::string> TopicSubjects::find_uncovered(std::string_view topic,
+                                                         std::string_view other) const {
+    if (topic.empty() || !has_registry()) return std::nullopt;
+    const decoding::TopicSchemas own(topic);
+    const decoding::TopicSchemas others(other);
+    for (const auto side : {&decoding::TopicSchemas::value, &decoding::TopicSchemas::key}) {
+        const std::vector<std::int32_t> ids = ids_of((others.*side).name);
+        const std::set covered(ids.begin(), ids.end());
+        for (const std::int32_t id : ids_of((own.*side).name)) {
+            if (!covered.contains(id)) return (own.*side).name;
+        }
+    }
+    return std::nullopt;
+}
+
+std::optional<decoding::TopicSchemasPtr> TopicSubjects::cached(std::string_view topic) {
+    if (topic.empty() || !has_registry()) return nullptr;
+    if (!is_caught_up(Freshness::kLocal)) return std::nullopt;
+    const std::uint64_t now = generation();
+    const auto known = known_.find(topic);
+    if (known != known_.end() && known_generation_ == now) return known->second;
+    decoding::TopicSchemas schemas(topic);
+    std::size_t size_bytes = 0;
+    for (decoding::Subject* const subject : {&schemas.key, &schemas.value}) {
+        const std::vector<std::int32_t> ids = ids_of(subject->name);
+        for (const std::int32_t id : ids) {
+            const auto schema = core_.part<registry::Lookup>().cached_schema(id);
+            if (schema == nullptr || (size_bytes += schema->bytes.size()) > kTopicBytesMax)
+                return std::nullopt;
+            add_version(schemas, *subject, schema, id == ids.back());
+        }
+    }
+    return keep(topic, std::move(schemas), now);
+}
+
+port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::find(
+    std::string topic, Freshness freshness) {
+    if (topic.empty()) co_return nullptr;
+    DLOG_CO_TRY(co_await catch_up(freshness));
+    if (auto known = cached(topic)) co_return *std::move(known);
+    const std::uint64_t began = generation();
+    decoding::TopicSchemas schemas(topic);
+    std::size_t size_bytes = 0;
+    for (decoding::Subject* const subject : {&schemas.key, &schemas.value}) {
+        const std::vector<std::int32_t> ids = ids_of(subject->name);
+        for (const std::int32_t id : ids) {
+            const auto schema = co_await core_.part<registry::Lookup>().schema(id);
+            if (!schema) {
+                co_return std::unexpected(in_context(
+                    schema.error(),
+                    "cannot load schema " + std::to_string(id) + " of subject " + subject->name));
+            }
+            add_version(schemas, *subject, *schema, id == ids.back());
+            if ((size_bytes += (*schema)->bytes.size()) <= kTopicBytesMax) continue;
+            co_return std::unexpected(registry::LookupError{
+                .message = "the versions of subject " + subject->name +
+                           " exceed 32 MiB: permanently delete those that no record uses"});
+        }
+    }
+    co_return keep(topic, std::move(schemas), began);
+}
+
+decoding::TopicSchemasPtr TopicSubjects::keep(std::string_view topic,
+                                              decoding::TopicSchemas schemas,
+                                              std::uint64_t generation) {
+    std::size_t size_bytes = kEntryBytes;
+    for (const decoding::Subject* const subject : {&schemas.key, &schemas.value}) {
+        for (const decoding::SchemaVersion& version : subject->versions)
+            size_bytes += version.compiled->size() + version.codec.memory_bytes();
+    }
+    decoding::TopicSchemasPtr kept;
+    if (!schemas.is_empty()) kept = std::make_shared<decoding::TopicSchemas>(std::move(schemas));
+    if (generation < known_generation_) return kept;
+    if (generation > known_generation_ || known_bytes_ + size_bytes > kKnownBytesMax) {
+        known_.clear();
+        known_bytes_ = 0;
+    }
+    known_generation_ = generation;
+    known_bytes_ += size_bytes;
+    known_.insert_or_assign(std::string(topic), kept);
+    return kept;
+}
+
+}  // namespace dlog::subjects

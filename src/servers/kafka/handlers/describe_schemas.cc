@@ -1,0 +1,40 @@
+/// DescribeSchemas: gives `dlog consume` the schemas of a topic's subjects.
+#include <string>
+
+#include "base/bytes.h"
+#include "kafka/authorization.h"
+#include "kafka/handlers/handlers.h"
+#include "kafka/handlers/respond.h"
+#include "node/core.h"
+#include "protocol/messages/describe_schemas.h"
+#include "subjects/topic_subjects.h"
+
+namespace dlog::kafka {
+
+port::Task<Response> handle_describe_schemas(Request request) {
+    using protocol::ErrorCode;
+    node::Core& core = *request.core;
+    const auto body = decode_request<protocol::DescribeSchemasRequest>(request);
+    if (!body) co_return undecodable(request, body.error());
+    protocol::DescribeSchemasResponse response;
+    const NamedTopic named = find_topic(request, *core.view, body->topic);
+    response.error_code = named.error;
+    if (named.topic == nullptr) co_return respond(request, response);
+    const auto found = co_await core.part<subjects::TopicSubjects>().find(
+        std::string(subjects::subject_stem(*named.topic)), subjects::Freshness::kCurrent);
+    if (!found) {
+        response.error_code = found.error().is_retriable ? ErrorCode::kRequestTimedOut
+                                                         : ErrorCode::kUnknownServerError;
+        response.error_message = found.error().message;
+    }
+    if (!found || *found == nullptr) co_return respond(request, response);
+    for (const bool is_key : {true, false}) {
+        for (const auto& version : (is_key ? (*found)->key : (*found)->value).versions) {
+            response.schemas.push_back(
+                {.is_key = is_key, .id = version.id, .compiled = as_bytes(*version.compiled)});
+        }
+    }
+    co_return respond(request, response);
+}
+
+}  // namespace dlog::kafka
