@@ -8,7 +8,7 @@
 #include "consensus/raft/wire_epochs.h"
 #include "control/cluster_side.h"
 #include "control/messages/node_calls.h"
-#include "metadata/unclean_recovery.h"
+#include "metadata/recovery/unclean_recovery.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"

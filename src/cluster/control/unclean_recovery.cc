@@ -11,7 +11,7 @@
 #include "control/controller.h"
 #include "control/replica_survey.h"
 #include "metadata/features.h"
-#include "metadata/unclean_recovery.h"
+#include "metadata/recovery/unclean_recovery.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/data_directory.h"

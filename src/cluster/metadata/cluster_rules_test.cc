@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "metadata/alter_configs.h"
-#include "metadata/loss_report.h"
 #include "metadata/records.h"
+#include "metadata/recovery/loss_report.h"
 #include "metadata/testing_cluster.h"
 #include "metadata/topic_config.h"
 

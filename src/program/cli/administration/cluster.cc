@@ -23,7 +23,7 @@
 #include "client/partition_text.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/features.h"
-#include "metadata/loss_report.h"
+#include "metadata/recovery/loss_report.h"
 #include "metadata/state.h"
 #include "port/clock.h"
 #include "protocol/messages/api_versions.h"

@@ -1,4 +1,4 @@
-#include "metadata/unclean_recovery.h"
+#include "metadata/recovery/unclean_recovery.h"
 
 #include <doctest/doctest.h>
 

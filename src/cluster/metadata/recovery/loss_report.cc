@@ -1,4 +1,4 @@
-#include "metadata/loss_report.h"
+#include "metadata/recovery/loss_report.h"
 
 #include <algorithm>
 #include <cmath>
