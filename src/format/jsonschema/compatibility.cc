@@ -273,7 +273,8 @@ class Proof {
                 return !constraint.operand->is_true() || is_unchanged(node, shape, {kUniqueItems});
                 // clang-format off
             case kPrefixItems: case kItems: case kProperties: case kPatternProperties:
-            case kAdditionalProperties: case kMinContains: case kMaxContains: case kThen: case kElse:
+            case kAdditionalProperties: case kMinContains: case kMaxContains:
+            case kThen: case kElse:
                 return true;  // These are checked in groups.
             // clang-format on
             case kUnevaluatedItems:
