@@ -326,8 +326,9 @@ def test_a_new_node_says_on_every_page_what_would_fill_it(visit, node):
     window.shows(re.compile("^(Healthy|Degraded)"))
     window.review("new")
     for page, text in {
-        "Topics": "dlog topic create", "Groups": "--group billing", "Graphs": "CREATE GRAPH",
-        "Proofs": "verification=true", "Audit log": "dlog user add",
+        "Topics": "dlog topic create", "Groups": "--group billing", "Schemas": "dlog registry",
+        "Graphs": "CREATE GRAPH",
+        "Pipelines": "dlog trigger create", "Proofs": "verification=true", "Audit log": "dlog user add",
         "Access control": "No ACLs: all operations are allowed",
     }.items():
         window.page.get_by_role("navigation").get_by_role("link", name=page).click()

@@ -43,6 +43,12 @@ cypher -g social -c 'MATCH (n) RETURN n'
 demo
 facts import kb facts.ttl
 forget lost --key ann
+function delete mask
+function deploy mask.wasm --from lost --to new
+function list
+function logs mask
+function pause mask
+function resume mask
 graph import social --nodes nodes.csv
 group delete billing
 group describe billing
@@ -62,6 +68,12 @@ prove lost:0@0
 quota delete --client-id loader
 quota list
 quota set --client-id loader producer_byte_rate=10MB
+registry alter --mode readonly
+registry delete lost-value
+registry describe lost-value
+registry get lost-value
+registry list
+registry register lost-value facts.ttl --type avro
 role create analyst
 role delete analyst
 role grant analyst ann
@@ -88,6 +100,12 @@ topic infer lost
 topic list
 topic repartition lost new --partitions 2
 topic rewind lost --to -1s --yes
+trigger create large --from lost --to new
+trigger delete large
+trigger list
+trigger logs large
+trigger pause large
+trigger resume large
 txn abort billing
 txn describe billing
 txn find-hanging lost
@@ -104,6 +122,7 @@ ENDLESS = {"kv watch"}
 
 FILES = {
     "facts.ttl": "<http://a.example/ann> <http://a.example/knows> <http://a.example/bob> .\n",
+    "mask.wasm": "\0asm",
     "nodes.csv": "id:ID,name\n1,ann\n",
     "shop.schema": "",
 }

@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import json
+import os
 import pathlib
+import signal
 import subprocess
 
 import pytest
@@ -95,9 +97,10 @@ def test_the_serializers_of_all_three_types_work_and_their_schemas_survive_a_kil
         assert registry.get_referenced_by("Customer", 1) == [registry.get_latest_version("avro-value").schema_id]
         assert error_code(registry.delete_subject, "Customer") == 42206
         assert error_code(registry.register_schema, "Customer", avro("Customer", {"name": "a", "type": "int"})) == 409
-        assert error_code(registry.register_schema, "large", Schema('"' + "a" * 1_100_000 + '"')) == 42209
+        assert error_code(registry.register_schema, "large", Schema('"' + "a" * 10_000_000 + '"')) == 42209
         nested = 'syntax = "proto3";' + "message M {" * 70_000 + "}" * 70_000
-        assert error_code(registry.register_schema, "deep", Schema(nested, "PROTOBUF")) in (42201, 42209)
+        assert error_code(registry.register_schema, "deep", Schema(nested, "PROTOBUF")) == 42201
+        os.kill(*children_of(node.pid), signal.SIGKILL)
         assert registry.test_compatibility("Customer", avro("Customer", {"name": "a", "type": "int", "default": 0}))
         assert node.stop() == 0
 

@@ -31,29 +31,35 @@
 #include "kafka/internal_net.h"
 #include "observe/topic_metrics.h"
 #include "otlp/service.h"
+#include "pipelines/service.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "reactor/clock.h"
 #include "reactor/reactor.h"
+#include "registry/service.h"
 #include "server/alert_settings.h"
 #include "server/authentication.h"
 #include "server/engine_command.h"
 #include "server/executable.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
+#include "server/lists.h"
 #include "server/log_sink.h"
 #include "server/node_config.h"
 #include "server/peer_security.h"
 #include "server/process_metrics.h"
 #include "server/self_telemetry.h"
 #include "server/start_summary.h"
+#include "server/subprocess_launcher.h"
 #include "server/systemd_notify.h"
 #include "server/telemetry_settings.h"
 #include "supervisor/engine_service.h"
 #include "tls/credentials.h"
 #include "tls/secure_net.h"
+#include "transform/transformer.h"
 #include "web/gateway.h"
+#include "web/registry_route.h"
 #include "web/routes.h"
 
 namespace dlog::server {
@@ -188,12 +194,19 @@ supervisor::InternalAccess inner_access(broker::Broker& node) {
                 }};
 }
 
+pipelines::Settings pipeline_settings(const Config& config, const port::Ports& home,
+                                      const subprocess::Launcher& launcher) {
+    return {.allowed_hosts = parts_of(config.text("webhooks.allowed.hosts")),
+            .per_user_max = static_cast<std::size_t>(config.integer("pipelines.per.user.max")),
+            .make_transformer = std::bind_front(transform::make_transformer, home, home, launcher)};
+}
+
 /// Owns the broker and the services around it, and serves HTTP. Runs on core 0.
 class Server {
   public:
     Server(std::vector<port::Ports> cores, node::NodeConfig config, Security security,
            supervisor::EngineRunner sql, const Config& settings,
-           std::shared_ptr<observe::LogTap> log_tap)
+           std::shared_ptr<observe::LogTap> log_tap, const subprocess::Launcher& launcher)
         : cores_(std::move(cores)),
           security_(std::move(security)),
           peer_nets_(make_secure_nets(cores_, security_.peers.credentials,
@@ -207,10 +220,14 @@ class Server {
           telemetry_(*node_.cores()[0], make_otlp_config(settings), security_.otlp,
                      [this] { return node_.is_ready(); }),
           alerts_(*node_.cores()[0], sql_, telemetry_.store(), std::move(security_.alerts)),
+          pipelines_(pipelines::add_service(*node_.cores()[0],
+                                            pipeline_settings(settings, cores_[0], launcher))),
           console_(*node_.cores()[0], process_cpu_time),
           observer_(make_observer(settings, std::move(log_tap), *node_.cores()[0],
                                   telemetry_.store(), [this] { return all_metrics_text(); })),
-          http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {}
+          http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {
+        node_.cores()[0]->part<registry::Lookup>().service().compiler().set_launcher(launcher);
+    }
 
     /// The error is a message for the operator.
     port::Task<std::expected<void, std::string>> start() {
@@ -231,6 +248,7 @@ class Server {
         sql_.keep_topics();
         telemetry_.start();
         alerts_.start();
+        pipelines_.serve();
         if (security_.http) console_.start();
         if (observer_ != nullptr) observer_->start();
         co_return std::expected<void, std::string>();
@@ -274,6 +292,7 @@ class Server {
                         {.is_ready = [this] { return node_.is_ready(); },
                          .metrics = [this] { return metrics_text(); },
                          .topic_metrics = std::bind_front(&Server::topic_metrics_text, this)});
+        std::ranges::move(web::registry_routes(home), std::back_inserter(all));
         std::ranges::move(telemetry_.routes(), std::back_inserter(all));
         std::ranges::move(alerts_.routes(), std::back_inserter(all));
         std::ranges::move(console_.routes(), std::back_inserter(all));
@@ -329,6 +348,7 @@ class Server {
     supervisor::EngineService sql_;
     otlp::Service telemetry_;
     alerts::Service alerts_;
+    pipelines::Service& pipelines_;
     console::Console console_;
     const std::unique_ptr<observe::Observer> observer_;  ///< null without `observe`
     web::Gateway http_;
@@ -398,7 +418,8 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
     };
     running->server =
         std::make_unique<Server>(std::move(cores), std::move(node_config), std::move(security),
-                                 std::move(sql), *config, running->log_tap);
+                                 std::move(sql), *config, running->log_tap,
+                                 subprocess_launcher(running->reactor));
     if (running->is_to_stop) running->server->cancel_start();
     // A cluster node may wait indefinitely for its peers, which must not block system boot.
     if (config->is_set("cluster.nodes")) {

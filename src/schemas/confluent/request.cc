@@ -15,6 +15,7 @@ namespace dlog::confluent {
 namespace {
 
 constexpr std::size_t kSubjectBytesMax = 512;
+constexpr const char* kTooLargeText = "The schema exceeds 1 MiB. Split it with references.";
 
 struct Endpoint {
     std::string_view method;
@@ -128,9 +129,7 @@ Result<void> check_rule_set(const Json& body) {
 
 Result<void> read_schema_body(const Json& body, Request& request) {
     DLOG_TRY_ASSIGN(Schema schema, read_schema(body));
-    if (schema.size_bytes() > kSchemaBytesMax) {
-        return fail(Code::kTooLarge, "The schema exceeds 1 MiB. Split it with references.");
-    }
+    if (schema.size_bytes() > kSchemaBytesMax) return fail(Code::kTooLarge, kTooLargeText);
     DLOG_TRY(check_rule_set(body));
     for (const char* name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
         if (body.contains(name) && !body[name].empty()) {
@@ -150,6 +149,8 @@ Result<void> read_schema_body(const Json& body, Request& request) {
 }
 
 Result<void> read_body(std::string_view text, Request& request) {
+    // This leaves room for escaped quotes and line breaks.
+    if (text.size() > 2 * kSchemaBytesMax) return fail(Code::kTooLarge, kTooLargeText);
     DLOG_TRY_ASSIGN(const Json body, parse_object(text));
     if (request.action == Action::kSetMode) {
         DLOG_TRY_ASSIGN(const auto mode, string_member(body, "mode"));

@@ -41,10 +41,14 @@ port::Task<confluent::Result<AnalysisPtr>> Compiler::analyze(confluent::Query qu
 }
 
 port::Task<confluent::Result<AnalysisPtr>> Compiler::run(const confluent::Query* query) {
-    const auto response =
-        co_await process_.call(Buffer::copy_of(as_bytes(encode_query(*query))), kAnalysisTimeout);
+    using enum subprocess::Error::Kind;
+    const Buffer request = Buffer::copy_of(as_bytes(encode_query(*query)));
+    auto response = co_await process_.call(request, kAnalysisTimeout);
+    // The process may have been killed while it was idle, and clients do not retry a rejection.
+    if (!response && response.error().kind == kExited) {
+        response = co_await process_.call(request, kAnalysisTimeout);
+    }
     if (!response) {
-        using enum subprocess::Error::Kind;
         const auto& [kind, message] = response.error();
         if (kind == kCannotStart || kind == kStopping) {
             co_return fail(Code::kStoreError, "The schema cannot be parsed: " + message + ".");

@@ -77,6 +77,21 @@ TEST_CASE("a mirror's journal is no way around the ACLs of its tables") {
     }
 }
 
+TEST_CASE("an ACL for all topics covers the registry's topic only if no topic is denied") {
+    const Rules rules = rules_of({
+        rule(kTopic, "*", kLiteral, "User:*", kAll, kAllow),
+        rule(kTopic, "payroll", kLiteral, "User:limited", kRead, kDeny),
+        rule(kTopic, "payroll", kLiteral, "User:mirror", kRead, kDeny),
+        rule(kTopic, "_schemas", kLiteral, "User:mirror", kAll, kAllow),
+    });
+    for (const std::string name : {"all", "limited", "mirror"}) {
+        for (const Operation operation : {kRead, kWrite, kDelete}) {
+            CHECK(rules.may(kStrict, user(name), operation, kTopic, "_schemas") ==
+                  (name != "limited"));
+        }
+    }
+}
+
 TEST_CASE("rules for topics decide as in Kafka's StandardAuthorizerTest") {
     const Rules rules = rules_of({
         rule(kTopic, "green2", kLiteral, "User:*", kRead, kAllow),

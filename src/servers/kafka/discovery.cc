@@ -37,8 +37,8 @@ std::expected<std::string, std::string> service_address(std::string_view service
     const std::string kafka_host =
         metadata::listener_for(state, client.listener.name, client.listener.protocol).host;
     // On another machine, a loopback address would lead to a different server.
-    const bool is_same_machine =
-        node::is_loopback(client.host) && (id == client.node || node::is_loopback(kafka_host));
+    const bool is_local = client.listener.is_for_owner || node::is_loopback(client.host);
+    const bool is_same_machine = is_local && (id == client.node || node::is_loopback(kafka_host));
     if (entry->name == local_name && !is_same_machine) {
         return std::unexpected("has its " + flag + " listener on a loopback address");
     }

@@ -17,8 +17,8 @@ namespace dlog::web {
 
 namespace {
 
-/// A schema of the maximum size, with its quotes and line breaks escaped.
-constexpr std::size_t kRegistryBodyBytesMax = 2 * confluent::kSchemaBytesMax;
+/// Far above the limit for a schema: a client whose body is not read sees only a closed connection.
+constexpr std::size_t kRegistryBodyBytesMax = 16 << 20;
 
 http::Response registry_response(int status, std::string body) {
     return {.status = status,

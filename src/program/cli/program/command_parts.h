@@ -45,10 +45,14 @@ inline Option json_option() {
 /// The command `txn`.
 [[nodiscard]] std::vector<Command> transaction_commands();
 [[nodiscard]] std::vector<Command> view_commands();
+/// The commands `function` and `trigger`.
+[[nodiscard]] std::vector<Command> pipeline_commands();
 /// The commands `produce`, `consume`, `forget`, `bench` and `top`.
 [[nodiscard]] std::vector<Command> record_commands();
 /// The command `mirror`.
 [[nodiscard]] std::vector<Command> mirror_commands();
+/// The command `registry`.
+[[nodiscard]] std::vector<Command> registry_commands();
 /// The command `kv`.
 [[nodiscard]] std::vector<Command> key_value_commands();
 /// The command `table`.

@@ -35,6 +35,7 @@
 #include "cli/mirror/commands.h"
 #include "cli/mirror/repartition.h"
 #include "cli/parse.h"
+#include "cli/pipelines/commands.h"
 #include "cli/profile.h"
 #include "cli/program/help.h"
 #include "cli/proofs/audit.h"
@@ -47,6 +48,7 @@
 #include "cli/records/key_values.h"
 #include "cli/records/produce.h"
 #include "cli/records/rewind.h"
+#include "cli/registry/commands.h"
 #include "cli/session.h"
 #include "cli/sql/import_facts.h"
 #include "cli/sql/schema_file.h"
@@ -183,6 +185,24 @@ constexpr CommandHandler kHandlers[] = {
     {"group delete", group_delete},
     {"view list", view_list},
     {"view describe", view_describe},
+    {"function deploy", function_deploy},
+    {"function list", pipeline_list},
+    {"function logs", pipeline_logs},
+    {"function pause", pipeline_pause},
+    {"function resume", pipeline_resume},
+    {"function delete", pipeline_delete},
+    {"trigger create", trigger_create},
+    {"trigger list", pipeline_list},
+    {"trigger logs", pipeline_logs},
+    {"trigger pause", pipeline_pause},
+    {"trigger resume", pipeline_resume},
+    {"trigger delete", pipeline_delete},
+    {"registry list", registry_list},
+    {"registry describe", registry_describe},
+    {"registry get", registry_get},
+    {"registry register", registry_register},
+    {"registry alter", registry_alter},
+    {"registry delete", registry_delete},
     {"txn list", txn_list},
     {"txn describe", txn_describe},
     {"txn find-hanging", txn_find_hanging},

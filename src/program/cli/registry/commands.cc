@@ -47,12 +47,12 @@ std::string path_segment(const Invocation& invocation, std::size_t index) {
     return index < given.size() ? '/' + percent_encoded(given[index]) : "";
 }
 
-std::string plain(const Json& json) {
+std::string bare_text(const Json& json) {
     return json.is_string() ? json.get<std::string>() : confluent::to_text(json);
 }
 
 std::string member_text(const Json& object, const char* name, std::string otherwise = "-") {
-    return object.contains(name) ? plain(object[name]) : std::move(otherwise);
+    return object.contains(name) ? bare_text(object[name]) : std::move(otherwise);
 }
 
 RestOutput list_subjects(RestClient* client, const Invocation* invocation) {
@@ -60,7 +60,7 @@ RestOutput list_subjects(RestClient* client, const Invocation* invocation) {
     DLOG_CO_TRY_ASSIGN(const Json subjects, co_await client->call("GET", target));
     if (invocation->is_on("json")) co_return confluent::to_text(subjects) + '\n';
     std::string text;
-    for (const Json& subject : subjects) text += printable(plain(subject)) + '\n';
+    for (const Json& subject : subjects) text += printable(bare_text(subject)) + '\n';
     co_return text;
 }
 
@@ -71,16 +71,17 @@ RestOutput describe_subject(RestClient* client, const Invocation* invocation) {
     DLOG_CO_TRY_ASSIGN(const Json mode, co_await client->call("GET", "mode" + inherited));
     Json all = {{"compatibility", member_text(config, "compatibilityLevel")},
                 {"mode", member_text(mode, "mode")}};
-    std::string text =
-        table_text({{"compatibility", plain(all["compatibility"])}, {"mode", plain(all["mode"])}});
+    std::string text = table_text(
+        {{"compatibility", bare_text(all["compatibility"])}, {"mode", bare_text(all["mode"])}});
     if (!subject.empty()) {
         const std::string path = "subjects" + subject + "/versions";
         DLOG_CO_TRY_ASSIGN(const Json numbers, co_await client->call("GET", path));
         std::vector<std::vector<std::string>> rows = {{"VERSION", "ID", "TYPE"}};
         for (const Json& number : numbers) {
-            DLOG_CO_TRY_ASSIGN(Json one, co_await client->call("GET", path + '/' + plain(number)));
-            rows.push_back(
-                {plain(number), member_text(one, "id"), member_text(one, "schemaType", "AVRO")});
+            DLOG_CO_TRY_ASSIGN(Json one,
+                               co_await client->call("GET", path + '/' + bare_text(number)));
+            rows.push_back({bare_text(number), member_text(one, "id"),
+                            member_text(one, "schemaType", "AVRO")});
             all["versions"].push_back(std::move(one));
         }
         text += '\n' + table_text(std::move(rows));
@@ -144,7 +145,7 @@ RestOutput register_schema(RestClient* client, const Invocation* invocation) {
     if (member_text(result, "is_compatible") == "true") co_return "compatible\n";
     std::string reasons = "the schema is incompatible";
     if (result.contains("messages")) {
-        for (const Json& reason : result["messages"]) reasons += "\n  " + plain(reason);
+        for (const Json& reason : result["messages"]) reasons += "\n  " + bare_text(reason);
     }
     co_return unexpected(tell(kFailed, reasons));
 }
@@ -170,7 +171,7 @@ RestOutput delete_versions(RestClient* client, const Invocation* invocation) {
     DLOG_CO_TRY_ASSIGN(const Json deleted, co_await client->call("DELETE", target));
     std::string text;
     for (const Json& number : deleted) {
-        text += printable(invocation->arguments[0] + ": version " + plain(number)) +
+        text += printable(invocation->arguments[0] + ": version " + bare_text(number)) +
                 (is_permanent ? " is deleted permanently\n" : " is soft-deleted\n");
     }
     co_return text;
