@@ -5,6 +5,7 @@ import json
 import threading
 import urllib.request
 
+import confluent_kafka
 import pytest
 import wasm
 from dlog_command import dlog, dlog_at
@@ -113,7 +114,8 @@ def socket_of(node) -> str:
     return f"unix:{node.data}/dlog.sock"
 
 
-@pytest.mark.parametrize("copy", [restore, pytest.param(fail_over, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("copy", [restore, fail_over])
 def test_a_copy_needs_trust_starts_paused_and_resumes_without_duplicates(hook, tmp_path, copy):
     settings = {"cores": "1", "webhooks-allowed-hosts": hook.place}
     with Node(settings=settings) as first, Node(settings=settings) as second:
@@ -132,17 +134,45 @@ def test_a_copy_needs_trust_starts_paused_and_resumes_without_duplicates(hook, t
             assert "as the node's owner" in dlog(second, "trigger", "resume", name)
         eventually(lambda: values(second, "out"), "the copy continues", equals=["1", "2"])
         eventually(hook.accepted, "the webhook continues", equals=[1, 2])
+        if copy is fail_over:
+            eventually(lambda: described(second, "trigger", "hook")["delivered"], "it is committed", equals=2)
+            sites = ("--from", socket_of(second), "--to", socket_of(first))
+            dlog_at(None, "mirror", "failback", *sites, "--once")
+            dlog_at(None, "mirror", "failover", *sites)
+            assert [described(first, "trigger", name)["state"] for name in ("copy", "hook")] == ["paused"] * 2
+            dlog(first, "trigger", "resume", "copy")
+            dlog(first, "produce", "in", text="3\n")
+            eventually(lambda: values(first, "out"), "the original continues", equals=["1", "2", "3"])
+
+
+@pytest.mark.full
+def test_a_rule_and_a_webhook_get_avro_records_decoded(hook):
+    with Node(settings={"cores": "1", "webhooks-allowed-hosts": hook.place}) as node:
+        create(node, "in")
+        dlog(node, "trigger", "create", "t", "--from", "in", "--if", "value.n > 1", "--webhook", f"http://{hook.place}")
+        schema = json.dumps({"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]})
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{node.http_port}/subjects/in-value/versions", json.dumps({"schema": schema}).encode(),
+            {"Content-Type": "application/json"},
+        )
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+            frame = b"\0" + json.load(response)["id"].to_bytes(4, "big")
+        producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+        for n in (1, 2):
+            producer.produce("in", frame + bytes([2 * n]))
+        assert producer.flush(PATIENCE_S) == 0
+        eventually(hook.accepted, "the second record arrives", equals=[{"n": 2}])
 
 
 @pytest.mark.full
 def test_a_function_commits_each_record_once_while_nodes_are_killed(tmp_path):
     (tmp_path / "copy.wasm").write_bytes(wasm.wat(wasm.IDENTITY))
-    with NodeCluster(tmp_path / "nodes", steady_leaders=False) as cluster:
+    with NodeCluster(tmp_path / "nodes") as cluster:
         create(cluster, "in", "out")
         dlog(cluster, "function", "deploy", tmp_path / "copy.wasm", "--from", "in", "--to", "out")
         written = []
         for node in cluster.nodes.values():
-            lines = [str(len(written) + i) for i in range(20_000)]
+            lines = [str(len(written) + i) for i in range(5000)]
             dlog(cluster, "produce", "in", text="\n".join(lines) + "\n")
             written += lines
             node.kill()

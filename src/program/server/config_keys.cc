@@ -549,6 +549,24 @@ std::vector<ConfigKey> alert_keys() {
     };
 }
 
+std::vector<ConfigKey> pipeline_keys() {
+    return {
+        {.name = "pipelines.per.user.max",
+         .type = KeyType::kInteger,
+         .default_value = "64",
+         .value_name = "N",
+         .documentation = "The most functions and triggers of one user that this node runs.",
+         .minimum = 0,
+         .maximum = 100'000},
+        {.name = "webhooks.allowed.hosts",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "HOST[:PORT],...",
+         .documentation = "The hosts that the webhooks of triggers may call. *.DOMAIN allows all "
+                          "subdomains."},
+    };
+}
+
 std::vector<ConfigKey> sql_keys() {
     return {
         {.name = "sql.columns.bytes",
@@ -649,8 +667,9 @@ ConfigKey broker_key(const node::BrokerSetting& setting) {
 
 std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
-    for (auto& more : {listener_keys(), authentication_keys(), ldap_keys(), cluster_keys(),
-                       proof_keys(), sql_keys(), observe_keys(), alert_keys(), limit_keys()}) {
+    for (auto& more :
+         {listener_keys(), authentication_keys(), ldap_keys(), cluster_keys(), proof_keys(),
+          sql_keys(), observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {

@@ -10,6 +10,7 @@
 #include "control/cluster_metrics.h"
 #include "observe/topic_metrics.h"
 #include "otlp/counts.h"
+#include "pipelines/service.h"
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
 #include "supervisor/engine_service.h"
@@ -81,6 +82,7 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     const dlog::supervisor::EngineService service(node.program().node->cores(), {}, {});
     dlog::node::MetricSums sql;
     service.measure(dlog::CoreId(0), sql);
+    dlog::pipelines::Service(*node.program().node->cores().front(), {}).measure(sql);
     check_part("metrics", metrics_table(node.metrics() + sql.text() + dlog::otlp::Counts().text() +
                                         dlog::control::render_cluster_metrics({}) +
                                         dlog::server::process_metrics_text() +

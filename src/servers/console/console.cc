@@ -10,6 +10,7 @@
 #include "console/context.h"
 #include "console/files.h"
 #include "console/group_route.h"
+#include "console/pipeline_routes.h"
 #include "console/reporter.h"
 #include "console/topic_routes.h"
 #include "console/view_route.h"
@@ -48,6 +49,8 @@ constexpr Entry kEntries[] = {
     {"PATCH", "/v1/topics/", alter_topic, kBodyBytesMax},
     {"DELETE", "/v1/topics/", delete_topic},
     {"GET", "/v1/views/", get_view},
+    {"GET", "/v1/pipelines", get_pipelines},
+    {"GET", "/v1/pipelines/", get_pipeline_log},
     {"GET", "/v1/access", get_access},
     {"PATCH", "/v1/access", edit_access, kBodyBytesMax},
     {"GET", "/v1/access/test", test_access},

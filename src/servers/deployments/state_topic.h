@@ -42,9 +42,12 @@ struct KeyedValue {
 /// Keeps the first error of a producer.
 struct FirstFailure final : client::DeliveryListener {
     void delivered(const client::Delivery& delivery) override {
-        if (delivery.error != nullptr && !error) error = *delivery.error;
+        if (delivery.error == nullptr || error) return;
+        error = *delivery.error;
+        topic = delivery.topic;
     }
     std::optional<client::Error> error;
+    std::string topic;
 };
 
 }  // namespace dlog::deployments

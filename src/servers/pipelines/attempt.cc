@@ -77,7 +77,12 @@ void Attempt::stop(bool is_urgent) {
 
 Task<Outcome> Attempt::run() {
     producer_.start();
-    const Outcome outcome = co_await work();
+    Outcome outcome = co_await work();
+    // After a rejected batch, the producer's calls do not say which topic has rejected it.
+    if (!outcome && deliveries_.error) {
+        outcome = unexpected(*deliveries_.error);
+        outcome.error().message.insert(0, "cannot write to " + deliveries_.topic + ": ");
+    }
     // `stop` may have resumed this coroutine from within the client or the target.
     co_await port::yield(context_.core.ports.spawn);
     closing_.raise();
@@ -346,8 +351,7 @@ Task<Outcome> Attempt::send(const Pending* pending) {
             .headers = headers};
         client::Result<void> sent;
         if (!producer_.try_send(produced).value_or(false)) sent = co_await producer_.send(produced);
-        // After a rejected batch, `send` reports only that the transaction has failed.
-        if (!sent) co_return unexpected(deliveries_.error.value_or(sent.error()));
+        DLOG_CO_TRY(sent);
     }
     co_await port::yield(context_.core.ports.spawn);
     co_return Outcome();

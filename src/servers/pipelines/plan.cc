@@ -95,6 +95,7 @@ Planner::Planner(const node::MetadataSnapshot& view, const access::Policy& polic
         if (!is_enabled(*topic)) continue;
         const PlanResult plan = resolve(*topic);
         if (!plan || plan->input.name.empty()) continue;
+        edges_.emplace(plan->input.name, plan->topic);
         for (const PlannedTopic& output : plan->outputs)
             edges_.emplace(plan->input.name, output.name);
     }
@@ -205,9 +206,13 @@ PlanResult Planner::plan(const node::TopicView& topic) const {
     DLOG_TRY_ASSIGN(Plan plan, resolve(topic));
     if (!plan.pipeline.webhook.empty())
         DLOG_TRY(check_webhook(plan.pipeline.webhook, allowed_hosts_));
-    for (const PlannedTopic& output : plan.outputs) {
-        if (plan.input.name.empty() || !leads_to(output.name, plan.input.name)) continue;
-        return unexpected("it is part of a cycle: records of its output " + output.name +
+    // Its own topic is among the outputs, because a view can read the progress.
+    for (auto [edge, end] = edges_.equal_range(plan.input.name); edge != end; ++edge) {
+        const std::string& output = edge->second;
+        const bool is_own = output == plan.topic ||
+                            std::ranges::count(plan.outputs, output, &PlannedTopic::name) > 0;
+        if (!is_own || !leads_to(output, plan.input.name)) continue;
+        return unexpected("it is part of a cycle: records of its output " + output +
                           " would come back to its input " + plan.input.name);
     }
     return plan;

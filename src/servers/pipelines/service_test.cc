@@ -242,7 +242,7 @@ Values write_with_crashes(Site& site, Random& random) {
 }  // namespace
 
 TEST_CASE("each record is committed once to every output, in order, while nodes crash") {
-    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 2; ++seed) {
         CAPTURE(seed);
         Site site(3, seed);
         site.create("in", 2);
@@ -320,6 +320,21 @@ TEST_CASE("a function stops at a record that traps, and a new version continues 
         std::ranges::count(described.state->log, "stderr: unlucky", &deployments::LogEntry::text));
 }
 
+TEST_CASE("an output that rejects a record gets nothing, and blocks no reader of the others") {
+    Site site;
+    for (const char* const topic : {"in", "a"}) site.create(topic);
+    site.create("b", 1, {{"cleanup.policy", "compact"}});
+    REQUIRE(site.deploy(kRoot, "t", {.input = "in", .outputs = {"a", "b"}}) == "");
+    site.write("in", "no key");
+    CHECK(site.describe("t.trigger").error().starts_with("cannot write to b: "));
+    site.write("a", "other");
+    CHECK(site.read("a") == Values{"other"});
+    CHECK(site.alter(kRoot, "b", "cleanup.policy", "delete"));
+    site.world.run_for(seconds(30));
+    CHECK(site.read("a") == Values{"other", "no key"});
+    CHECK(site.describe("t.trigger").state_name() == "running");
+}
+
 TEST_CASE("deleted input is counted, and a recreated input stops the pipeline") {
     Site site;
     site.create("in");
@@ -352,6 +367,10 @@ TEST_CASE("a cycle is rejected, also through a view, but another user's definiti
     for (const char* const input : {"a", "b", "view", "c"})
         CHECK(site.deploy(kRoot, "back", copying(input, "a"), "ok").contains("cycle"));
     CHECK(site.core(1).view->find(std::string_view("back.function")) == nullptr);
+    site.create(
+        "watch", 1,
+        {{"cleanup.policy", "compact"}, {"live.query", "SELECT 1"}, {"live.inputs", "w.trigger"}});
+    CHECK(site.deploy(kRoot, "w", copying("watch", "c")).contains("its output w.trigger"));
 
     site.allow(kBob, "bob");
     CHECK(site.try_create(

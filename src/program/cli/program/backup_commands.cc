@@ -143,8 +143,8 @@ std::vector<Option> restore_options() {
          .documentation = "Restore consumer group offsets for the restored topics.",
          .is_on_by_default = true},
         {.name = "trust-view-owners",
-         .documentation = "Start live views with the owners recorded in the backup. Implied when "
-                          "users are restored."},
+         .documentation = "Restore live views, functions and triggers with the owners recorded in "
+                          "the backup. Implied when users are restored."},
         {.name = "users",
          .documentation = "If no topics are named, also restore missing users, ACLs, roles, quotas "
                           "and settings.",

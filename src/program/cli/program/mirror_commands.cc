@@ -50,7 +50,8 @@ Options copy_options() {
          .documentation = "Treat tables like other topics, so a forced failover may divide "
                           "transactions."},
         {.name = "trust-view-owners",
-         .documentation = "Copy live views with their owners on the source. Implied by --users."},
+         .documentation = "Copy live views, functions and triggers with their owners on the "
+                          "source. Implied by --users."},
         {.name = "users",
          .documentation = "Also copy users, ACLs, roles, quotas and signing keys."}};
 }
