@@ -5,6 +5,7 @@ import pathlib
 import subprocess
 from collections.abc import Callable
 
+import wasm
 from node import BINARY, ROOT, children_of
 from waiting import eventually
 
@@ -66,6 +67,15 @@ def use(dlog: Callable[..., str]) -> None:
     assert dlog("sql", "--format", "csv", "-c", tokyo) == "h\n9\n"
     dlog("sql", "-c", "CREATE TABLE stock (item TEXT PRIMARY KEY, pieces INT); INSERT INTO stock VALUES ('pen', 7)")
     check_data(dlog)
+
+
+def use_subprocesses(dlog: Callable[..., str], root: pathlib.Path) -> None:
+    """Needs dlog-schemas, dlog-functions, and Wasmtime in the SQL engine. `root` is the command's root directory."""
+    (root / "id.avsc").write_text('"long"')
+    assert "version 1" in dlog("registry", "register", "ids-value", "/id.avsc")
+    (root / "same.wasm").write_bytes(wasm.wat('(module (func (export "same") (param i64) (result i64) local.get 0))'))
+    dlog("function", "deploy", "/same.wasm", "--sql", "(bigint) RETURNS bigint")
+    assert dlog("sql", "--format", "csv", "-c", "SELECT same(7) AS n") == "n\n7\n"
 
 
 def check_data(dlog: Callable[..., str]) -> None:

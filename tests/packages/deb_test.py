@@ -6,7 +6,7 @@ import shutil
 import signal
 
 import pytest
-from commands import SANDBOX, call, check_data, descendants, run, started, use
+from commands import SANDBOX, call, check_data, descendants, run, started, use, use_subprocesses
 from debian_sources import sources
 from node import ROOT
 from selection import require_installed, require_root
@@ -89,6 +89,7 @@ def test_a_node_is_installed_upgraded_and_purged_and_its_data_stays(machine, deb
     assert (machine.service("ActiveState"), machine.service("UnitFileState")) == ("active", "enabled")
     assert machine.service("StatusText") == "ready"
     use(machine.dlog)
+    use_subprocesses(machine.dlog, machine.root)
     assert machine.run("stat", "--format=%U %a", "/var/lib/dlog") == "dlog 750\n"
     assert machine.run("stat", "--format=%U", f"/proc/{machine.service('MainPID')}") == "dlog\n"
     eventually(lambda: SANDBOX in machine.run("journalctl", "--unit=dlog"), "the engine has entered its whole sandbox")

@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 from certificates import Authority
-from commands import SANDBOX, call, descendants, run, started, use, wait_for_line
+from commands import SANDBOX, call, descendants, run, started, use, use_subprocesses, wait_for_line
 from node import answers, free_port
 from selection import require_root
 from waiting import PATIENCE_S, eventually
@@ -43,8 +43,8 @@ class Root:
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text)
 
-    def serve(self, log: pathlib.Path, *words):
-        more = ["--data-dir", "/data/node", "--http", "off", "--postgres", "off", "--cores", "1"]
+    def serve(self, log: pathlib.Path, *words, http: str = "off"):
+        more = ["--data-dir", "/data/node", "--http", http, "--postgres", "off", "--cores", "1"]
         return started(log, *self.command, "serve", *more, *words, env=self.environment)
 
 
@@ -59,9 +59,10 @@ def root(tmp_path, packages):
 def test_a_node_serves_records_and_sql_in_an_empty_root(root, tmp_path):
     log, address = tmp_path / "node.log", f"127.0.0.1:{free_port()}"
     root.environment["DLOG_BOOTSTRAP"] = address
-    with root.serve(log, "--listen", address) as process:
+    with root.serve(log, "--listen", address, http=f"127.0.0.1:{free_port()}") as process:
         wait_for_line(process, log, " ready ")
         use(root.dlog)
+        use_subprocesses(root.dlog, root.folder)
         assert SANDBOX in log.read_text()
         (node,) = descendants(process.pid, "dlog")
         assert descendants(node, "dlog-engine")
