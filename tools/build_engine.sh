@@ -8,7 +8,7 @@ log=$(dirname "$marker")/dlog-engine.log
 trap 'rm -f "$marker"' EXIT
 
 set -m # gives the build a process group, so that one signal stops all of it
-nice "$root/tools/build.sh" release dlog-schemas dlog-engine >"$log" 2>&1 &
+nice "$root/tools/build.sh" release dlog-engine >"$log" 2>&1 &
 build=$!
 set +m
 while kill -0 $build 2>/dev/null; do

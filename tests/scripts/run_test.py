@@ -1,5 +1,6 @@
 """What ./run builds and when: a prebuilt program instead of a build, and the SQL engine beside the running node."""
 
+import fcntl
 import os
 import pathlib
 import shutil
@@ -47,9 +48,9 @@ class Clone:
         text = f'[ "$1" = --version ] && echo "{version}" || echo "the prebuilt program: $* ${{DLOG_PREBUILT:-}}"'
         return script(self.folder / "other folder/dlog", text)
 
-    def run(self, program: pathlib.Path) -> subprocess.CompletedProcess:
+    def run(self, program: pathlib.Path, *options: str) -> subprocess.CompletedProcess:
         environment = ENVIRONMENT | {"DLOG_PREBUILT": str(program)}
-        command = [self.root / "run", "topic", "list"]
+        command = [self.root / "run", *options, "topic", "list"]
         return subprocess.run(command, env=environment, check=True, capture_output=True, text=True)
 
     def why_it_builds(self, program: pathlib.Path) -> str:
@@ -80,6 +81,17 @@ def test_an_optional_component_is_installed_only_on_request(clone):
     assert run("--with", "all", "topic", "list").stdout == "set up build\nset up functions\nbuilt\ndlog topic list\n"
     assert "set up functions" in run("function", "deploy").stdout
     assert "--with takes functions or all" in run("--with", "typo").stderr
+    with (clone.root / "build/release/dlog-engine.building").open("w") as marker:
+        fcntl.flock(marker, fcntl.LOCK_EX)
+        assert run("function", "deploy").stdout == "set up functions\ndlog function deploy\n"
+
+
+def test_a_prebuilt_program_must_have_the_requested_component(clone):
+    program = clone.prebuilt()
+    program.with_name("libwasmtime-51.so").symlink_to("missing")
+    assert "lacks the component functions" in clone.run(program, "--with", "functions").stderr
+    script(clone.folder / "lib/dlog/libwasmtime-51.so", "")
+    assert "the prebuilt program" in clone.run(program, "--with", "functions").stdout
 
 
 def test_a_program_of_another_commit_is_not_used(clone):
