@@ -45,7 +45,7 @@ constexpr Family kFamilies[] = {
      "Transactions have no IDs. The column _offset gives the write order of rows."},
     {"brin_* gin_* pg_index* amvalidate", "Indexes need no maintenance. pg_indexes lists them."},
     {"pg_event_trigger_* pg_trigger_depth suppress_redundant_updates_trigger",
-     "There are no triggers. A Kafka consumer reads the changes of a table."},
+     "There are no SQL triggers. See dlog trigger create."},
     {"cash_words money", "There is no type money. Use numeric, and to_char() to show it."},
     {"normalize is_normalized", "nfc_normalize(text) gives the form NFC."},
     {"to_ascii unaccent", "strip_accents(text) removes accents."},
