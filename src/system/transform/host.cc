@@ -238,14 +238,17 @@ class Run {
             return std::unexpected("the module wrote a record, but the function has no output");
         }
         DLOG_TRY_ASSIGN(const ByteView payload, instance_->memory(values[0].i32, values[1].i32));
-        if (++current_->written_count > kOutputRecordsMax ||
-            response_.size() - completed_bytes_ + payload.size() > kOutputBytesMax) {
-            return std::unexpected(
-                "the module wrote more than " + std::to_string(kOutputRecordsMax) + " records or " +
-                std::to_string(kOutputBytesMax >> 20) + " MiB for one input record");
-        }
-        if (record::Record record; !decode_payload(payload, record)) {
+        record::Record record;
+        if (!decode_payload(payload, record)) {
             return std::unexpected("the module wrote a malformed record");
+        }
+        current_->written_count += 1 + record.headers.count();
+        if (current_->written_count > kOutputRecordsMax ||
+            response_.size() - completed_bytes_ + payload.size() > kOutputBytesMax) {
+            return std::unexpected("the module wrote more than " +
+                                   std::to_string(kOutputRecordsMax) + " records and headers, or " +
+                                   std::to_string(kOutputBytesMax >> 20) +
+                                   " MiB, for one input record");
         }
         response_ += kRecord;
         put_number(response_, output);

@@ -95,6 +95,15 @@ TEST_CASE("a module that misbehaves on a record fails with the reason") {
     CHECK(failure_of("(call $copy) return").contains("main function returned"));
 }
 
+TEST_CASE("headers count toward the limits of a function's output") {
+    const std::string empty_headers(2 * kResponseItemsMax, '\0');
+    Input input;
+    input.add({Offset(0), Timestamp{0}, {}, {}, {as_bytes(empty_headers), kResponseItemsMax}});
+    CHECK(outputs_of("(call $copy)", {input}).at(0).failure.value_or("").contains("and headers"));
+    const std::string forged = std::string("Or\0", 3).append(as_text(input.bytes())) + "z\2\2";
+    CHECK_FALSE(decode_output(Buffer::copy_of(as_bytes(forged)), 1, 1).has_value());
+}
+
 TEST_CASE("a response ends early after much output or fuel") {
     const Input large = testing_input(6, std::string(1 << 20, 'x'));
     const std::vector<Output> outputs = outputs_of("(call $copy)", {large, testing_input(1)});

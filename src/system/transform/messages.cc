@@ -166,12 +166,13 @@ std::optional<Output> decode_output(Buffer response, std::size_t input_count,
     output.bytes = std::move(response);
     Reader reader(output.bytes.view());
     if (reader.kind() != kOutput) return std::nullopt;
+    std::size_t item_count = 0;
     for (char kind = reader.kind(); kind != kEnd; kind = reader.kind()) {
-        if (output.records.size() + output.logs.size() >= kResponseItemsMax) return std::nullopt;
         if (kind == kRecord) {
             const auto index = static_cast<std::uint64_t>(reader.number());
             if (index >= output_count) return std::nullopt;
             output.records.push_back({static_cast<std::uint32_t>(index), take_record(reader)});
+            item_count += output.records.back().record.headers.count();
         } else if (kind == kOutLine || kind == kErrorLine) {
             output.logs.push_back({kind == kErrorLine, take_line(reader)});
         } else if (kind == kFailure && !output.failure) {
@@ -179,6 +180,7 @@ std::optional<Output> decode_output(Buffer response, std::size_t input_count,
         } else {
             return std::nullopt;
         }
+        if (++item_count > kResponseItemsMax) return std::nullopt;
     }
     output.consumed = static_cast<std::size_t>(reader.number());
     output.fuel = static_cast<std::uint64_t>(reader.number());

@@ -34,6 +34,7 @@ enum Kind : char {
 };
 
 /// The limits for the output of one input record. A response ends once it has a quarter of either.
+/// A header counts as a record, because an empty one takes two bytes here and forty in the node.
 inline constexpr std::size_t kOutputBytesMax = 16 << 20;
 inline constexpr std::size_t kOutputRecordsMax = 100'000;
 /// The limits for a response, including its log lines.

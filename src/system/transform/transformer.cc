@@ -26,6 +26,9 @@ constexpr std::size_t kCompilerBytesPerByte = 32;
 constexpr std::size_t kMessageBytesMax = 1024;
 
 constexpr const char* kMalformed = "dlog-functions sent a malformed response";
+constexpr const char* kTooComplex =
+    " while it loaded the module, which probably needs too much memory or time to compile: make "
+    "its largest functions smaller";
 
 class ProcessTransformer final : public Transformer {
   public:
@@ -44,7 +47,8 @@ class ProcessTransformer final : public Transformer {
     port::Task<std::expected<void, std::string>> load() override {
         const port::Gate::Hold hold = calls_.enter();
         Buffer request = Buffer::copy_of(as_bytes(encode_load(definition_)));
-        DLOG_CO_TRY_ASSIGN(const Buffer response, co_await call(std::move(request), kLoadTimeout));
+        DLOG_CO_TRY_ASSIGN(const Buffer response,
+                           co_await call(std::move(request), kLoadTimeout, kTooComplex));
         Reader reader(response.view());
         const char kind = reader.kind();
         if (kind == kLoaded) co_return {};
@@ -77,12 +81,16 @@ class ProcessTransformer final : public Transformer {
     }
 
   private:
-    port::Task<std::expected<Buffer, std::string>> call(Buffer request, Duration timeout) {
+    /// `advice` is added to the error if the process exits or times out.
+    port::Task<std::expected<Buffer, std::string>> call(Buffer request, Duration timeout,
+                                                        const char* advice = "") {
         co_await port::hop(here_, first_.core());
         auto response = co_await process_.call(std::move(request), timeout);
         co_await port::hop(first_, here_.core());
-        if (!response) co_return std::unexpected(std::move(response).error().message);
-        co_return *std::move(response);
+        if (response) co_return *std::move(response);
+        using enum subprocess::Error::Kind;
+        const auto& [kind, message] = response.error();
+        co_return std::unexpected(message + (kind == kExited || kind == kTimedOut ? advice : ""));
     }
 
     port::Spawn& here_;
