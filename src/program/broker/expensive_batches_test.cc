@@ -148,6 +148,27 @@ TEST_CASE("queued batches time out, except for the first of an idempotent produc
     });
 }
 
+TEST_CASE("a new producer's batch does not overtake one that is rejected after a wait") {
+    Cluster().run([](Wire& wire) -> Task<void> {
+        co_await create_topic(wire, "t", 1, {{"max.decompressed.message.bytes", "18000000"}});
+        const auto numbered = [](std::size_t size, std::int32_t sequence) {
+            return batch_of({std::string(size, 'x')}, {.compression = codec::Compression::kZstd,
+                                                       .producer_id = ProducerId(7),
+                                                       .producer_epoch = ProducerEpoch(0),
+                                                       .base_sequence = sequence});
+        };
+        const Buffer first = numbered(19'000'000, 0);
+        const Buffer second = numbered(1, 1);
+        auto request = produce_request("t", 0, first, 1);
+        request.topic_data[0].partition_data.push_back({.index = 0, .records = second.view()});
+        const auto results =
+            (co_await call(wire, 9, request)).message.responses.at(0).partition_responses;
+        CHECK(results.at(0).error_code != ErrorCode::kNone);
+        CHECK(results.at(1).error_code == ErrorCode::kNotEnoughReplicas);
+        CHECK((co_await produce(wire, "t", 0, numbered(1, 0))).base_offset == 0);
+    });
+}
+
 TEST_CASE("a disconnect ends the work on a batch, unless it needs no acknowledgement") {
     for (const std::int16_t acks : {std::int16_t{0}, std::int16_t{1}}) {
         SlowPool cluster;

@@ -21,6 +21,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_produce.h"
 #include "kafka/internal_topics.h"
+#include "kafka/key_formats.h"
 #include "kafka/live_topics.h"
 #include "kafka/loop_budget.h"
 #include "kafka/partition_leaders.h"
@@ -76,9 +77,14 @@ void reject_append(ProduceResult& answer, partition::Error error) {
     reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
 }
 
-/// Returns false if an SQL batch was built for another definition of the topic.
+/// Returns false if the batch was built or checked for another definition of the topic.
 bool meets_definition(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
-    if (!part.definition.is_checked()) return true;
+    if (!part.definition.is_checked()) {
+        if (!misses_key_format(*owner.view, *part.topic)) return true;
+        reject_produce(*part.answer, ErrorCode::kNotEnoughReplicas,
+                       "The table's key.format is being changed.");
+        return false;
+    }
     using enum definitions::Verdict;
     const auto verdict =
         owner.part<definitions::LeaderChecks>().check_append(partition, part.definition);
@@ -94,13 +100,13 @@ bool meets_definition(node::Core& owner, ProducePart& part, const partition::Par
 
 /// Selects the value rules for an SQL batch. They must be those of the definition that it names.
 void select_rules(const node::Core& owner, ProducePart& part, const ProduceWork& work) {
-    part.sql_topic =
+    part.other_topic =
         definitions::with_pending_rules(*owner.view, part.topic_id, part.definition.change);
-    if (part.sql_topic == nullptr && owner.view != work.view) {
+    if (part.other_topic == nullptr && owner.view != work.view) {
         const auto current = owner.view->topics().find(part.topic_id);
-        if (current != owner.view->topics().end()) part.sql_topic = current->second;
+        if (current != owner.view->topics().end()) part.other_topic = current->second;
     }
-    if (part.sql_topic != nullptr) part.topic = part.sql_topic.get();
+    if (part.other_topic != nullptr) part.topic = part.other_topic.get();
 }
 
 /// Checks a conditional write, and returns false if a condition fails. The conflict is reported
@@ -316,13 +322,27 @@ port::Task<bool> get_ready(node::Core* owner, ProducePart* part, const ProduceWo
     co_return true;
 }
 
+/// Call it for a batch that has waited behind another of its producer. A partition accepts any
+/// sequence number from an unknown producer, so the batch would overtake a rejected one that the
+/// client retries. Returns false if the batch is rejected.
+bool follows_predecessor(ProducePart& part, const partition::Partition& partition) {
+    if (part.producer.id.value < 0 || partition.knows_producer(part.producer.id) ||
+        record::read_batch_header(part.batch.view())->base_sequence <= 0)
+        return true;
+    // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
+    reject_produce(*part.answer, ErrorCode::kNotEnoughReplicas,
+                   "An earlier batch of this producer was not written.");
+    return false;
+}
+
 /// Joins the producer's queue before it first suspends, so that the producer's batches stay in
 /// order.
 port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const ProduceWork* work,
                                 partition::PartitionPtr partition) {
     {
-        coordinators::Joins::Place place(owner->part<coordinators::Transactions>().joins(),
-                                         join_key(*part, *work));
+        coordinators::Joins& joins = owner->part<coordinators::Transactions>().joins();
+        const bool has_predecessor = joins.has_line(join_key(*part, *work));
+        coordinators::Joins::Place place(joins, join_key(*part, *work));
         co_await place.turn();
         co_await port::yield_if_due(owner->ports);
         if (part->stage != BatchStage::kAppend) {
@@ -334,6 +354,7 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
             reject_produce(*part->answer, ErrorCode::kNotLeaderOrFollower);
         }
         if (is_ready) is_ready = co_await get_ready(owner, part, work, partition);
+        if (is_ready && has_predecessor) is_ready = follows_predecessor(*part, *partition);
         if (is_ready) {
             write_part(*owner, *part, std::move(partition), owner->ports.clock.wall_now());
         } else {
@@ -366,8 +387,10 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
                               "The partition has lost records, and waits for the controller.");
     }
     // This check precedes validation, whose errors would hide the cause. `write_part` repeats it.
-    if (!meets_definition(owner, part, *partition)) return;
-    if (part.definition.is_checked()) select_rules(owner, part, work);
+    if (part.definition.is_checked()) {
+        if (!meets_definition(owner, part, *partition)) return;
+        select_rules(owner, part, work);
+    }
     prepare_on_loop(owner, part, work, *partition, now, budget);
     if (part.stage == BatchStage::kRejected) {
         ++owner.metrics.produce_errors;

@@ -1,6 +1,7 @@
 #include "kafka/handlers/produce_batch.h"
 
 #include <algorithm>
+#include <expected>
 #include <optional>
 #include <utility>
 
@@ -101,6 +102,10 @@ struct Validation {
     Timestamp now;
 };
 
+bool runs_rules(const node::TopicView& topic) {
+    return topic.rules || topic.config.compaction_strategy.rule;
+}
+
 /// On the event loop, rules get no more steps than the batch's size justifies, so that a costly
 /// rule cannot stall a core with small requests. The rest runs in the compute pool, which users
 /// share fairly.
@@ -109,37 +114,67 @@ std::uint64_t rule_steps_max(const ProducePart& part, std::size_t budget) {
     return std::min(budget / kRuleStepWeight, 4096 + 8 * part.batch.size());
 }
 
-/// Returns false if the rules need the compute pool. `steps_max` was their budget.
-bool finish_rules(ProducePart& part, RecordChecks& checks, std::uint64_t steps_max,
-                  std::size_t& budget) {
-    const rules::BatchCheck& check = checks.rule_check();
-    budget -= std::min(budget, (steps_max - check.steps_left) * kRuleStepWeight);
-    part.rule_violations = checks.violations();
-    if (!check.is_unfinished) return true;
-    if (steps_max < kBatchRuleStepsMax) return false;
-    reject_produce(*part.answer, ErrorCode::kMessageTooLarge,
-                   "The topic's rules take too many steps for this batch. Send smaller batches.");
+/// Like `rule_steps_max`, for decoding.
+std::size_t decoding_work_max(const ProducePart& part, std::size_t budget) {
+    if (budget > kLoopBudgetBytes) return decoding::kBatchWorkBytesMax;
+    return std::min(budget / kRecordCheckWeight, (64 << 10) + 32 * part.batch.size());
+}
+
+/// Enables the checks that depend on the batch's origin or budget. Returns false if the topic's
+/// schemas need the compute pool.
+bool enable_checks(RecordChecks& checks, const ProducePart& part, std::size_t budget,
+                   record::ReaderScratch& scratch) {
+    const node::TopicView& topic = *part.topic;
+    const bool is_from_sql = part.definition.is_checked();
+    if (subjects::checks_schemas(topic) && (part.schemas.are_possible || topic.cdc))
+        checks.decode_with(part.schemas, decoding_work_max(part, budget));
+    if (checks.decoder() && checks.decoder()->is_over_budget()) return false;
+    if (runs_rules(topic)) {
+        checks.check_rules_with(rule_steps_max(part, budget), is_from_sql,
+                                part.schemas.schemas.get());
+    }
+    if (!is_from_sql && KeyChecks::are_needed(topic, part.batch.view(), scratch))
+        checks.check_keys(/*may_adopt=*/part.foreign_key.empty());
     return true;
 }
 
-/// Validates each record, and lists rejected records in the response. Returns nothing if the budget
-/// is too small, or if the batch needs newer schemas or a key format.
-std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& part,
-                                                                  const Validation& validation) {
+/// Charges the work of `enable_checks`. Returns the batch's next stage if the checks could not
+/// finish, so that their results are void. `steps_max` was the budget of the rules.
+std::optional<BatchStage> finish_checks(const RecordChecks& checks, ProducePart& part,
+                                        std::uint64_t steps_max, std::size_t& budget) {
+    const auto& decoder = checks.decoder();
+    const rules::BatchCheck& rules = checks.rule_check();
+    if (decoder) budget -= std::min(budget, decoder->work_bytes() * kRecordCheckWeight);
+    if (runs_rules(*part.topic))
+        budget -= std::min(budget, (steps_max - rules.steps_left) * kRuleStepWeight);
+    if (const auto& keys = checks.key_checks(); keys && !keys->foreign_key().empty()) {
+        part.foreign_key = keys->foreign_key();
+        return BatchStage::kAdoptKeyFormat;
+    }
+    if (decoder && decoder->needs_current_schemas()) return BatchStage::kFetchSchemas;
+    if (!rules.is_unfinished && !(decoder && decoder->is_over_budget())) return std::nullopt;
+    if (steps_max < kBatchRuleStepsMax) return BatchStage::kValidate;
+    reject_produce(*part.answer, ErrorCode::kMessageTooLarge,
+                   std::string("The topic's ") + (rules.is_unfinished ? "rules" : "schemas") +
+                       " take too many steps for this batch. Send smaller batches.");
+    return BatchStage::kRejected;
+}
+
+/// Validates each record, and lists rejected records in the response. If it cannot finish, it
+/// returns the batch's next stage, which is kValidate if the budget is too small.
+std::expected<record::CheckedBatch, BatchStage> check_records(ProducePart& part,
+                                                              const Validation& validation) {
     RecordChecks checks(
         *part.topic, part.partition, part.batch.size(),
         validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
     std::size_t& budget = validation.budget;
-    if (subjects::checks_schemas(*part.topic) && (part.schemas.are_possible || part.topic->cdc))
-        checks.decode_with(part.schemas, budget / kRecordCheckWeight);
     const std::uint64_t rule_steps = rule_steps_max(part, budget);
-    if (part.topic->rules)
-        checks.check_rules_with(rule_steps, part.definition.is_checked(),
-                                part.schemas.schemas.get());
-    if (!part.definition.is_checked()) checks.check_keys(part.may_adopt_key_format);
+    if (!enable_checks(checks, part, budget, validation.scratch))
+        return std::unexpected(BatchStage::kValidate);
     const bool is_observed = checks.are_needed();
-    const std::size_t affordable = is_observed ? budget / kRecordCheckWeight : budget;
-    if (part.batch.size() > affordable) return std::nullopt;
+    const std::size_t weight = checks.are_costly() ? kRecordCheckWeight : 1;
+    const std::size_t affordable = budget / weight;
+    if (part.batch.size() > affordable) return std::unexpected(BatchStage::kValidate);
     record::ProduceLimits limits = part.topic->limits;
     const bool is_capped = affordable < limits.decompressed_bytes_max;
     if (is_capped) limits.decompressed_bytes_max = affordable;
@@ -149,24 +184,21 @@ std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& p
     if (!checked) {
         // The failure may have occurred at the last byte, so charge the whole budget.
         budget = 0;
-        if (is_capped && checked.error() == record::Error::kBomb) return std::nullopt;
-        return checked;
+        if (is_capped && checked.error() == record::Error::kBomb)
+            return std::unexpected(BatchStage::kValidate);
+        return std::unexpected(reject_batch(part, checked.error()));
     }
     DLOG_ASSERT(checked->records_bytes <= affordable, checked->records_bytes, affordable);
     const std::size_t walked_bytes = std::max(checked->records_bytes, part.batch.size());
-    budget -= walked_bytes * (is_observed ? kRecordCheckWeight : 1);
-    if (checks.key_checks()) part.foreign_key = checks.key_checks()->foreign_key();
-    if (!part.foreign_key.empty()) return std::nullopt;
-    if (const auto& decoder = checks.decoder()) {
-        budget -= std::min(budget, decoder->work_bytes() * kRecordCheckWeight);
-        part.needs_schemas = decoder->needs_current_schemas();
-        if (part.needs_schemas || decoder->is_over_budget()) return std::nullopt;
-    }
-    if (part.topic->rules && !finish_rules(part, checks, rule_steps, budget)) return std::nullopt;
+    budget -= walked_bytes * weight;
+    if (!is_observed) return *checked;
+    if (const auto stage = finish_checks(checks, part, rule_steps, budget))
+        return std::unexpected(*stage);
+    part.rule_violations = checks.violations();
     part.keys = checks.take_keys(checked->header);
     if (!checks.errors().is_empty())
         checks.errors().reject(ErrorCode::kInvalidRecord, *part.answer);
-    return checked;
+    return *checked;
 }
 
 /// Limits the number of record errors in the whole response. If the list is dropped, the client
@@ -216,13 +248,12 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
     }
     auto walked = check_records(part, validation);
     // The first conditional batch of a partition is validated a second time, to collect its keys.
-    if (walked && *walked && (*walked)->is_conditional && !validation.reads_keys) {
+    if (walked && walked->is_conditional && !validation.reads_keys) {
         validation.reads_keys = true;
         walked = check_records(part, validation);
     }
-    if (!walked) return BatchStage::kValidate;
-    if (!*walked) return reject_batch(part, walked->error());
-    const record::CheckedBatch& checked = **walked;
+    if (!walked) return walked.error();
+    const record::CheckedBatch& checked = *walked;
     part.records_bytes = checked.records_bytes;
     part.record_count = checked.header.record_count;
     part.producer = {.id = checked.header.producer_id, .epoch = checked.header.producer_epoch};
@@ -298,48 +329,48 @@ port::Task<std::optional<guard::MemoryBudget::Hold>> take_slot(
     co_return std::nullopt;
 }
 
-/// Returns false if the batch must wait for the registry.
-bool take_cached_schemas(node::Core& owner, ProducePart& part) {
-    if (!subjects::checks_schemas(*part.topic)) return true;
+/// Returns kValidate, or kFetchSchemas if the core lacks the topic's schemas.
+BatchStage take_cached_schemas(node::Core& owner, ProducePart& part) {
+    if (!subjects::checks_schemas(*part.topic)) return BatchStage::kValidate;
     auto& registry = owner.part<subjects::TopicSubjects>();
-    if (!registry.has_registry()) return true;
+    if (!registry.has_registry()) return BatchStage::kValidate;
     const std::string_view stem = subjects::subject_stem(*part.topic);
     const auto cached = registry.cached(stem);
-    part.schemas = {.schemas = cached.value_or(nullptr), .are_possible = !stem.empty()};
-    part.needs_schemas = !cached;
-    return cached.has_value();
+    if (!cached) return BatchStage::kFetchSchemas;
+    part.schemas = {.schemas = *cached, .are_possible = !stem.empty()};
+    return BatchStage::kValidate;
 }
 
-/// Rejects the batch if the registry is unavailable.
-port::Task<void> await_schemas(node::Core* owner, ProducePart* part) {
+port::Task<BatchStage> fetch_schemas(node::Core* owner, ProducePart* part) {
     auto found = co_await owner->part<subjects::TopicSubjects>().find(
         std::string(subjects::subject_stem(*part->topic)), subjects::Freshness::kCurrent);
-    part->needs_schemas = false;
     if (found) {
         part->schemas = {.schemas = *std::move(found), .are_current = true, .are_possible = true};
-        co_return;
+        co_return BatchStage::kValidate;
     }
     // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
     const bool is_retriable = found.error().is_retriable;
     reject_produce(*part->answer,
                    is_retriable ? ErrorCode::kNotEnoughReplicas : ErrorCode::kInvalidRecord,
                    "The batch cannot be validated: " + found.error().message + '.');
-    part->stage = BatchStage::kRejected;
+    co_return BatchStage::kRejected;
 }
 
 /// Afterwards the batch is validated against the table's new definition, unless it is rejected.
-port::Task<void> await_key_format(node::Core* owner, ProducePart* part) {
-    part->may_adopt_key_format = false;
+port::Task<BatchStage> await_key_format(node::Core* owner, ProducePart* part,
+                                        const ProduceWork* work) {
     metadata::Rejection rejection =
-        co_await adopt_key_format(owner, part->topic_id, std::exchange(part->foreign_key, {}));
+        co_await adopt_key_format(owner, part->topic_id, part->foreign_key, work->caller);
     if (rejection.code != ErrorCode::kNone) {
         reject_produce(*part->answer, rejection.code, std::move(rejection.message));
-        part->stage = BatchStage::kRejected;
-        co_return;
+        co_return BatchStage::kRejected;
     }
     const auto current = owner->view->topics().find(part->topic_id);
-    if (current != owner->view->topics().end())
-        part->topic = (part->sql_topic = current->second).get();
+    if (current != owner->view->topics().end()) {
+        part->other_topic = current->second;
+        part->topic = part->other_topic.get();
+    }
+    co_return take_cached_schemas(*owner, *part);
 }
 
 port::Task<void> run_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
@@ -396,12 +427,13 @@ BatchStage reject_batch(ProducePart& part, record::Error error) {
 
 void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& work,
                      partition::Partition& partition, Timestamp now, std::size_t& budget) {
-    if (take_cached_schemas(owner, part)) {
+    part.stage = take_cached_schemas(owner, part);
+    if (part.stage == BatchStage::kValidate) {
         part.stage = validate_batch(
             part, work,
             {owner.scratch, budget, partition.key_secret(), partition.knows_keys(), now});
     }
-    if (part.stage == BatchStage::kValidate) {
+    if (!part.is_validated()) {
         // The producer id is needed to keep the batch in order with its producer's other batches.
         const auto header = record::read_batch_header(part.batch.view());
         part.producer.id = header ? header->producer_id : kNoProducer;
@@ -422,15 +454,17 @@ void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& wo
 
 port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
                                  partition::Partition* partition) {
-    const auto must_wait = [part] { return part->needs_schemas || !part->foreign_key.empty(); };
-    // Each wait happens at most once. It holds no slot of the pool, which other topics need.
-    do {
-        if (!part->foreign_key.empty()) co_await await_key_format(owner, part);
-        if (part->stage != BatchStage::kRejected && part->needs_schemas)
-            co_await await_schemas(owner, part);
+    // This ends, because a batch adopts once, and fetches once before that and once afterwards.
+    // These two stages hold no slot of the pool, which other topics need.
+    while (is_wanted(*owner, *part, *work, *partition)) {
+        if (part->stage == BatchStage::kAdoptKeyFormat)
+            part->stage = co_await await_key_format(owner, part, work);
+        if (part->stage == BatchStage::kFetchSchemas)
+            part->stage = co_await fetch_schemas(owner, part);
         if (part->stage != BatchStage::kRejected)
             co_await run_in_pool(owner, part, work, partition);
-    } while (part->stage == BatchStage::kValidate && must_wait());
+        if (part->stage >= BatchStage::kValidate) break;
+    }
 }
 
 port::Task<bool> encrypt_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,

@@ -26,8 +26,18 @@ inline constexpr std::int16_t kAcksAll = -1;
 inline constexpr std::int16_t kAcksLeader = 1;
 inline constexpr std::int16_t kAcksNone = 0;
 
-/// The next step of a batch on its way to the log.
-enum class BatchStage : std::uint8_t { kValidate, kRecompress, kAppend, kRejected };
+/// The next step of a batch on its way to the log. A validation that lacks something names the
+/// stage that obtains it, and afterwards starts again. Meanwhile the batch keeps its place in its
+/// producer's queue.
+enum class BatchStage : std::uint8_t {
+    kFetchSchemas,
+    /// For `ProducePart::foreign_key`. See key_formats.h.
+    kAdoptKeyFormat,
+    kValidate,
+    kRecompress,
+    kAppend,
+    kRejected,
+};
 
 /// Signals the completion of a batch that had to wait before its append.
 struct Waiting {
@@ -42,16 +52,13 @@ struct ProducePart {
     std::int32_t partition = 0;
     node::ExpectedDefinition definition;
     /// Keeps `topic` alive, if the batch needs another than that of the request's metadata.
-    node::TopicViewPtr sql_topic;
+    node::TopicViewPtr other_topic;
     std::uint32_t order = 0;  // position in the request
     Buffer batch;
     BatchStage stage = BatchStage::kValidate;
     subjects::BatchSchemas schemas;
-    /// Validation must wait for the schema registry.
-    bool needs_schemas = false;
-    /// Validation must wait until the table has the format of this key (key_formats.h).
+    /// Set at most once, and kept after kAdoptKeyFormat.
     std::string foreign_key;
-    bool may_adopt_key_format = true;
     /// The decompressed size; known after validation.
     std::size_t records_bytes = 0;
     std::int32_t record_count = 0;
@@ -76,6 +83,7 @@ struct ProducePart {
     /// Null if the batch is not traced.
     std::unique_ptr<AppendWatch> watch;
 
+    [[nodiscard]] bool is_validated() const { return stage > BatchStage::kValidate; }
     [[nodiscard]] bool is_waiting() const { return waiting != nullptr && !waiting->is_done; }
     [[nodiscard]] bool is_conditional() const { return keys != nullptr && !keys->expected.empty(); }
 };
