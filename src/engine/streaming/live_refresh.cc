@@ -475,7 +475,10 @@ class Refresh {
         auto oldest = inputs_.oldest_new(*plan_.clock);
         if (!oldest) return;
         const std::int64_t before = retention_.incomplete_before(*oldest - plan_.window->size_us);
-        if (before != live::kNoTime || retention_.incomplete_after())
+        const std::optional<std::int64_t> after = retention_.incomplete_after();
+        // A new record can join an incomplete session long before the missing one.
+        if (after) retention_.include_sessions(*sessions_after(*after, start_of_sessions(*after)));
+        if (before != live::kNoTime || after)
             oldest = retention_.check_new_records(before, was_closed_);
         if (!oldest) return;
         const std::int64_t start = start_of_sessions(*oldest);
@@ -485,13 +488,19 @@ class Refresh {
                          plan_.names.size());
     }
 
-    /// Checks the session windows that end after `time`, and unless it is kNoTime by `until`.
-    void expect_complete_sessions(std::int64_t time, std::int64_t start, std::int64_t until) {
-        const SelectTree sessions = copy_of(plan_.select());
+    /// The sessions that end after `time`, regardless of HAVING, from the records since `start`.
+    SelectTree sessions_after(std::int64_t time, std::int64_t start) {
+        SelectTree sessions = copy_of(plan_.select());
         sessions->having.reset();
         keep_ending(*sessions, true, time);
-        keep_ending(*sessions, false, until);
         inputs_.keep_since(*sessions, *plan_.clock, start, false);
+        return sessions;
+    }
+
+    /// Checks the session windows that end after `time`, and unless it is kNoTime by `until`.
+    void expect_complete_sessions(std::int64_t time, std::int64_t start, std::int64_t until) {
+        const SelectTree sessions = sessions_after(time, start);
+        keep_ending(*sessions, false, until);
         retention_.expect_complete_sessions(*sessions, start);
     }
 
@@ -503,6 +512,9 @@ class Refresh {
         retention_.expect_complete(
             live::next_window_end(was_closed_, window.slide_us, window.size_us) - window.size_us);
         if (plan_.has_sessions()) expect_complete_sessions(was_closed_, start, progress_.closed);
+        // `windows_after` would omit such a window, and it closes only once.
+        if (retention_.incomplete_after().value_or(INT64_MAX) < progress_.closed)
+            retention_.reject_incomplete();
         SelectTree select = windows_after(was_closed_, start, false);
         keep_ending(*select, false, progress_.closed);
         writer_.add(*session_.run(std::move(select)));

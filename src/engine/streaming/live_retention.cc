@@ -283,13 +283,20 @@ std::optional<std::int64_t> WindowRetention::check_new_records(std::int64_t befo
     return least_value(session_, union_of(std::move(variants)));
 }
 
-void WindowRetention::expect_complete_sessions(const SelectNode& sessions, std::int64_t since) {
-    if (!plan_.counted || !inputs_.may_have_lost(*plan_.counted, since)) return;
+std::optional<std::int64_t> WindowRetention::first_start(const SelectNode& sessions) {
     SelectTree starts = copy_of(sessions);
     starts->select_list.resize(1);
     starts->select_list[0] = call_of("dlog_micros", plan_.window->start->Copy());
-    if (const auto start = least_value(session_, std::move(starts)))
-        expect_complete(*start - plan_.window->size_us);
+    return least_value(session_, std::move(starts));
+}
+
+void WindowRetention::expect_complete_sessions(const SelectNode& sessions, std::int64_t since) {
+    if (!plan_.counted || !inputs_.may_have_lost(*plan_.counted, since)) return;
+    if (const auto start = first_start(sessions)) expect_complete(*start - plan_.window->size_us);
+}
+
+void WindowRetention::include_sessions(const SelectNode& sessions) {
+    incomplete_after_ = std::min(*incomplete_after_, first_start(sessions).value_or(INT64_MAX));
 }
 
 void WindowRetention::expect_complete(std::int64_t since) {

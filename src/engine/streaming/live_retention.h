@@ -70,13 +70,17 @@ class WindowRetention {
     /// Throws if one of the session windows that `sessions` selects may have lost records. No
     /// record before `since` belongs to them.
     void expect_complete_sessions(const duckdb::SelectNode& sessions, std::int64_t since);
+    /// Takes the sessions that end after `incomplete_after`, and lowers it to their start.
+    void include_sessions(const duckdb::SelectNode& sessions);
     /// Throws if a record from the time `since` on has been deleted.
     void expect_complete(std::int64_t since);
     [[noreturn]] void reject_incomplete() const;
 
   private:
     [[nodiscard]] live::RecordCounts& counts_of(std::size_t source);
+    /// Returns true if it has noted unknown losses.
     bool count(std::size_t source, bool was_running);
+    [[nodiscard]] std::optional<std::int64_t> first_start(const duckdb::SelectNode& sessions);
     /// Records that were deleted before an upgrade have unknown times. This assumes them in all
     /// windows that are over, and at the time of each partition's first record.
     void note_unknown_losses(std::size_t source);

@@ -313,10 +313,21 @@ TEST_CASE_FIXTURE(ExpiringInput, "a future window that has lost a record does no
             // One refresh has a record of the present, and one of that window.
             input.run(insert);
             input.run("REFRESH MATERIALIZED VIEW v");
-            CHECK(input.sql("FROM \"v.errors\"").contains(lost));
+            CHECK(input.sql("SELECT max(source_offset) FROM \"v.errors\"") == "5\n");
             CHECK(input.add_hours(0, 0).ends_with(is_before_upgrade ? " 2\n" : "2 1 2\n"));
         }
     }
+}
+
+TEST_CASE_FIXTURE(ExpiringInput, "a record fails at the start of an incomplete future session") {
+    constexpr int kFuture = 24 * 50'000;
+    create(distinct + sessions, "skip");
+    (void)add_hours(kFuture + 10, kFuture + 11);
+    (void)add_hours(kFuture, kFuture + 10);
+    expire(1);
+    run("INSERT INTO t SELECT unnest([4, " + std::to_string(kFuture - 1) + "]) * 3600000::BIGINT");
+    CHECK(add_hours(0, 0) == "1 11\n");
+    CHECK(sql("SELECT source_offset FROM \"v.errors\"") == "12\n");
 }
 
 TEST_CASE_FIXTURE(ExpiringInput, "a view of a trimmed log goes on after an upgrade") {
