@@ -7,6 +7,7 @@
 #include "access/rules.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
+#include "metadata/features.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
 #include "node/core.h"
@@ -35,6 +36,12 @@ bool names_origin(const metadata::NewTopic& topic) {
     return has_origin && is_verified;
 }
 
+std::string stored_caller(const Core& core, const access::Caller& caller) {
+    const metadata::State& state = core.view->state();
+    return access::caller_text(caller, state.rules(),
+                               state.feature_level() >= metadata::kRulesLevel);
+}
+
 }  // namespace
 
 metadata::Author author_of(const Core& core, const access::Caller& caller) {
@@ -42,8 +49,8 @@ metadata::Author author_of(const Core& core, const access::Caller& caller) {
     // In a cluster without ACLs every client is an administrator, so record the node's owner as the
     // author. Otherwise creating the first ACL would break all existing views.
     const bool is_open = rules.size() == 0 && core.config.access.is_open_without_rules;
-    return {.user = access::caller_text(
-                is_open ? access::Caller{.principal = {}, .is_owner = true} : caller, rules),
+    return {.user = stored_caller(
+                core, is_open ? access::Caller{.principal = {}, .is_owner = true} : caller),
             .may_add_others = rules.may(core.config.access, caller, access::Operation::kDescribe,
                                         access::ResourceType::kCluster, access::kClusterName),
             .is_super = is_open || is_super_caller(core, caller)};
@@ -65,12 +72,10 @@ bool authorize_settings(const Core& core, const access::Caller& caller, metadata
     };
     const bool names_owner = has(schema::kLiveOwnerSetting) || has(schema::kPipelineOwnerSetting);
     if (!names_owner && has(schema::kPipelineSetting)) {
-        topic.configs.emplace_back(schema::kPipelineOwnerSetting,
-                                   access::caller_text(caller, core.view->state().rules()));
+        topic.configs.emplace_back(schema::kPipelineOwnerSetting, stored_caller(core, caller));
     }
     if (!names_owner && has(schema::kLiveQuerySetting)) {
-        topic.configs.emplace_back(schema::kLiveOwnerSetting,
-                                   access::caller_text(caller, core.view->state().rules()));
+        topic.configs.emplace_back(schema::kLiveOwnerSetting, stored_caller(core, caller));
     }
     return !(names_owner || names_origin(topic)) || is_super_caller(core, caller);
 }

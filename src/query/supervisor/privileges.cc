@@ -21,10 +21,11 @@ using access::ResourceType;
 
 namespace {
 
-/// Prefixes the lengths, so that a crafted name cannot be mistaken for a second ACL.
+/// Prefixes the lengths, so that a crafted name cannot be mistaken for a second ACL. The host may
+/// have a user's attributes, which `Rule::text` does not escape reversibly.
 std::string text_of(const access::Rule& rule) {
     return std::to_string(rule.resource_name.size()) + " " + std::to_string(rule.host.size()) +
-           " " + rule.text() + "\n";
+           " " + rule.host + rule.text() + "\n";
 }
 
 bool comes_before(const access::Rule& one, const access::Rule& other) {

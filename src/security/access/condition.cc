@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "access/host.h"
+#include "access/rule.h"
 #include "base/json.h"
 #include "base/sorted.h"
 
@@ -72,6 +73,13 @@ class Attributes final : public cel::Object {
     Get get_;
 };
 
+/// Lists of grants authorize a role or `User:*`, which stand for users with any name.
+Value name_value(const Principal& principal) {
+    if (principal.type != kUserType || principal.name == kWildcard)
+        return Value::error("the user's name is unknown");
+    return Value::string_or_bytes(principal.name);
+}
+
 Value groups_value(const Caller& caller, Evaluation& evaluation) {
     if (std::ranges::count(caller.groups, kUnknownGroups) > 0)
         return Value::error("the user's groups are unknown");
@@ -110,7 +118,7 @@ class Condition::Scope final : public cel::Variables {
     Value user(std::string_view key, Evaluation& evaluation) const {
         if (std::ranges::count(condition_.attributes_, key) == 0)
             return Value::error(kAttributesHint);
-        if (key == "name") return Value::string_or_bytes(caller_.principal.name);
+        if (key == "name") return name_value(caller_.principal);
         if (key == "groups") return groups_value(caller_, evaluation);
         if (key == "claims") return Value::object(claims_);
         if (caller_.host.empty()) return Value::error("the user's address is unknown");

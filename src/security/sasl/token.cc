@@ -193,8 +193,10 @@ std::expected<Identity, TokenRejection> check_token(std::string_view token, cons
     }
     if (identity.name.contains('\0')) return reject("the token's user name contains a zero byte");
     if (!rules.groups_claim.empty()) {
+        // A user can often request a token without this claim, which must not evade a deny ACL.
+        // The empty name is `access::kUnknownGroups`.
         identity.groups =
-            parts.claims.texts(rules.groups_claim).value_or(std::vector<std::string>{});
+            parts.claims.texts(rules.groups_claim).value_or(std::vector<std::string>{""});
     }
     return identity;
 }

@@ -101,7 +101,10 @@ std::optional<access::Caller> read_cookie(const metadata::State& state, std::str
     if (claims->number("end_ms").value_or(0) <= static_cast<double>(now.ms)) return std::nullopt;
     for (const std::string& group : claims->texts("groups").value_or(std::vector<std::string>()))
         caller.groups.push_back(name_in(group));
-    for (const std::string& claim : claims->texts("claims").value_or(std::vector<std::string>()))
+    const auto token_claims = claims->texts("claims");
+    // An older version made the cookie, and did not record whether it omits groups.
+    if (!token_claims) caller.groups.emplace_back(access::kUnknownGroups);
+    for (const std::string& claim : token_claims.value_or(std::vector<std::string>()))
         caller.claims.push_back(name_in(claim));
     return caller;
 }

@@ -170,6 +170,25 @@ TEST_CASE("a stranger sees only its own roles and grants") {
     CHECK(privileges_of(cluster.access, cluster.tables, "bob", true)->tables.back().may_read);
 }
 
+TEST_CASE("a conditional ACL is listed as a grant only if it holds for every client") {
+    const auto grant_count = [](const std::string& principal, const std::string& condition) {
+        Cluster cluster;
+        cluster.access.rules.add({.resource_name = "u",
+                                  .principal = principal,
+                                  .host = "if " + condition,
+                                  .operation = Operation::kRead});
+        const auto grants = list_grants(cluster.access, cluster.tables, true).value();
+        return std::ranges::count(grants, true, &contract::TablePrivileges::may_read);
+    };
+    for (const char* const principal : {"User:*", "Role:staff"}) {
+        for (const char* const condition :
+             {"user.name != 'bob'", "!('temps' in user.groups)", "user.address != '10.0.0.1'"})
+            CHECK(grant_count(principal, condition) == 0);
+        CHECK(grant_count(principal, "resource.name == 'u'") == 1);
+    }
+    CHECK(grant_count("User:ann", "user.name != 'bob'") == 1);
+}
+
 TEST_CASE("no password is shown, however wrong its statement is") {
     for (const char* const text :
          {"CREATE USER x PASSWORD 'tulip'", "alter role x password /* c */ E'tulip'",

@@ -27,8 +27,17 @@ Error no_such_role(const std::string& name) {
             "For a directory, token or certificate user, add the principal type: \"User:ann\"."};
 }
 
+/// Its other attributes are unknown, so a conditional ACL counts only if it holds for all of them.
+/// Otherwise pg_dump would write it as an unconditional GRANT.
 access::Caller caller_of(std::string_view principal) {
-    return {.principal = access::parse_principal(principal).value_or(access::Principal())};
+    return {.principal = access::parse_principal(principal).value_or(access::Principal()),
+            .groups = {std::string(access::kUnknownGroups)}};
+}
+
+access::Caller grantee_of(const access::Rule& rule) {
+    access::Caller grantee = caller_of(rule.principal);
+    if (rule.host != access::kWildcard && !rule.is_conditional()) grantee.host = rule.host;
+    return grantee;
 }
 
 bool is_known_user(const Access& access, const std::string& name) {
@@ -71,8 +80,7 @@ std::set<std::string> all_principals(const Access& access) {
 /// Adds the privileges that an allow ACL grants on one table, unless another ACL denies them.
 void add_grant(const Access& access, const access::Rule& rule, const Table& table,
                contract::TablePrivileges& to) {
-    access::Caller grantee = caller_of(rule.principal);
-    if (rule.host != access::kWildcard) grantee.host = rule.host;
+    const access::Caller grantee = grantee_of(rule);
     const auto gives = [&](Operation operation) {
         return (rule.operation == operation || rule.operation == Operation::kAll) &&
                access.rules.may(access.policy, grantee, operation, ResourceType::kTopic, to.table);
@@ -95,9 +103,7 @@ Result<void> add_grants(const Access& access, const Tables& tables, const std::s
                                 .permission = access::Permission::kAllow})) {
         const bool is_prefix = rule.pattern_type == access::PatternType::kPrefixed;
         const bool is_every = !is_prefix && rule.resource_name == access::kWildcard;
-        access::Caller caller = caller_of(principal);
-        caller.host = rule.host;
-        if ((is_every || is_prefix) && is_administrator(access, caller)) continue;
+        if ((is_every || is_prefix) && is_administrator(access, grantee_of(rule))) continue;
         const std::string start = is_every ? std::string() : rule.resource_name;
         for (auto at = tables.lower_bound(start); at != tables.end(); ++at) {
             if (is_every || is_prefix ? !at->first.starts_with(start) : at->first != start) break;
