@@ -1,10 +1,13 @@
 #include "userfunctions/user_functions.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstring>
+#include <future>
 #include <map>
 #include <mutex>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -33,6 +36,7 @@ constexpr std::size_t kCachedModuleBytes = 8 << 20;
 /// An instance's memory beside its linear memory: tables, mappings and host state.
 constexpr std::size_t kInstanceOverheadBytes = 1 << 20;
 constexpr std::size_t kPrintedBytesMax = 1000;
+constexpr std::chrono::milliseconds kCompilationPoll(20);
 
 [[noreturn]] void raise_for_function(const char* state, const std::string& name,
                                      const std::string& reason, std::string detail = {}) {
@@ -62,21 +66,53 @@ wasm::Result<std::string> read_wasm_module(contract::Log& log, const contract::T
     return *std::move(bytes);
 }
 
-wasm::Module compiled_module(contract::Log& log, const contract::TopicPtr& topic,
-                             const schema::ModuleId& id, const std::string& name) {
+using Compilation = std::shared_future<wasm::Result<wasm::Module>>;
+
+wasm::Result<wasm::Module> await_compilation(duckdb::ClientContext& context,
+                                             const Compilation& compilation) {
+    while (compilation.wait_for(kCompilationPoll) != std::future_status::ready) {
+        if (context.interrupted) throw duckdb::InterruptException();
+    }
+    return compilation.get();
+}
+
+/// The compiler cannot be interrupted, and a small module can occupy it for minutes. So it has a
+/// thread of its own, which a cancelled statement leaves behind, and runs for one module at a time.
+wasm::Module compiled_module(duckdb::ClientContext& context, contract::Log& log,
+                             const contract::TopicPtr& topic, const schema::ModuleId& id,
+                             const std::string& name) {
     static std::mutex mutex;
-    static Lru<wasm::Module> cache(kCachedModuleBytes);
+    static Lru<Compilation> cache(kCachedModuleBytes);
+    static Compilation latest;
     // With the hash alone, a definition could name the module of a topic that its user cannot read.
     const std::string key = topic->id + '/' + id.sha256;
-    {
-        const std::lock_guard lock(mutex);
-        if (const wasm::Module* const known = cache.find(key)) return *known;
+    std::optional<std::string> bytes;
+    while (true) {
+        std::unique_lock lock(mutex);
+        if (const Compilation* const known = cache.find(key)) {
+            const Compilation own = *known;
+            lock.unlock();
+            return usable_or_raise(await_compilation(context, own), name);
+        }
+        const Compilation other = latest;
+        if (other.valid() && other.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
+            lock.unlock();
+            (void)await_compilation(context, other);
+        } else if (!bytes) {
+            lock.unlock();
+            bytes = usable_or_raise(read_wasm_module(log, topic, id), name);
+        } else {
+            std::packaged_task compile([code = *std::exchange(bytes, std::nullopt)] {
+                return wasm::Module::compile(as_bytes(code));
+            });
+            const Compilation own = compile.get_future();
+            std::thread(std::move(compile)).detach();
+            latest = own;
+            cache.put(key, own, std::max<std::size_t>(id.bytes, 64 << 10));
+            lock.unlock();
+            return usable_or_raise(await_compilation(context, own), name);
+        }
     }
-    const std::string bytes = usable_or_raise(read_wasm_module(log, topic, id), name);
-    const wasm::Module module = usable_or_raise(wasm::Module::compile(as_bytes(bytes)), name);
-    const std::lock_guard lock(mutex);
-    cache.put(key, module, std::max<std::size_t>(bytes.size(), 64 << 10));
-    return module;
 }
 
 struct UserFunction : duckdb::ScalarFunctionInfo {
@@ -218,20 +254,21 @@ duckdb::ScalarFunction scalar_function_of(duckdb::shared_ptr<UserFunction> defin
     return function;
 }
 
-std::unique_ptr<duckdb::CatalogEntry> make_user_function(duckdb::SchemaCatalogEntry& parent,
+std::unique_ptr<duckdb::CatalogEntry> make_user_function(duckdb::ClientContext& context,
+                                                         duckdb::SchemaCatalogEntry& parent,
                                                          contract::Log& log,
                                                          const contract::TopicPtr& topic) {
     auto defined = duckdb::make_shared_ptr<UserFunction>();
     const std::string name =
         topic->name.substr(0, topic->name.size() - schema::kFunctionEnding.size());
+    if (topic->pipeline.empty())
+        raise(sqlstate::kWrongObjectType, name + " is not an SQL function",
+              "SQL can call only a function that was deployed with --sql.");
     const schema::Pipeline pipeline =
         usable_or_raise(schema::parse_pipeline(topic->pipeline), name);
-    if (pipeline.signature.empty())
-        raise(sqlstate::kWrongObjectType, "function " + name + " transforms records",
-              "SQL can call only a function that was deployed with --sql.");
     defined->name = name;
     defined->signature = usable_or_raise(wasm::parse_signature(pipeline.signature), name);
-    defined->module = compiled_module(log, topic, pipeline.module, name);
+    defined->module = compiled_module(context, log, topic, pipeline.module, name);
     for (const auto& [variable, value] : pipeline.environment)
         defined->environment.push_back(variable + '=' + value);
     duckdb::CreateScalarFunctionInfo info(scalar_function_of(std::move(defined)));
@@ -261,7 +298,7 @@ duckdb::CatalogEntry* find_user_function(duckdb::ClientContext& context,
     // DuckDB searches this catalog first, so any user could otherwise replace lower() for all.
     if (is_builtin_entry(context, duckdb::CatalogType::MACRO_ENTRY, name)) return nullptr;
     const contract::TopicPtr topic = value_or_raise(log.find(schema::function_topic_of(name)));
-    if (!topic || topic->pipeline.empty()) return nullptr;
+    if (!topic) return nullptr;
     if (!topic->is_readable)
         raise(sqlstate::kInsufficientPrivilege, "permission denied for function " + name,
               "Calling it requires Read on the topic " + topic->name + '.');
@@ -269,7 +306,7 @@ duckdb::CatalogEntry* find_user_function(duckdb::ClientContext& context,
         context.registered_state->GetOrCreate<UserFunctionEntries>("dlog_user_functions");
     const std::lock_guard lock(entries->mutex);
     auto& entry = entries->by_definition[topic->id + ' ' + topic->name + ' ' + topic->pipeline];
-    if (!entry) entry = make_user_function(schema, log, topic);
+    if (!entry) entry = make_user_function(context, schema, log, topic);
     return entry.get();
 }
 

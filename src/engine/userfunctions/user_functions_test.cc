@@ -82,6 +82,11 @@ TEST_CASE_FIXTURE(DeployedFunctions, "a WebAssembly function cannot replace a bu
     CHECK(sql("SELECT lower('A', 'B')").starts_with("42883"));
 }
 
+TEST_CASE_FIXTURE(DeployedFunctions, "SQL cannot call a function that transforms records") {
+    log->add_topic({.name = "mask.function"});
+    CHECK(sql("SELECT mask(1)").starts_with("42809 mask is not an SQL function"));
+}
+
 TEST_CASE_FIXTURE(DeployedFunctions, "each execution checks the privilege on a function") {
     deploy("truth", "(integer) RETURNS boolean");
     CHECK(sql("PREPARE p AS SELECT truth(1)").empty());

@@ -12,8 +12,8 @@
 
 namespace dlog::wasm {
 
-/// The limit is lower than for a transform, because the SQL engine cannot cancel compilation, and
-/// shares its memory between sessions.
+/// The limit is lower than for a transform, because the sessions of an SQL engine share its
+/// compiler and its memory.
 [[nodiscard]] Result<void> check_scalar_size(std::size_t module_bytes);
 
 /// An SQL value. A boolean is an `i32`, and text and bytea use `bytes`.

@@ -228,7 +228,12 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
     topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
     topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
-    topic.pipeline = as_bytes(setting_of(view, schema::kPipelineSetting));
+    // A definition may contain secrets, so an engine gets only those that its user can call.
+    if (const auto text = setting_of(view, schema::kPipelineSetting); !text.empty()) {
+        const auto pipeline = schema::parse_pipeline(text);
+        if (pipeline && !pipeline->signature.empty() && may(Operation::kRead, view.topic->name))
+            topic.pipeline = as_bytes(text);
+    }
     topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =
