@@ -69,11 +69,22 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
                       const access::Caller& caller, Operation operation, std::string_view name) {
     const bool is_change = operation == Operation::kWrite || operation == Operation::kDelete ||
                            operation == Operation::kAlter || operation == Operation::kAlterConfigs;
-    if (!is_change || !schema::is_pipeline_name(name)) return true;
+    if ((!is_change && operation != Operation::kRead) || !schema::is_pipeline_name(name))
+        return true;
     const metadata::TopicPtr topic = state.topic(name);
-    return topic == nullptr || !topic->configs.contains(schema::kPipelineSetting) ||
-           metadata::owns_pipeline(topic->configs, caller.principal) ||
-           is_cluster_administrator(state, policy, caller);
+    if (topic == nullptr || !topic->configs.contains(schema::kPipelineSetting) ||
+        metadata::owns_pipeline(topic->configs, caller.principal) ||
+        is_cluster_administrator(state, policy, caller)) {
+        return true;
+    }
+    if (is_change) return false;
+    // The log and the status quote input records.
+    const auto pipeline = schema::parse_pipeline(setting_text(*topic, schema::kPipelineSetting));
+    if (!pipeline) return false;
+    const std::string& input = pipeline->input;
+    return input.empty() ||
+           (state.rules().may(policy, caller, operation, ResourceType::kTopic, input) &&
+            may_use_view_state(state, policy, caller, operation, input));
 }
 
 }  // namespace
