@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/reserved_name.h"
 #include "base/result.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -264,6 +265,11 @@ port::Task<Result<TopicInfoPtr>> Cluster::ask_topic(std::string name, bool may_c
     DLOG_CO_TRY_ASSIGN(const auto answer, co_await call_any(std::move(request), deadline));
     learn_brokers(answer.message);
     for (const auto& topic : answer->topics) {
+        // A node resolves a reserved name, and responds with the topic's present name.
+        if (topic.name != name && name.starts_with(kReservedNamePrefix) &&
+            topic.error_code == ErrorCode::kNone) {
+            co_return topics_[name] = learn_topic(topic);
+        }
         if (topic.name != name) continue;
         if (topic.error_code != ErrorCode::kNone) {
             co_return unexpected(broker_error(topic.error_code, "topic " + name));

@@ -146,6 +146,21 @@ def test_a_copy_needs_trust_starts_paused_and_resumes_without_duplicates(hook, t
 
 
 @pytest.mark.full
+def test_an_input_that_is_restored_alone_stops_its_trigger_although_it_has_grown_again(tmp_path):
+    with Node(settings={"cores": "1"}) as node:
+        create(node, "in", "out")
+        dlog(node, "produce", "in", text="1\n")
+        dlog_at(socket_of(node), "backup", "create", tmp_path / "backup")
+        dlog(node, "produce", "in", text="2\n")
+        dlog(node, "trigger", "create", "copy", "--from", "in", "--to", "out")
+        dlog(node, "trigger", "pause", "copy")
+        dlog(node, "topic", "delete", "in")
+        dlog_at(socket_of(node), "backup", "restore", tmp_path / "backup", "in")
+        dlog(node, "produce", "in", text="3\n4\n")
+        assert "do not fit" in dlog(node, "trigger", "resume", "copy", code=1)
+
+
+@pytest.mark.full
 def test_a_rule_and_a_webhook_get_avro_records_decoded(hook):
     with Node(settings={"cores": "1", "webhooks-allowed-hosts": hook.place}) as node:
         create(node, "in")

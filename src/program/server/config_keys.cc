@@ -551,6 +551,14 @@ std::vector<ConfigKey> alert_keys() {
 
 std::vector<ConfigKey> pipeline_keys() {
     return {
+        {.name = "functions.slots",
+         .type = KeyType::kInteger,
+         .default_value = "64",
+         .value_name = "N",
+         .documentation = "Limits the function processes of this node. Each takes one slot per 8 "
+                          "MiB of its module, and a user gets at most half of the available slots.",
+         .minimum = 0,
+         .maximum = 100'000},
         {.name = "pipelines.per.user.max",
          .type = KeyType::kInteger,
          .default_value = "64",

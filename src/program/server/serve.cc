@@ -198,6 +198,7 @@ pipelines::Settings pipeline_settings(const Config& config, const port::Ports& h
                                       const subprocess::Launcher& launcher) {
     return {.allowed_hosts = parts_of(config.text("webhooks.allowed.hosts")),
             .per_user_max = static_cast<std::size_t>(config.integer("pipelines.per.user.max")),
+            .function_slots = static_cast<std::size_t>(config.integer("functions.slots")),
             .make_transformer = std::bind_front(transform::make_transformer, home, home, launcher)};
 }
 

@@ -27,6 +27,12 @@ bool parse_count(std::string_view text, std::int64_t& number) {
     return parse_into(text, number) && number >= 0 && number <= kNumberMax;
 }
 
+bool parse_mark(std::string_view text, ReadMark& mark) {
+    const std::vector<std::string_view> parts = split_at(text, ':');
+    return parts.size() == 2 && parse_into(parts[0], mark.epoch.value) &&
+           parse_count(parts[1], mark.end.value);
+}
+
 }  // namespace
 
 std::string log_key(std::uint32_t line_number) {
@@ -39,13 +45,17 @@ std::string Progress::text() const {
     for (const std::int64_t count :
          {counts.delivered, counts.written, counts.missed, counts.errors})
         text += std::to_string(count) + ' ';
-    return text + joined(offsets, ",", [](Offset offset) { return std::to_string(offset.value); });
+    text += joined(offsets, ",", [](Offset offset) { return std::to_string(offset.value); });
+    if (marks.empty()) return text;
+    return text + ' ' + marked_id + ' ' + joined(marks, ",", [](const ReadMark& mark) {
+               return std::to_string(mark.epoch.value) + ':' + std::to_string(mark.end.value);
+           });
 }
 
 Progress Progress::parse(std::string_view text) {
     if (text.size() > kProgressBytesMax) return {.is_lost = true};
     const std::vector<std::string_view> fields = split_at(text, ' ');
-    if (fields.size() != 7) return {.is_lost = true};
+    if (fields.size() != 7 && fields.size() != 9) return {.is_lost = true};
     Progress progress{.input = std::string(fields[0]), .input_id = std::string(fields[1])};
     Counts& counts = progress.counts;
     bool is_valid = parse_count(fields[2], counts.delivered) &&
@@ -53,6 +63,12 @@ Progress Progress::parse(std::string_view text) {
                     parse_count(fields[4], counts.missed) && parse_count(fields[5], counts.errors);
     for (const std::string_view offset : split_at(fields[6], ','))
         is_valid = is_valid && parse_count(offset, progress.offsets.emplace_back().value);
+    if (fields.size() == 9) {
+        progress.marked_id = fields[7];
+        for (const std::string_view mark : split_at(fields[8], ','))
+            is_valid = is_valid && parse_mark(mark, progress.marks.emplace_back());
+        is_valid = is_valid && !progress.marks.empty();
+    }
     return is_valid ? progress : Progress{.is_lost = true};
 }
 

@@ -33,6 +33,16 @@ struct Counts {
     bool operator==(const Counts&) const = default;
 };
 
+/// Shows later whether a partition still has the records that were read (KIP-320).
+struct ReadMark {
+    /// The log reached `end` in this leader epoch, or it is kNoEpoch if nothing is known.
+    LeaderEpoch epoch = kNoEpoch;
+    /// Only transaction markers and aborted records were read from here on.
+    Offset end{0};
+
+    bool operator==(const ReadMark&) const = default;
+};
+
 /// Committed in one transaction with the output records.
 struct Progress {
     /// The offsets no longer describe the input. Any value that does not parse means this, because
@@ -44,6 +54,9 @@ struct Progress {
     Counts counts = {};
     /// The next offset of each partition.
     std::vector<Offset> offsets = {};
+    /// The own ids of the pipeline's topic and of the input. Copies have other leader epochs.
+    std::string marked_id = {};
+    std::vector<ReadMark> marks = {};
 
     [[nodiscard]] std::string text() const;
     [[nodiscard]] static Progress parse(std::string_view text);

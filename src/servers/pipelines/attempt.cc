@@ -9,8 +9,12 @@
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/producer/transactions.h"
+#include "control/catalog_calls.h"
+#include "metadata/catalog/hidden_names.h"
+#include "metadata/copy_origin.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
 #include "record/expectation.h"
 #include "schema/live.h"
 
@@ -29,6 +33,12 @@ constexpr std::size_t kPendingBytesMax = 4 << 20;
 constexpr std::int32_t kFetchBytesMax = 4 << 20;
 /// The transaction of a failed node blocks readers this long, unless a new leader aborts it.
 constexpr Duration kTransactionTimeout = seconds(30);
+constexpr Duration kCatchUpTimeout = seconds(5);
+/// The node keeps a copy of each running module, and the compiler's memory grows with its size.
+constexpr std::size_t kModuleBytesPerSlot = 8 << 20;
+/// A small module can occupy the compiler's core and its whole memory limit for minutes.
+constexpr std::size_t kLoadsPerOwnerMax = 4;
+constexpr Duration kLoadTurnInterval = milliseconds(50);
 
 std::unexpected<Failure> invalid(std::string message) {
     return unexpected(Failure(StatusKind::kInvalid, std::move(message)));
@@ -38,13 +48,37 @@ std::unexpected<Failure> lost_position(const Plan& plan) {
     return invalid("the saved offsets do not fit the topic " + plan.input.name +
                    ", which was created again or has lost records: delete this " +
                    (plan.topic.ends_with(schema::kFunctionEnding) ? "function" : "trigger") +
-                   ", and create it again");
+                   " and create it again, or if its input was renamed, give it the new name");
 }
 
 /// These headers describe the record's own topic, and would make the write of a copy conditional.
 bool is_local_header(std::string_view key) {
     return key == record::kExpectHeader || key == schema::kExpectEndHeader ||
            key == schema::kProgressHeader;
+}
+
+/// Returns the offset at which the leader's log leaves `epoch`.
+Task<client::Result<Offset>> end_of_epoch(client::Cluster* cluster, std::string topic,
+                                          std::int32_t partition, LeaderEpoch epoch) {
+    const Instant deadline = cluster->default_deadline();
+    const auto failure = [&](protocol::ErrorCode code) {
+        return unexpected(client::broker_error(code, topic + ':' + std::to_string(partition)));
+    };
+    DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info,
+                       co_await cluster->shape_of(topic, deadline));
+    const auto index = static_cast<std::size_t>(partition);
+    if (index >= info->partitions.size() || info->partitions[index].leader.value < 0)
+        co_return failure(protocol::ErrorCode::kLeaderNotAvailable);
+    protocol::OffsetForLeaderEpochRequest request;
+    request.topics.emplace_back().topic = topic;
+    request.topics[0].partitions.push_back({.partition = partition, .leader_epoch = epoch.value});
+    DLOG_CO_TRY_ASSIGN(const auto connection,
+                       co_await cluster->connection_to(info->partitions[index].leader));
+    DLOG_CO_TRY_ASSIGN(const auto response,
+                       co_await connection->call(std::move(request), {.deadline = deadline}));
+    const auto& found = response->topics.at(0).partitions.at(0);
+    if (found.error_code != protocol::ErrorCode::kNone) co_return failure(found.error_code);
+    co_return Offset{found.end_offset};
 }
 
 }  // namespace
@@ -57,6 +91,7 @@ Failure::Failure(const client::Error& error)
 Attempt::Attempt(Context& context, const Plan& plan, Reporter& reporter)
     : context_(context),
       plan_(plan),
+      input_(metadata::hidden_name(plan.input.own_id)),
       reporter_(reporter),
       clock_(context.core.ports.clock),
       client_(context.core, plan.owner, closing_, kClientId),
@@ -83,12 +118,17 @@ Task<Outcome> Attempt::run() {
         outcome = unexpected(*deliveries_.error);
         outcome.error().message.insert(0, "cannot write to " + deliveries_.topic + ": ");
     }
+    if (const auto at = outcome ? input_.npos : outcome.error().message.find(input_);
+        at != input_.npos)
+        outcome.error().message.replace(at, input_.size(), plan_.input.name);
     // `stop` may have resumed this coroutine from within the client or the target.
     co_await port::yield(context_.core.ports.spawn);
     closing_.raise();
     co_await fetcher_.close();
     co_await producer_.close();
     while (target_open_.held() > 0) co_await target_open_.left().wait();
+    target_.reset();
+    return_slots();
     co_await client_.close();
     if (!outcome && is_in_transaction_ && !outcome.error().is_fenced)
         co_await reporter_.abort_transaction();
@@ -101,15 +141,20 @@ Task<Outcome> Attempt::work() {
     auto selector = Selector::of(plan_);
     if (!selector) co_return invalid(selector.error());
     selector_.emplace(*std::move(selector));
-    if (has_input)
+    if (has_input) {
         DLOG_CO_TRY(co_await producer_.transactions().initialize(cluster.default_deadline()));
+        DLOG_CO_TRY(co_await check_definition());
+    }
     deployments::State state;
     const deployments::RecordVisitor add = std::bind_front(&deployments::State::add, &state);
     DLOG_CO_TRY(co_await deployments::read_records(cluster, plan_.topic, Offset{0},
                                                    client::Isolation::kReadUncommitted, add));
     reporter_.continue_log_at(state.next_line_number);
     const deployments::Status running{.revision = reporter_.revision()};
-    DLOG_CO_TRY(co_await open_target(!has_input && state.status == running));
+    // A function that only others call is loaded once, to check it.
+    if (!has_input && state.status == running) co_return Outcome();
+    Task<Outcome> opening = plan_.pipeline.is_function() ? open_function() : open_target("");
+    DLOG_CO_TRY(co_await std::move(opening));
     if (!has_input) co_return Outcome();
     DLOG_CO_TRY(co_await restore(state.progress));
     // After a failure, only successful rounds show that its cause is gone.
@@ -129,30 +174,81 @@ Task<Outcome> Attempt::work() {
     co_return Outcome();
 }
 
-/// A function that only others call is loaded once, to check it.
-Task<Outcome> Attempt::open_target(bool is_checked) {
-    if (is_checked) co_return Outcome();
-    std::optional<std::string> module;
-    if (plan_.pipeline.is_function()) {
-        schema::ModuleAssembler assembler(plan_.pipeline.module);
-        const deployments::RecordVisitor add = [&assembler](const record::Record& record) {
-            assembler.add(as_text(record.key.value_or(ByteView())),
-                          record.value ? std::optional(as_text(*record.value)) : std::nullopt);
-        };
-        DLOG_CO_TRY(co_await deployments::read_records(client_.cluster(), plan_.module_topic,
-                                                       Offset{0},
-                                                       client::Isolation::kReadUncommitted, add));
-        co_await context_.core.ports.spawn.offload([&] {
-            module = assembler.assemble();
-            if (module && deployments::sha256_hex(*module) != plan_.pipeline.module.sha256)
-                module.reset();
-        });
-        if (!module) {
-            co_return invalid("the module in the topic " + plan_.module_topic +
-                              " is missing or corrupt: delete the function, and deploy it again");
-        }
+/// A deposed leader with an old definition would take its old input for a new one, and overwrite
+/// the progress. If the definition changes after this check, the next attempt fences this one.
+Task<Outcome> Attempt::check_definition() {
+    node::Core& core = context_.core;
+    if (!co_await control::catch_up_with_controller(&core, clock_.now() + kCatchUpTimeout))
+        co_return unexpected(Failure(StatusKind::kRetrying, "the controller does not respond"));
+    const node::TopicView* const topic = core.view ? core.view->find(plan_.topic_id) : nullptr;
+    if (topic == nullptr || !is_enabled(*topic) ||
+        deployments::revision_of(own_setting(*topic, schema::kPipelineSetting)) !=
+            reporter_.revision()) {
+        co_return unexpected(Failure(StatusKind::kRetrying, "its definition has changed"));
     }
-    target_ = make_target(context_, plan_, module ? std::string_view(*module) : "");
+    co_return Outcome();
+}
+
+/// An owner never holds more slots than were free, so that one user cannot lock out all others.
+Outcome Attempt::take_slots() {
+    const std::string owner = plan_.owner.principal.text();
+    const std::size_t wanted = 1 + (plan_.pipeline.module.bytes - 1) / kModuleBytesPerSlot;
+    std::size_t own = 0;
+    std::size_t free = context_.settings.function_slots;
+    for (const auto& [principal, usage] : context_.usage) {
+        free -= usage.slots;
+        if (principal == owner) own = usage.slots;
+    }
+    if (own + wanted > free) {
+        return invalid("its owner has " + plural(own, "function slot") + " on this node, and " +
+                       std::to_string(free) +
+                       " are free: delete a function, or raise the node setting functions.slots");
+    }
+    context_.usage[owner].slots += slots_ = wanted;
+    return {};
+}
+
+void Attempt::return_slots() {
+    if (slots_ == 0) return;
+    const auto found = context_.usage.find(plan_.owner.principal.text());
+    found->second.slots -= std::exchange(slots_, 0);
+    if (found->second.slots == 0) context_.usage.erase(found);
+}
+
+Task<Outcome> Attempt::open_function() {
+    DLOG_CO_TRY(take_slots());
+    std::size_t& loading = context_.usage.at(plan_.owner.principal.text()).loading;
+    while (loading >= kLoadsPerOwnerMax && !closing_.is_raised())
+        (void)co_await closing_.pause_for(clock_, kLoadTurnInterval);
+    ++loading;
+    const auto module = co_await read_module();
+    Outcome opened = module ? Outcome() : unexpected(module.error());
+    if (opened) opened = co_await open_target(*module);
+    --loading;
+    co_return opened;
+}
+
+Task<std::expected<std::string, Failure>> Attempt::read_module() {
+    schema::ModuleAssembler assembler(plan_.pipeline.module);
+    const deployments::RecordVisitor add = [&assembler](const record::Record& record) {
+        assembler.add(as_text(record.key.value_or(ByteView())),
+                      record.value ? std::optional(as_text(*record.value)) : std::nullopt);
+    };
+    DLOG_CO_TRY(co_await deployments::read_records(client_.cluster(), plan_.module_topic, Offset{0},
+                                                   client::Isolation::kReadUncommitted, add));
+    std::optional<std::string> module;
+    co_await context_.core.ports.spawn.offload([&] {
+        module = assembler.assemble();
+        if (module && deployments::sha256_hex(*module) != plan_.pipeline.module.sha256)
+            module.reset();
+    });
+    if (module) co_return *std::move(module);
+    co_return invalid("the module in the topic " + plan_.module_topic +
+                      " is missing or corrupt: deploy the function again");
+}
+
+Task<Outcome> Attempt::open_target(std::string_view module) {
+    target_ = make_target(context_, plan_, module);
     context_.core.ports.spawn.spawn(close_target(target_open_.enter()));
     const auto opened = co_await target_->open();
     if (!opened) co_return invalid(opened.error());
@@ -169,13 +265,20 @@ Task<Outcome> Attempt::restore(std::optional<Progress> saved) {
     progress_ = committed_ = saved.value_or(Progress{});
     // A renamed input keeps its id. Another name with another id is a new input.
     const bool is_same = progress_.input_id == input.id;
-    if (progress_.is_lost || (!is_same && progress_.input == input.name) ||
+    // An input that was restored without this topic may have other records at the saved offsets.
+    const std::string marker = metadata::topic_id_hex(plan_.topic_id) + '/';
+    const std::string marked_id = marker + metadata::topic_id_hex(input.own_id);
+    const bool is_restored_alone =
+        is_same && progress_.marked_id.starts_with(marker) && progress_.marked_id != marked_id;
+    if (progress_.is_lost || is_restored_alone || (!is_same && progress_.input == input.name) ||
         (is_same && std::ssize(progress_.offsets) > input.partition_count)) {
         co_return lost_position(plan_);
     }
     progress_.input = input.name;
     progress_.input_id = input.id;
     progress_.offsets.resize(static_cast<std::size_t>(input.partition_count), Offset{0});
+    if (std::exchange(progress_.marked_id, marked_id) != marked_id) progress_.marks.clear();
+    progress_.marks.resize(progress_.offsets.size());
     std::vector<std::int32_t> partitions(progress_.offsets.size());
     std::iota(partitions.begin(), partitions.end(), 0);
     if (!is_same) {
@@ -183,21 +286,71 @@ Task<Outcome> Attempt::restore(std::optional<Progress> saved) {
         const Timestamp start =
             plan_.pipeline.starts_at_earliest ? client::kEarliestOffset : client::kLatestOffset;
         DLOG_CO_TRY_ASSIGN(const auto listed,
-                           co_await client::list_offsets(cluster, input.name, partitions, start,
+                           co_await client::list_offsets(cluster, input_, partitions, start,
                                                          cluster.default_deadline(),
                                                          client::Isolation::kReadCommitted));
         for (const client::ListedOffset& one : listed)
             progress_.offsets.at(static_cast<std::size_t>(one.partition)) = one.offset;
     }
-    for (const std::int32_t partition : partitions)
-        fetcher_.assign(input.name, partition, progress_.offsets[std::size_t(partition)]);
+    for (const std::int32_t partition : partitions) {
+        DLOG_CO_TRY(co_await mark_start(partition));
+        fetcher_.assign(input_, partition, progress_.offsets[std::size_t(partition)]);
+    }
     DLOG_CO_TRY(co_await commit());
     has_advanced_ = false;
     co_return Outcome();
 }
 
+/// Marks a position that no fetch from this topic has led to.
+Task<Outcome> Attempt::mark_start(std::int32_t partition) {
+    const auto index = static_cast<std::size_t>(partition);
+    const Offset offset = progress_.offsets[index];
+    if (progress_.marks[index].epoch != kNoEpoch || offset == Offset{0}) co_return Outcome();
+    client::Cluster& cluster = client_.cluster();
+    DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info,
+                       co_await cluster.shape_of(input_, cluster.default_deadline()));
+    if (index >= info->partitions.size()) co_return Outcome();
+    const LeaderEpoch epoch = info->partitions[index].leader_epoch;
+    // If the metadata is stale, the first fetch or the next attempt sets the mark.
+    const auto end = co_await end_of_epoch(&cluster, input_, partition, epoch);
+    if (end && *end >= offset) progress_.marks[index] = {epoch, offset};
+    co_return Outcome();
+}
+
+/// After an unclean recovery, a new leader reuses the offsets of the records that it lacks.
+Task<Outcome> Attempt::enter_epoch(std::int32_t partition, LeaderEpoch epoch) {
+    deployments::ReadMark& mark = progress_.marks.at(static_cast<std::size_t>(partition));
+    Offset& offset = progress_.offsets.at(static_cast<std::size_t>(partition));
+    if (mark.epoch != kNoEpoch) {
+        DLOG_CO_TRY_ASSIGN(const Offset end, co_await end_of_epoch(&client_.cluster(), input_,
+                                                                   partition, mark.epoch));
+        if (end < mark.end) co_return co_await lose_position();
+        // Nothing was delivered from these offsets, but they may have records now.
+        if (end < offset) fetcher_.seek(input_, partition, offset = end);
+    }
+    mark = {epoch, offset};
+    co_return Outcome();
+}
+
+/// This must outlast the attempt, because new records will reuse the offsets.
+Task<Outcome> Attempt::lose_position() {
+    progress_.is_lost = true;
+    DLOG_CO_TRY(co_await commit());
+    co_return lost_position(plan_);
+}
+
 Task<Outcome> Attempt::consume(const client::Fetched* fetched) {
-    DLOG_ASSERT(fetched->from == progress_.offsets.at(std::size_t(fetched->partition)));
+    const auto index = static_cast<std::size_t>(fetched->partition);
+    // `enter_epoch` may move the position back, behind this fetch and those that are queued.
+    const auto is_current = [&] { return fetched->from == progress_.offsets.at(index); };
+    records_end_ = Offset{0};
+    if (is_current() && !fetched->batches.empty()) {
+        const record::BatchHeader last = record::read_batch_header(fetched->batches.back()).value();
+        records_end_ = last.next_offset();
+        if (last.leader_epoch > progress_.marks.at(index).epoch)
+            DLOG_CO_TRY(co_await enter_epoch(fetched->partition, last.leader_epoch));
+    }
+    if (!is_current()) co_return Outcome();
     bool has_more = fetched->next_offset > fetched->from;
     if (has_more) {
         selector_->start(*fetched);
@@ -271,6 +424,8 @@ void Attempt::advance(const Slice& slice, std::int32_t partition, Offset next) {
     progress_.counts.errors += std::ranges::lower_bound(slice.failed, next) -
                                std::ranges::lower_bound(slice.failed, offset);
     offset = next;
+    Offset& marked = progress_.marks.at(static_cast<std::size_t>(partition)).end;
+    marked = std::max(marked, std::min(next, records_end_));
 }
 
 /// Handles a position outside the partition's log.
@@ -278,25 +433,20 @@ Task<Outcome> Attempt::reposition(std::int32_t partition) {
     client::Cluster& cluster = client_.cluster();
     const std::vector<std::int32_t> one(1, partition);
     const auto list = [&](Timestamp which) {
-        return client::list_offsets(cluster, plan_.input.name, one, which,
-                                    cluster.default_deadline());
+        return client::list_offsets(cluster, input_, one, which, cluster.default_deadline());
     };
     DLOG_CO_TRY_ASSIGN(const auto start, co_await list(client::kEarliestOffset));
     DLOG_CO_TRY_ASSIGN(const auto end, co_await list(client::kLatestOffset));
     Offset& offset = progress_.offsets.at(static_cast<std::size_t>(partition));
-    if (offset > end.at(0).offset) {
-        // This must outlast the attempt, because new records will reuse the offsets.
-        progress_.is_lost = true;
-        DLOG_CO_TRY(co_await commit());
-        co_return lost_position(plan_);
-    }
+    if (offset > end.at(0).offset) co_return co_await lose_position();
     if (const Offset first = start.at(0).offset; offset < first) {
         reporter_.log(plural(first.since(offset), "offset") + " from " +
                       place_text(partition, offset) + " on were deleted before they were read");
         progress_.counts.missed += first.since(offset);
         offset = first;
+        progress_.marks.at(static_cast<std::size_t>(partition)) = {};
     }
-    fetcher_.seek(plan_.input.name, partition, offset);
+    fetcher_.seek(input_, partition, offset);
     co_return Outcome();
 }
 

@@ -1,9 +1,10 @@
 /// Runs a pipeline until it fails or is stopped. One loop serves all kinds of target:
 ///
 /// 1. Take over the pipeline's transactional id. That fences every earlier attempt, on any node,
-///    and ends its transaction.
+///    and ends its transaction. Check that the definition is current, since this node may lag.
 /// 2. Only then read the progress, which no earlier attempt can change any more.
 /// 3. Fetch committed input from there, select records by the rule, and deliver them to the target.
+///    At each new leader epoch of the input, check that its log still has what was read.
 /// 4. Commit the target's output records and the new progress in one transaction. Go to step 3.
 ///
 /// Any failure ends the attempt, and the next one starts at step 1. Each output record is therefore
@@ -69,9 +70,17 @@ class Attempt {
     };
 
     port::Task<Outcome> work();
-    port::Task<Outcome> open_target(bool is_checked);
+    port::Task<Outcome> check_definition();
+    [[nodiscard]] Outcome take_slots();
+    void return_slots();
+    port::Task<Outcome> open_function();
+    port::Task<std::expected<std::string, Failure>> read_module();
+    port::Task<Outcome> open_target(std::string_view module);
     port::Task<void> close_target(port::Gate::Hold hold);
     port::Task<Outcome> restore(std::optional<deployments::Progress> saved);
+    port::Task<Outcome> mark_start(std::int32_t partition);
+    port::Task<Outcome> enter_epoch(std::int32_t partition, LeaderEpoch epoch);
+    port::Task<Outcome> lose_position();
     port::Task<Outcome> consume(const client::Fetched* fetched);
     port::Task<Outcome> load_schemas(subjects::Freshness freshness);
     port::Task<Outcome> deliver(std::shared_ptr<const Slice> slice, std::int32_t partition);
@@ -84,6 +93,8 @@ class Attempt {
 
     Context& context_;
     const Plan& plan_;
+    /// The input's reserved name, because its own may pass to another topic at any time.
+    const std::string input_;
     Reporter& reporter_;
     port::Clock& clock_;
     port::StopSignal closing_;
@@ -94,9 +105,12 @@ class Attempt {
     std::optional<Selector> selector_;
     std::unique_ptr<Target> target_;
     port::Gate target_open_;
+    std::size_t slots_ = 0;
 
     deployments::Progress committed_;
     deployments::Progress progress_;
+    /// The end of the last batch of the current fetch that is neither a marker nor aborted.
+    Offset records_end_{0};
     std::vector<Pending> pending_;
     std::size_t pending_bytes_ = 0;
     Instant committed_at_;

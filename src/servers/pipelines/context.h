@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,8 +22,15 @@ inline constexpr std::string_view kClientId = "dlog-pipeline";
 struct Settings {
     std::vector<std::string> allowed_hosts = {};
     std::size_t per_user_max = 64;
+    std::size_t function_slots = 64;
     std::function<std::unique_ptr<transform::Transformer>(transform::Definition)> make_transformer =
         {};
+};
+
+/// What the function processes of one owner use.
+struct Usage {
+    std::size_t slots = 0;
+    std::size_t loading = 0;
 };
 
 struct Context {
@@ -31,6 +39,8 @@ struct Context {
     /// The committed counts and the failed attempts since the node has started.
     deployments::Counts counts = {};
     std::uint64_t failures = 0;
+    /// By principal. An owner without a process has no entry.
+    std::map<std::string, Usage> usage = {};
 };
 
 }  // namespace dlog::pipelines

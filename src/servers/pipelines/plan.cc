@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
+#include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
 #include "node/topic_access.h"
 #include "schema/live.h"
@@ -26,6 +27,7 @@ PlannedTopic planned_topic(const node::TopicView& topic) {
     const auto origin = metadata::copy_origin_of(topic.first_name(), topic.topic->configs);
     return {.name = topic.topic->name,
             .id = metadata::topic_id_hex(origin ? origin->topic_id : topic.topic->id),
+            .own_id = topic.topic->id,
             .partition_count = topic.partition_count()};
 }
 
@@ -36,6 +38,9 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
     }
     if (!own_setting(input, schema::kPipelineSetting).empty())
         return unexpected("the input " + input.topic->name + " stores a function or trigger");
+    // A pipeline's own commits append to some of these, so it would feed itself.
+    if (input.is_internal && input.topic->name != metadata::kAuditTopicName)
+        return unexpected("the input " + input.topic->name + " is an internal topic");
     if (!own_setting(input, "view").empty())
         return unexpected("the input " + input.topic->name + " is a view without records");
     return {};
@@ -126,9 +131,11 @@ std::expected<const node::TopicView*, std::string> Planner::find(const access::C
                                                                  const std::string& name) const {
     if (metadata::is_hidden_name(name) ||
         !node::may_use_topic(view_.state(), policy_, user, operation, name)) {
+        const bool is_read = operation == Operation::kRead;
         return unexpected(printable(user.principal.text()) + " lacks the " +
-                          (operation == Operation::kRead ? "Read" : "Write") +
-                          " privilege on the topic " + printable(name));
+                          (is_read ? "Read" : "Write") + " privilege on the topic " +
+                          printable(name) +
+                          (is_read && schema::is_pipeline_name(name) ? ", or on its input" : ""));
     }
     const node::TopicView* const topic = view_.find(std::string_view(name));
     if (topic == nullptr) return unexpected("there is no topic named " + printable(name));

@@ -24,6 +24,7 @@ struct PlannedTopic {
     std::string name = {};
     /// The id of the topic, or of its original if it is a copy, which has the same offsets.
     std::string id = {};
+    TopicId own_id = {};
     std::int32_t partition_count = 0;
 
     bool operator==(const PlannedTopic&) const = default;

@@ -87,15 +87,23 @@ void Selector::set_schemas(decoding::TopicSchemasPtr schemas, bool are_current) 
 
 bool Selector::add(const record::Record& stored, Slice& slice, std::uint64_t& steps) {
     record::Record decoded = stored;
+    std::string_view misfit;
     if (decoder_) {
+        const std::size_t work_before = decoder_->work_bytes();
         const decoding::DecodedRecord parts =
             decoder_->decode(decoder_text(stored.key), decoder_text(stored.value));
         if (parts.has_unknown_id && !are_schemas_current_) return false;
-        decoded.key = decoder_part(parts.key);
-        decoded.value = decoder_part(parts.value);
-        steps += payload_bytes(decoded) / cel::kBytesPerStep;
+        // A change event with an error is decoded to a partial row, which would look valid.
+        if (options_.cdc != nullptr) misfit = parts.error;
+        if (misfit.empty()) {
+            decoded.key = decoder_part(parts.key);
+            decoded.value = decoder_part(parts.value);
+        }
+        steps +=
+            (payload_bytes(decoded) + decoder_->work_bytes() - work_before) / cel::kBytesPerStep;
     }
     auto matches = rule_ ? rule_->test(decoded, fetched_->partition, steps) : true;
+    if (rule_ && !misfit.empty()) matches = unexpected(std::string(misfit));
     if (!matches) {
         if (slice.failed.empty()) slice.first_error = std::move(matches).error();
         slice.failed.push_back(stored.offset);

@@ -18,6 +18,7 @@
 #include "deployments/state_topic.h"
 #include "pipelines/plan.h"
 #include "pipelines/reporter.h"
+#include "pipelines/run.h"
 #include "transform/messages.h"
 #include "web/user_client.h"
 
@@ -67,8 +68,8 @@ const access::Caller kAnn{.principal = {.name = "ann"}};
 const access::Caller kBob{.principal = {.name = "bob"}};
 
 struct Site : broker::testing::Nodes {
-    explicit Site(std::int32_t count = 1, std::uint64_t seed = 1)
-        : Nodes(count == 1 ? 0 : count, seed) {
+    explicit Site(std::int32_t count = 1, std::uint64_t seed = 1, std::size_t slots = 64)
+        : Nodes(count == 1 ? 0 : count, seed), function_slots(slots) {
         if (count == 1) add(1, {});
         wait_for_all();
         for (std::int32_t node = 1; node <= count; ++node) serve(node);
@@ -79,7 +80,9 @@ struct Site : broker::testing::Nodes {
         const auto make = [](transform::Definition definition) {
             return std::make_unique<FakeFunction>(std::move(definition));
         };
-        add_service(core(node), {.per_user_max = 3, .make_transformer = make}).serve();
+        add_service(core(node),
+                    {.per_user_max = 3, .function_slots = function_slots, .make_transformer = make})
+            .serve();
     }
 
     template <class Body, class Result>
@@ -189,6 +192,7 @@ struct Site : broker::testing::Nodes {
     struct ValueOf<Task<T>> {
         using Type = T;
     };
+    const std::size_t function_slots;
     std::int32_t home = 1;
 };
 
@@ -446,6 +450,119 @@ TEST_CASE("a trigger calls another user's function only if that user could read 
     CHECK(site.read("bob_out") == Values{"2"});
     for (const char* const name : {"ann2", "ann3"}) CHECK(site.deploy(kAnn, name, trigger) == "");
     CHECK(site.deploy(kAnn, "ann4", trigger).contains("pipelines.per.user.max"));
+}
+
+TEST_CASE("one user cannot take all function slots of a node") {
+    Site site(1, 1, /*slots=*/4);
+    for (const char* const topic : {"in", "out"}) site.create(topic);
+    for (const char* const prefix : {"in", "out", "ann"}) site.allow(kAnn, prefix);
+    for (const char* const name : {"ann1", "ann2"})
+        REQUIRE(site.deploy(kAnn, name, copying("in", "out"), "ok") == "");
+    CHECK(site.deploy(kAnn, "ann3", copying("in", "out"), "ok").contains("functions.slots"));
+    CHECK(site.deploy(kAnn, "ann2", copying("in", "out"), "newer") == "");
+    CHECK(site.deploy(kRoot, "f", copying("in", "out"), "ok") == "");
+}
+
+TEST_CASE("reading a pipeline's log needs the privilege to read its input") {
+    Site site;
+    for (const char* const topic : {"in", "out"}) site.create(topic);
+    site.allow(kBob, "t");
+    REQUIRE(site.deploy(kRoot, "t", copying("in", "out")) == "");
+    const auto read_log = [](auto& cluster) {
+        return deployments::read_state(cluster, "t.trigger");
+    };
+    CHECK(!site.as(kBob, read_log));
+    site.allow(kBob, "in");
+    CHECK(site.as(kBob, read_log));
+}
+
+TEST_CASE("a deleted pipeline cannot commit, whoever owns it") {
+    Site site;
+    for (const char* const topic : {"in", "out"}) site.create(topic);
+    REQUIRE(site.deploy(kRoot, "t", copying("in", "out")) == "");
+    const std::string id =
+        transactional_id_of(site.core(1).view->find(std::string_view("t.trigger"))->topic->id);
+    site.drop("t.trigger");
+    site.world.run_for(seconds(1));
+    CHECK(!site.as(kRoot, [&](auto& cluster) { return transact(cluster, id, "x", true); }));
+}
+
+TEST_CASE("a node with outdated metadata neither reads another topic nor resets the progress") {
+    Site site;
+    for (const char* const topic : {"a", "b", "out"}) site.create(topic);
+    REQUIRE(site.deploy(kRoot, "t", copying("a", "out")) == "");
+    Context context{site.core(1), {}};
+    const node::MetadataPtr old = site.core(1).view;
+    const node::TopicView& topic = *old->find(std::string_view("t.trigger"));
+    Run zombie(context, topic.topic->id,
+               {deployments::revision_of(own_setting(topic, schema::kPipelineSetting)),
+                Planner(*old, site.core(1).config.access, {}, {}).plan(topic)});
+    const auto with_zombie = [&](const std::string& input, const std::string& value) {
+        site.core(1).ports.spawn.spawn(zombie.run());
+        site.world.run_for(seconds(2));
+        site.write(input, value);
+        site.world.run_for(seconds(2));
+        zombie.stop(true);
+        site.world.run_for(seconds(10));
+    };
+    SUBCASE("the input was created again") {
+        site.drop("a");
+        site.create("a");
+        with_zombie("a", "foreign");
+        CHECK(site.read("out").empty());
+    }
+    SUBCASE("the definition has another input") {
+        REQUIRE(site.deploy(kRoot, "t", copying("b", "out")) == "");
+        CHECK(
+            site.as(kRoot, [](auto& cluster) { return deployments::pause(cluster, "t.trigger"); }));
+        with_zombie("b", "kept");
+        CHECK(site.as(kRoot,
+                      [](auto& cluster) { return deployments::resume(cluster, "t.trigger"); }));
+        CHECK(site.read("out") == Values{"kept"});
+    }
+}
+
+TEST_CASE("an input that has reused offsets stops the pipeline, unless they held no records") {
+    for (const bool held_records : {true, false}) {
+        Site site;
+        for (const char* const topic : {"in", "out"}) site.create(topic);
+        site.write("in", "old");
+        REQUIRE(site.deploy(kRoot, "t", copying("in", "out")) == "");
+        CHECK(
+            site.as(kRoot, [](auto& cluster) { return deployments::pause(cluster, "t.trigger"); }));
+        // The progress that a log with one more offset, which the restart loses, would have left.
+        deployments::Progress progress = *site.describe("t.trigger").state->progress;
+        REQUIRE(progress.marks.at(0).end == Offset{1});
+        progress.offsets.at(0) = Offset{2};
+        if (held_records) progress.marks.at(0).end = Offset{2};
+        CHECK(site.as(kRoot, [&](auto& cluster) {
+            return deployments::write_records(cluster, "t.trigger",
+                                              {{"progress", progress.text()}});
+        }));
+        site.kill_and_restart(1);
+        site.serve(1);
+        for (const char* const value : {"a", "b"}) site.write("in", value);
+        CHECK(site.as(kRoot,
+                      [](auto& cluster) { return deployments::resume(cluster, "t.trigger"); }));
+        CHECK(site.read("out") == (held_records ? Values() : Values{"a", "b"}));
+        CHECK(site.describe("t.trigger").error().contains("has lost records") == held_records);
+    }
+}
+
+TEST_CASE("a rule fails on a change event that does not fit its table, instead of seeing a part") {
+    Site site;
+    site.create("in", 1,
+                {{"cleanup.policy", "compact"},
+                 {"schema", "id INT PRIMARY KEY, n INT"},
+                 {"format", "debezium"}});
+    site.create("out");
+    REQUIRE(site.deploy(kRoot, "t", {.input = "in", .rule = "!has(value.n)", .outputs = {"out"}}) ==
+            "");
+    CHECK(site.as(kRoot, [](auto& cluster) {
+        return deployments::write_records(cluster, "in", {{"1", R"({"op":"c","after":7})"}});
+    }));
+    CHECK(site.read("out").empty());
+    CHECK(site.describe("t.trigger").state->progress->counts.errors == 1);
 }
 
 TEST_CASE("a copy of all settings of a pipeline does not run") {

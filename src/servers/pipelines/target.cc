@@ -104,6 +104,8 @@ class WebhookTarget final : public Target {
         const auto reply = co_await client_->send(call_for(records.front(), partition));
         if (!reply) {
             output.failure = receiver_->name() + ": " + reply.error().text;
+            if (reply.error().error == port::NetError::kDenied && receiver_->url.is_secure)
+                *output.failure += ": the TLS handshake failed, so check the server's certificate";
         } else if (reply->status / 100 != 2) {
             output.failure =
                 receiver_->name() + " responded with the status " + std::to_string(reply->status);

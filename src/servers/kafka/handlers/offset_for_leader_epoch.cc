@@ -27,7 +27,7 @@ NamedTopic find_for(const Request& request, std::string_view name) {
     const bool is_replica = may(request, access::Operation::kClusterAction,
                                 access::ResourceType::kCluster, access::kClusterName);
     if (!is_replica) return find_topic(request, view, name);
-    const node::TopicView* const topic = view.find(name);
+    const node::TopicView* const topic = view.find(addressed_name(request, view, name));
     if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicOrPartition};
     return {.topic = topic};
 }
