@@ -234,6 +234,7 @@ class ConfigAlteration {
         }
         std::string reason = fault_of_new_settings(state_, topic.configs, *next);
         if (reason.empty()) reason = fault_of_new_checks(topic.configs, *next);
+        if (reason.empty()) reason = fault_of_rule_columns(topic.configs, *next);
         if (reason.empty()) reason = fault_of_replaced_query(state_, author_, topic.configs, *next);
         if (reason.empty()) {
             reason =

@@ -6,7 +6,10 @@
 
 #include "access/caller_text.h"
 #include "metadata/features.h"
+#include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
+#include "metadata/value_rules.h"
+#include "rules/topic_rules.h"
 #include "schema/columns.h"
 #include "schema/live.h"
 
@@ -47,13 +50,14 @@ std::string_view live_setting(const ConfigMap& topic, std::string_view name) {
 }
 
 /// The author may have further claims, which only conditions that are newer than the view read.
-/// Older versions did not record that a delegation token's groups are unknown.
+/// A view that is older than level 17 may have unknown groups, while its owner has none.
 bool is_stored_owner(const Author& author, std::string_view stored) {
     if (author.user == stored) return true;
     auto now = access::parse_caller(author.user);
-    const auto then = access::parse_caller(stored);
+    auto then = access::parse_caller(stored);
     if (!now || !then) return false;
-    if (then->groups.empty()) std::erase(now->groups, access::kUnknownGroups);
+    if (std::erase(then->groups, access::kUnknownGroups) > 0)
+        std::erase(now->groups, access::kUnknownGroups);
     std::erase_if(now->claims,
                   [&](const auto& claim) { return std::ranges::count(then->claims, claim) == 0; });
     return now == then;
@@ -76,6 +80,21 @@ std::string fault_of_replaced_query(const State& state, const Author& author,
         return "Only its owner can replace a live query, from the address and with the groups "
                "and claims that it was created with. Otherwise drop it, and create it again.";
     return feature_level_error(state, kLiveOptionsLevel, "Replacing a live query");
+}
+
+std::string fault_of_rule_columns(const ConfigMap& present, const ConfigMap& next) {
+    const std::string_view rule = live_setting(next, kRuleSetting);
+    // A mirror may skip the definitions in which its source had no rule.
+    if (rule.empty() || rule != live_setting(present, kRuleSetting) ||
+        !live_setting(next, kMirrorSourceSetting).empty() ||
+        live_setting(present, schema::kSetting) == live_setting(next, schema::kSetting))
+        return {};
+    const auto name =
+        rules::find_lost_column(rule, rule_columns_of(present), rule_columns_of(next));
+    if (!name) return {};
+    return "The topic's rule reads the column " + *name +
+           ": remove the rule with `dlog topic alter TOPIC --rule ''`, change the column, and set "
+           "a new rule.";
 }
 
 std::string fault_of_new_settings(const State& state, const ConfigMap& present,

@@ -22,4 +22,7 @@ namespace dlog::metadata {
 [[nodiscard]] std::string fault_of_replaced_query(const State& state, const Author& author,
                                                   const ConfigMap& present, const ConfigMap& next);
 
+/// Returns an error message if `next` keeps the topic's rule, but not a column that it reads.
+[[nodiscard]] std::string fault_of_rule_columns(const ConfigMap& present, const ConfigMap& next);
+
 }  // namespace dlog::metadata

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/trim.h"
+#include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
 #include "rules/topic_rules.h"
@@ -69,8 +70,9 @@ std::string fault_of_new_checks(const ConfigMap& present, const ConfigMap& next)
         return rules ? rules->untranslated() : "";
     };
     const std::string fault = untranslated(next);
-    const bool is_new_copy = present.empty() && !rule_input(next, kMirrorSourceSetting).empty();
-    if (fault.empty() || is_new_copy || fault == untranslated(present)) return {};
+    const bool is_copy = !rule_input(next, kMirrorSourceSetting).empty() ||
+                         !rule_input(present, kMirrorWriterSetting).empty();
+    if (fault.empty() || is_copy || fault == untranslated(present)) return {};
     return "Configuration schema.validation=true makes each CHECK bind Kafka's writers, but " +
            fault + ". Simplify or drop the constraint, or set schema.validation=false.";
 }

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
+#include "metadata/features.h"
 #include "metadata/topic_name.h"
 
 namespace dlog::node {
@@ -35,8 +36,13 @@ std::size_t decompressed_bytes_max(const metadata::ConfigMap& topic,
     return wanted ? std::min(most, static_cast<std::size_t>(*wanted)) : most;
 }
 
+/// Otherwise the validity of a record would depend on the version of its partition's leader.
+bool enforces_rules(const metadata::State& state) {
+    return state.feature_level() >= metadata::kRulesLevel;
+}
+
 TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::ConfigMap& settings,
-                             const Viewer& viewer) {
+                             const Viewer& viewer, bool has_rules) {
     auto view = std::make_shared<TopicView>();
     view->topic = topic;
     view->config = metadata::effective_topic_config(topic->configs, settings);
@@ -46,7 +52,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     // The settings were validated when they were set.
     view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
     view->is_validated = metadata::is_validated(topic->configs);
-    view->rules = metadata::topic_rules_of(topic->configs);
+    if (has_rules) view->rules = metadata::topic_rules_of(topic->configs);
     view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
     view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = metadata::is_internal_topic(topic->name);
@@ -65,9 +71,10 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
       broker_(std::move(broker)),
       broker_effective_(broker_.effective()) {
     DLOG_ASSERT(viewer.core_count > 0);
-    if (!has_settings_of(previous)) {
+    const bool has_rules = enforces_rules(*image_);
+    if (!has_settings_of(previous) || has_rules != enforces_rules(previous->state())) {
         for (const auto& [name, topic] : image_->topics()) {
-            add(make_topic_view(topic, broker_effective_, viewer));
+            add(make_topic_view(topic, broker_effective_, viewer, has_rules));
         }
         return;
     }
@@ -81,7 +88,8 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
                                     if (before != nullptr) remove(before->second->id);
                                     if (after != nullptr) added.push_back(after->second);
                                 });
-    for (const auto& topic : added) add(make_topic_view(topic, broker_effective_, viewer));
+    for (const auto& topic : added)
+        add(make_topic_view(topic, broker_effective_, viewer, has_rules));
     DLOG_ASSERT(by_id_.size() == image_->topics().size(), by_id_.size(), image_->topics().size());
 }
 

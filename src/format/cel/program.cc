@@ -192,8 +192,7 @@ std::expected<Program, std::string> Program::compile(std::string_view text,
                           " bytes, and may have at most " + std::to_string(bytes_max));
     }
     if (!is_utf8(text)) return unexpected("the expression is not valid UTF-8");
-    auto tree = std::make_shared<Tree>();
-    tree->text = text;
+    auto tree = std::make_shared<Tree>(text);
     DLOG_TRY(parse_tree(*tree, variables));
     Program program;
     program.tree_ = std::move(tree);

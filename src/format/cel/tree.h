@@ -43,7 +43,8 @@ struct Node {
 };
 
 struct Tree {
-    static constexpr std::uint64_t kFoldingStepsMax = 1'000'000;
+    /// The constants of a short text must be small, because each topic can have its own.
+    explicit Tree(std::string_view source) : text(source), constants(10'000 + 32 * source.size()) {}
 
     std::string text;
     Node root;
@@ -53,7 +54,7 @@ struct Tree {
     std::uint32_t used_variables = 0;
     std::vector<pattern::Search> patterns;
     /// Holds the constants, and limits the work of computing them.
-    Evaluation constants{kFoldingStepsMax};
+    Evaluation constants;
 };
 
 /// Compiles `tree.text` into the rest of `tree`.

@@ -5,6 +5,8 @@
 ///    comparison is neither unless all of its columns are set.
 /// 3. NOT swaps the two. AND is TRUE if all operands are, and FALSE if any is. OR is its dual.
 /// 4. The rule is that the whole condition is not FALSE.
+/// 5. SQL fails if any operation overflows its type, while CEL's types are wider and its `||` hides
+///    errors. So each operation adds a *guard*, which the rule requires too.
 ///
 /// After the first error the parser sees only the end of the input.
 #include "rules/check_translation.h"
@@ -31,6 +33,19 @@ namespace {
 
 constexpr int kSqlNestingMax = 32;
 
+// The digits of SQL's types. TINYINT and the unsigned types have rules of their own for overflow.
+constexpr int kSmallintDigits = 5;
+constexpr int kIntDigits = 10;
+constexpr int kBigintDigits = 19;
+constexpr int kOtherIntegerDigits = 20;
+/// The engine computes in 64 bits if both operands have at most this many digits.
+constexpr int kShortDecimalDigits = 18;
+constexpr int kNumericScale = 18;
+
+// Expressions whose errors explain a failed guard.
+constexpr const char* kIntegerOverflow = "9223372036854775807 + 1";
+constexpr const char* kDecimalOverflow = R"(decimal("1e37") * 10)";
+
 enum class Sort : std::uint8_t {
     kOther,  ///< only for IS NULL
     kCondition,
@@ -53,9 +68,27 @@ struct Term {
     std::string is_false = {};
     /// The quoted members of the columns that a scalar reads. Empty for a constant.
     std::set<std::string> members = {};
+    /// The precision and the scale of an exact number's SQL type.
+    int digits = 0;
+    int scale = 0;
 
     [[nodiscard]] bool is_exact() const { return sort == Sort::kInteger || sort == Sort::kDecimal; }
+    [[nodiscard]] bool has_arithmetic() const {
+        return sort == Sort::kInteger ? digits != kOtherIntegerDigits : sort == Sort::kDecimal;
+    }
+    [[nodiscard]] bool is_numeric() const {
+        return digits == cel::kDecimalDigitsMax && scale == kNumericScale;
+    }
+    [[nodiscard]] int whole_digits() const { return digits - scale; }
 };
+
+int digits_of(const schema::ColumnType& type) {
+    if (type.kind != schema::TypeKind::kInteger) return type.width;
+    return type.least == INT16_MIN   ? kSmallintDigits
+           : type.least == INT32_MIN ? kIntDigits
+           : type.least == INT64_MIN ? kBigintDigits
+                                     : kOtherIntegerDigits;
+}
 
 Sort sort_of(const schema::ColumnType& type) {
     switch (type.kind) {
@@ -108,12 +141,21 @@ std::set<std::string> members_of(const Term& a, const Term& b) {
 }
 
 std::optional<Term> number_term(const std::string& text) {
-    if (const auto number = parse_as<std::int64_t>(text))
-        return Term{Sort::kInteger, std::to_string(*number)};
-    // SQL may read a number with an exponent as a double.
-    if (text.find_first_of("eE") != text.npos || !cel::parse_exact_decimal(text))
+    if (const auto number = parse_as<std::int64_t>(text)) {
+        return Term{.sort = Sort::kInteger,
+                    .cel = std::to_string(*number),
+                    .digits = *number <= INT32_MAX ? kIntDigits : kBigintDigits};
+    }
+    const auto digits = static_cast<int>(std::ranges::count_if(text, is_digit));
+    // SQL may read a number with an exponent, or with too many digits, as a double.
+    if (text.find_first_of("eE") != text.npos || digits > cel::kDecimalDigitsMax ||
+        !cel::parse_exact_decimal(text))
         return std::nullopt;
-    return Term{Sort::kDecimal, "decimal(" + cel_string(text) + ')'};
+    const std::size_t point = text.find('.');
+    return Term{.sort = Sort::kDecimal,
+                .cel = "decimal(" + cel_string(text) + ')',
+                .digits = digits,
+                .scale = point == text.npos ? 0 : static_cast<int>(text.size() - point - 1)};
 }
 
 std::optional<Term> time_term(const std::string& text, Sort sort) {
@@ -180,7 +222,7 @@ class CheckTranslator {
         const Term term = as_condition(expression());
         if (!reader_.is_at_end()) fail_here();
         if (!error_.empty()) return std::unexpected(std::move(error_));
-        return '!' + term.is_false;
+        return guards_ + '!' + term.is_false;
     }
 
   private:
@@ -214,6 +256,37 @@ class CheckTranslator {
     void expect(std::string_view signs) {
         if (!take(signs)) fail_here();
     }
+
+    // --- Guards
+
+    /// Requires `test` unless `term` is NULL.
+    void guard(const Term& term, const std::string& test, const char* error) {
+        guards_ += "(!(" + are_set(term.members) + ") || " + test + " || " + error + ") && ";
+        if (guards_.size() > kTranslationBytesMax) fail("it is too long");
+    }
+    /// Requires a value of the signed integer type with these digits.
+    void guard_integer(const Term& term, int digits) {
+        const std::int64_t most = digits == kSmallintDigits ? INT16_MAX
+                                  : digits == kIntDigits    ? INT32_MAX
+                                                            : INT64_MAX;
+        guard(term,
+              term.cel + " >= " + std::to_string(-most - 1) + " && " + term.cel +
+                  " <= " + std::to_string(most),
+              kIntegerOverflow);
+    }
+    void guard_whole_digits(const Term& term, int digits) {
+        if (term.whole_digits() <= digits) return;
+        const std::string end = "1e" + std::to_string(digits) + "\")";
+        guard(term, term.cel + " > decimal(\"-" + end + " && " + term.cel + " < decimal(\"" + end,
+              kDecimalOverflow);
+    }
+    /// SQL casts both operands to the larger scale.
+    void guard_common_type(const Term& a, const Term& b, int digits = cel::kDecimalDigitsMax) {
+        for (const Term* term : {&a, &b})
+            guard_whole_digits(*term, digits - std::max(a.scale, b.scale));
+    }
+
+    // --- Grammar
 
     Term expression() {
         if (++nesting_ > kSqlNestingMax) return fail("it is nested too deeply");
@@ -279,6 +352,7 @@ class CheckTranslator {
         const Sort sort = coerced(right, left.sort) ? left.sort : right.sort;
         const Term a = checked(coerced(left, sort), sign);
         const Term b = checked(coerced(right, sort), sign);
+        guard_common_type(a, b);
         if (sort != Sort::kCondition)
             return condition_of(a.cel + ' ' + sign + ' ' + b.cel, members_of(a, b));
         if (sign != "==" && sign != "!=") return checked(std::nullopt, sign);
@@ -299,9 +373,12 @@ class CheckTranslator {
         if (reader_.take({"like"})) return negated(match(left, pattern_of_like), is_negated);
         if (reader_.take({"in"})) return negated(membership(left, list("(", ")")), is_negated);
         if (!reader_.take({"between"})) return is_negated ? fail_here() : left;
-        const Term low = compare(left, ">=", arithmetic(true));
+        const Term least = arithmetic(true);
         if (!reader_.take({"and"})) return fail_here();
-        const Term high = compare(left, "<=", arithmetic(true));
+        const Term most = arithmetic(true);
+        if (left.is_exact()) guard_common_type(least, most);
+        const Term low = compare(left, ">=", least);
+        const Term high = compare(left, "<=", most);
         return negated({Sort::kCondition, '(' + low.cel + " && " + high.cel + ')',
                         '(' + low.is_false + " || " + high.is_false + ')'},
                        is_negated);
@@ -344,6 +421,7 @@ class CheckTranslator {
         const std::string constants = joined(elements, ", ", [&](const Term& element) {
             const bool is_plain = element.members.empty() && element.sort != Sort::kCondition &&
                                   left.sort != Sort::kLiteral;
+            if (left.is_exact()) guard_common_type(left, element);
             return checked(is_plain ? coerced(element, left.sort) : std::nullopt, "IN").cel;
         });
         return condition_of(left.cel + " in [" + constants + ']', left.members);
@@ -365,13 +443,48 @@ class CheckTranslator {
     /// Floating-point arithmetic and the quotients of decimals have SQL's own rounding and errors.
     Term calculate(const Term& a, const std::string& sign, const Term& b) {
         const Sort sort = std::max(a.sort, b.sort);
-        if (!a.is_exact() || !b.is_exact() ||
+        if (!a.has_arithmetic() || !b.has_arithmetic() ||
             (sort == Sort::kDecimal && (sign == "/" || sign == "%")))
             return checked(std::nullopt, sign);
         // An integer may have been cast to NUMERIC, and must then not overflow at 64 bits.
         const std::string left = sort == Sort::kDecimal ? "decimal(" + a.cel + ')' : a.cel;
-        return checked(
-            Term{sort, '(' + left + ' ' + sign + ' ' + b.cel + ')', "", members_of(a, b)}, sign);
+        Term result{sort, '(' + left + ' ' + sign + ' ' + b.cel + ')', "", members_of(a, b)};
+        if (sort == Sort::kDecimal) return checked(typed_decimal(result, a, sign == "*", b), sign);
+        result.digits = std::max(a.digits, b.digits);
+        // A remainder overflows with its quotient.
+        if (sign == "%")
+            guard_integer({sort, a.cel + " / " + b.cel, "", result.members}, a.digits);
+        else
+            guard_integer(result, result.digits);
+        return checked(std::move(result), sign);
+    }
+
+    /// Gives the sum, difference or product of `a` and `b` the type that the engine gives it.
+    std::optional<Term> typed_decimal(Term result, const Term& a, bool is_product, const Term& b) {
+        const bool is_short = std::max(a.digits, b.digits) <= kShortDecimalDigits;
+        const int digits_max = is_short ? kShortDecimalDigits : cel::kDecimalDigitsMax;
+        const bool rounds = is_product && (a.is_numeric() || b.is_numeric());
+        result.scale = is_product && !rounds ? a.scale + b.scale : std::max(a.scale, b.scale);
+        if (result.scale >= digits_max || (rounds && result.scale > kNumericScale))
+            return std::nullopt;
+        result.digits =
+            result.scale + (is_product ? a.whole_digits() + b.whole_digits()
+                                       : std::max(a.whole_digits(), b.whole_digits()) + 1);
+        guard_whole_digits(result, digits_max - result.scale);
+        result.digits = std::min(result.digits, digits_max);
+        if (!is_product) guard_common_type(a, b, digits_max);
+        if (rounds && a.scale + b.scale > kNumericScale) {
+            const std::string fraction = "(string(" + result.cel + R"() + ".").split(".")[1])";
+            guard(result, "size(" + fraction + ") <= " + std::to_string(kNumericScale),
+                  kDecimalOverflow);
+        }
+        return result;
+    }
+
+    Term minus(const Term& term) {
+        Term result = calculate({.sort = term.sort, .cel = "0"}, "-", term);
+        result.digits = term.digits;
+        return result;
     }
 
     Term signed_term() {
@@ -381,8 +494,9 @@ class CheckTranslator {
         if (!is_negative) return term;
         const bool is_digits =
             term.sort == Sort::kInteger && std::ranges::all_of(term.cel, is_digit);
-        return is_digits ? Term{term.sort, '-' + term.cel}
-                         : calculate({Sort::kInteger, "0"}, "-", term);
+        if (!is_digits) return minus(term);
+        term.cel.insert(0, "-");
+        return term;
     }
 
     std::string type_name() {
@@ -402,8 +516,19 @@ class CheckTranslator {
         if (term.sort == Sort::kLiteral && sort == Sort::kText) return term;
         const bool is_number =
             term.sort == Sort::kLiteral && sort >= Sort::kInteger && sort <= Sort::kDouble;
-        return checked(coerced(is_number ? checked(number_term(term.cel), "a cast") : term, sort),
-                       "a cast");
+        Term result = checked(
+            coerced(is_number ? checked(number_term(term.cel), "a cast") : term, sort), "a cast");
+        if (!result.is_exact()) return result;
+        const int digits = digits_of(*type);
+        if (digits == kOtherIntegerDigits || result.scale > type->scale)
+            return fail_at("this cast to " + name);
+        if (sort == Sort::kInteger)
+            guard_integer(result, digits);
+        else
+            guard_whole_digits(result, digits - type->scale);
+        result.digits = digits;
+        result.scale = type->scale;
+        return result;
     }
 
     Term primary() {
@@ -440,9 +565,10 @@ class CheckTranslator {
         Term term = primary();
         if (is_length ? term.sort != Sort::kText : !term.is_exact())
             return checked(std::nullopt, name);
-        term.cel = is_length ? "size(" + term.cel + ')'
-                             : '(' + term.cel + " < 0 ? 0 - " + term.cel + " : " + term.cel + ')';
-        if (is_length) term.sort = Sort::kInteger;
+        term.cel = is_length
+                       ? "size(" + term.cel + ')'
+                       : '(' + term.cel + " < 0 ? " + minus(term).cel + " : " + term.cel + ')';
+        if (is_length) term = {Sort::kInteger, term.cel, "", term.members, kIntDigits};
         return checked(std::move(term), name);
     }
 
@@ -457,7 +583,9 @@ class CheckTranslator {
         const Term term{is_plain ? sort_of(found->scalar) : Sort::kOther,
                         "value[" + member + ']',
                         "",
-                        {member}};
+                        {member},
+                        digits_of(found->scalar),
+                        found->scalar.scale};
         return term.sort == Sort::kCondition ? condition_of(term.cel, term.members) : term;
     }
 
@@ -472,6 +600,8 @@ class CheckTranslator {
     SqlReader reader_;
     const RowType& row_;
     int nesting_ = 0;
+    /// Each guard ends with `&&`.
+    std::string guards_;
     std::string error_;
 };
 

@@ -18,9 +18,6 @@ namespace {
 
 constexpr std::string_view kRankVariables[] = {"value", "headers"};
 constexpr std::size_t kRankedValue = 0;
-/// The budget is small, because a record is ranked at each compaction and by each reader.
-constexpr std::uint64_t kRankSteps = 200;
-constexpr std::uint64_t kRankStepsPerByte = 2;
 
 bool is_ranked_header(const RankHeader& header) {
     return !header.name.starts_with("dlog-");
@@ -93,7 +90,7 @@ class CelRankRule final : public RankRule {
             if (is_ranked_header(header))
                 bytes += 1 + header.name.size() + header.value.value_or("").size();
         }
-        cel::Evaluation evaluation(kRankSteps + kRankStepsPerByte * bytes);
+        cel::Evaluation evaluation(rank_steps_max(bytes));
         const RankedRecord record(value, headers);
         DLOG_TRY_ASSIGN(const double number, rank_number_of(program_.evaluate(record, evaluation)));
         return rank_of_double(number);

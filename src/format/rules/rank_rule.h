@@ -1,12 +1,20 @@
 /// `compaction.strategy=rule`: a CEL expression ranks the records of each key (docs/operations.md).
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <string>
 
 #include "base/compaction_strategy.h"
 
 namespace dlog::rules {
+
+/// The step budget for a record with this many bytes. It is small, because a record is ranked at
+/// each compaction and by each reader.
+[[nodiscard]] constexpr std::uint64_t rank_steps_max(std::size_t bytes) {
+    return 200 + 2 * bytes;
+}
 
 /// Returns the strategy with its rule compiled, if it has one. The error has no final period.
 ///

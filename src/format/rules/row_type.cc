@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "base/trim.h"
+#include "base/utf8.h"
 #include "cel/decimal.h"
 #include "cel/json.h"
 #include "cel/times.h"
@@ -72,6 +73,9 @@ Field field_of_type(std::string_view type, int depth) {
         const std::string lower = lower_ascii(type);
         field.is_padded = lower.starts_with("char") || lower.starts_with("bpchar");
         field.scalar = *std::move(scalar);
+        const auto length = arguments_of(type.substr(std::min(type.find('('), type.size())), "");
+        if (length && field.scalar.kind == TypeKind::kText)
+            field.length_max = parse_as<std::size_t>(trim(*length));
         // Within other types, SQL reads some strings as documents.
         field.kind = field.scalar.name != "JSON" ? FieldKind::kScalar
                      : depth == 0                ? FieldKind::kJson
@@ -217,9 +221,12 @@ class RowType::Row final : public cel::Object {
     bool find(std::string_view name, Value& found, Evaluation& evaluation) const override {
         const Field* const column = find_column(name, evaluation);
         if (column == nullptr) return members_.find(name, found, evaluation);
-        found =
-            column->key_index ? read_key(*column, evaluation) : read_member(*column, evaluation);
+        found = read(*column, evaluation);
         return true;
+    }
+
+    Value read(const Field& column, Evaluation& evaluation) const {
+        return column.key_index ? read_key(column, evaluation) : read_member(column, evaluation);
     }
 
     Value has(std::string_view name, Evaluation& evaluation) const override {
@@ -227,8 +234,7 @@ class RowType::Row final : public cel::Object {
         // In a JSON column, null is a value. Only an absent member is NULL.
         if (column == nullptr || (column->kind == FieldKind::kJson && !column->key_index))
             return members_.has(column == nullptr ? name : column->member, evaluation);
-        Value found;
-        (void)find(name, found, evaluation);
+        const Value found = read(*column, evaluation);
         return found.is_error() ? found : Value::boolean(!found.is(cel::Type::kNull));
     }
 
@@ -247,13 +253,9 @@ class RowType::Row final : public cel::Object {
     }
 
   private:
-    /// A member takes precedence over a name, so that renaming columns does not change a rule.
     const Field* find_column(std::string_view name, Evaluation& evaluation) const {
-        const std::vector<Field>& columns = type_.columns_;
-        evaluation.charge_bytes(columns.size() * (4 + name.size() / 8));
-        auto found = std::ranges::find(columns, name, &Field::member);
-        if (found == columns.end()) found = std::ranges::find(columns, name, &Field::name);
-        return found == columns.end() ? nullptr : &*found;
+        evaluation.charge_bytes(type_.columns_.size() * (4 + name.size() / 8));
+        return type_.find_column(name);
     }
 
     Value read_member(const Field& column, Evaluation& evaluation) const {
@@ -300,6 +302,32 @@ Value RowType::read(std::optional<std::string_view> key, std::string_view value,
     const auto members = cel::split_json(value, '{', evaluation);
     if (!members) return members.error();
     return Value::object(evaluation.keep(Row(*this, key, cel::JsonObject(*members))));
+}
+
+bool RowType::has_lengths() const {
+    return std::ranges::any_of(columns_, [](const Field& f) { return f.length_max.has_value(); });
+}
+
+std::optional<std::string> RowType::find_too_long(std::optional<std::string_view> key,
+                                                  std::string_view value,
+                                                  Evaluation& evaluation) const {
+    const auto members = cel::split_json(value, '{', evaluation);
+    if (!members) return std::string(members.error().text());
+    const Row row(*this, key, cel::JsonObject(*members));
+    for (const Field& column : columns_) {
+        if (!column.length_max) continue;
+        const Value text = row.read(column, evaluation);
+        if (text.is_error()) return std::string(text.text());
+        if (text.is(cel::Type::kString) && count_characters(text.text()) > *column.length_max)
+            return column.name + ": the value is too long for " + column.declared_type;
+    }
+    return std::nullopt;
+}
+
+const Field* RowType::find_column(std::string_view name) const {
+    auto found = std::ranges::find(columns_, name, &Field::member);
+    if (found == columns_.end()) found = std::ranges::find(columns_, name, &Field::name);
+    return found == columns_.end() ? nullptr : &*found;
 }
 
 }  // namespace dlog::rules

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/text.h"
+#include "base/trim.h"
 #include "base/utf8.h"
 #include "rules/check_translation.h"
 #include "rules/record_rule.h"
@@ -25,7 +27,36 @@ std::string abridged(std::string_view text) {
     return printable(text.substr(0, end)) + (end < text.size() ? "..." : "");
 }
 
+/// Whether `rule` has `.name`, or a string that starts with this name.
+bool mentions_member(std::string_view rule, std::string_view name) {
+    for (std::size_t at = 0; (at = rule.find(name, at + 1)) != rule.npos;) {
+        const std::string_view before = trim(rule.substr(0, at));
+        const std::string_view after = rule.substr(at + name.size());
+        if (!before.empty() && std::string_view(".'\"`").contains(before.back()) &&
+            (after.empty() || !is_name_character(after.front())))
+            return true;
+    }
+    return false;
+}
+
 }  // namespace
+
+std::optional<std::string> find_lost_column(std::string_view rule,
+                                            const std::vector<schema::Column>& before,
+                                            const std::vector<schema::Column>& after) {
+    const RowType old_row(before);
+    const RowType new_row(after);
+    for (const Field& column : old_row.columns()) {
+        for (const std::string& name : {column.member, column.name}) {
+            if (!mentions_member(rule, name) || old_row.find_column(name) != &column) continue;
+            // A change of the type may move a column to a new member.
+            const Field* const kept = new_row.find_column(column.member);
+            const Field* const found = new_row.find_column(name);
+            if (found == nullptr || (kept != nullptr && kept != found)) return name;
+        }
+    }
+    return std::nullopt;
+}
 
 TopicRules::TopicRules(std::string_view rule, const std::vector<schema::Column>& columns,
                        bool is_validated, const std::vector<schema::Constraint>& constraints) {
@@ -38,6 +69,7 @@ TopicRules::TopicRules(std::string_view rule, const std::vector<schema::Column>&
             invalid_rule_ = "this node cannot compile the topic's rule: " + program.error();
     }
     if (!is_validated || columns.empty()) return;
+    checks_lengths_ = row_type_->has_lengths();
     const auto required = std::ranges::find(columns, true, &schema::Column::is_required);
     if (required != columns.end())
         no_nulls_ = abridged(required->name) + ": the column is NOT NULL, and the value is null";
@@ -49,7 +81,8 @@ void TopicRules::add_constraint(const schema::Constraint& constraint) {
         return "only SQL can check the constraint " + abridged(constraint.name) + ": " +
                std::string(advice) + ", or set schema.validation=false";
     };
-    if (constraint.is_unique || constraint.kind == schema::ConstraintKind::kForeignKey)
+    if (constraint.is_unique || constraint.is_always ||
+        constraint.kind == schema::ConstraintKind::kForeignKey)
         no_values_ = needs_sql("use INSERT or UPDATE");
     if (constraint.kind == schema::ConstraintKind::kReferencedBy)
         no_tombstones_ = needs_sql("use DELETE");
@@ -83,8 +116,8 @@ void TopicRules::add_check(const schema::Constraint& check) {
 }
 
 bool TopicRules::is_empty() const {
-    return !rule_ && checks_.empty() && invalid_rule_.empty() && no_values_.empty() &&
-           no_tombstones_.empty() && no_nulls_.empty();
+    return !rule_ && checks_.empty() && !checks_lengths_ && invalid_rule_.empty() &&
+           no_values_.empty() && no_tombstones_.empty() && no_nulls_.empty();
 }
 
 std::optional<std::string> TopicRules::find_violation(const record::Record& record,
@@ -123,6 +156,12 @@ std::optional<std::string> TopicRules::evaluate(const record::Record& record,
     const RowType* const row_type = columns ? &*columns : nullptr;
     const RecordVariables variables(record, batch.partition, row_type);
     if (auto violation = rule_ ? test(*rule_, variables) : std::nullopt) return violation;
+    // SQL's commits are included, because the engine does not check an inserted `_value`.
+    if (checks_lengths_ && record.value) {
+        const auto key = record.key ? std::optional(as_text(*record.key)) : std::nullopt;
+        if (auto error = row_type_->find_too_long(key, as_text(*record.value), evaluation))
+            return abridged(*error);
+    }
     if (batch.is_from_sql || checks_.empty()) return std::nullopt;
     record::Record nulls = record;
     nulls.value = as_bytes(std::string_view("{}"));

@@ -44,7 +44,7 @@ struct BatchCheck {
 /// Immutable, so any thread may use it.
 class TopicRules {
   public:
-    /// `rule` may be empty. `is_validated` enables NOT NULL and `constraints`.
+    /// `rule` may be empty. `is_validated` enables NOT NULL, lengths and `constraints`.
     TopicRules(std::string_view rule, const std::vector<schema::Column>& columns, bool is_validated,
                const std::vector<schema::Constraint>& constraints);
 
@@ -73,6 +73,7 @@ class TopicRules {
     std::optional<RowType> row_type_;
     std::optional<Condition> rule_;
     std::vector<Condition> checks_;
+    bool checks_lengths_ = false;
     std::string untranslated_;
     /// Why all values are rejected, if the stored rule does not compile.
     std::string invalid_rule_;
@@ -81,5 +82,10 @@ class TopicRules {
     std::string no_tombstones_;
     std::string no_nulls_;
 };
+
+/// Returns a name in `rule` that would no longer read its column, if the columns changed like this.
+[[nodiscard]] std::optional<std::string> find_lost_column(std::string_view rule,
+                                                          const std::vector<schema::Column>& before,
+                                                          const std::vector<schema::Column>& after);
 
 }  // namespace dlog::rules

@@ -159,6 +159,53 @@ TEST_CASE("a CHECK passes unless it is FALSE") {
     }
 }
 
+TEST_CASE("a CHECK rejects a row on which SQL would fail or round") {
+    const std::array<const char*, 3> cases[] = {
+        {"s + s > 0", R"({"s":16383})", R"({"s":16384})"},
+        {"i * s > 0", R"({"i":40000,"s":2})", R"({"i":2000000000,"s":2})"},
+        {"abs(i) > 0", R"({"i":-2147483647})", R"({"i":-2147483648})"},
+        {"s % -1 = 0", R"({"s":1})", R"({"s":-32768})"},
+        {"i = 0 OR 5 / i > 0", "{}", R"({"i":0})"},
+        {"b + 1 IS NOT NULL", R"({"b":1})", R"({"b":9223372036854775807})"},
+        {"i::smallint <> 0", R"({"i":1})", R"({"i":32768})"},
+        {"p * p > 0", R"({"p":9999999})", R"({"p":10000000})"},
+        {"p + 0.001 > 0", R"({"p":1e14})", R"({"p":1e15})"},
+        {"w > n", R"({"w":1e19,"n":1})", R"({"w":1e20,"n":1})"},
+        {"w::numeric > 0", R"({"w":1e19})", R"({"w":1e20})"},
+        {"n * n > 0", R"({"n":1e-9})", R"({"n":1e-12})"},
+    };
+    for (const auto& [check, passes, fails] : cases) {
+        const auto rules =
+            table_rules("s SMALLINT, i INT, b BIGINT, p DECIMAL(18,2), w DECIMAL(38,0), n NUMERIC",
+                        "", "c CHECK (" + std::string(check) + ");");
+        CHECK_MESSAGE(verdict_on(rules, passes) == "ok", check);
+        const std::string verdict = verdict_on(rules, fails);
+        CHECK_MESSAGE((verdict.ends_with("overflow") || verdict.ends_with("by zero")), check);
+    }
+}
+
+TEST_CASE("validation limits a string to the length of its column") {
+    const auto rules = table_rules("k VARCHAR(1) PRIMARY KEY, v VARCHAR(2), c CHAR(1)", "");
+    CHECK(verdict_on(rules, R"({"v":"éé","c":"a  "})", "k") == "ok");
+    CHECK(verdict_on(rules, R"({"v":"ab "})", "k") == "v: the value is too long for VARCHAR(2)");
+    CHECK(verdict_on(rules, R"({"c":10})", "k", {.is_from_sql = true}).contains("too long"));
+    CHECK(verdict_on(rules, "{}", "kk").contains("too long"));
+}
+
+TEST_CASE("a change of the columns must not redirect a name that a rule reads") {
+    const auto lost = [](std::string_view before, std::string_view after) {
+        return find_lost_column("!has(value.total) || value['n'] > 0",
+                                schema::parse_columns(before).value(),
+                                schema::parse_columns(after).value())
+            .value_or("");
+    };
+    CHECK(lost("total INT, tot INT", "sum INT MEMBER 'total'") == "");
+    CHECK(lost("total INT", "total BIGINT MEMBER 'other'") == "");
+    CHECK(lost("total INT MEMBER 'a'", "sum INT MEMBER 'a'") == "total");
+    CHECK(lost("total INT MEMBER 'a', b INT", "b INT MEMBER 'a', total INT MEMBER 'b'") == "total");
+    CHECK(lost("n INT, b INT", "b INT") == "n");
+}
+
 TEST_CASE(
     "a CHECK that CEL might evaluate differently is not translated, and rejects Kafka's values") {
     const std::string checks[] = {"lower(t) = t",
@@ -175,6 +222,7 @@ TEST_CASE(
                                   "t ~* 'a'",
                                   "a > 1e2",
                                   "a::numeric(3,1) > 0",
+                                  "-(a::uinteger) < 0",
                                   "t = 'a' COLLATE nocase",
                                   std::string(500, '(') + "a" + std::string(500, ')')};
     for (const std::string& check : checks) {
@@ -197,8 +245,8 @@ TEST_CASE("a null value is a tombstone only in a compacted topic") {
 }
 
 TEST_CASE("constraints that need other rows reject the writes that could violate them") {
-    for (const char* constraint :
-         {"c UNIQUE (a);", "c UNIQUE INDEX btree (abs(a));", "c FOREIGN KEY (a) REFERENCES t;"}) {
+    for (const char* constraint : {"c UNIQUE (a);", "c UNIQUE INDEX btree (abs(a));",
+                                   "c FOREIGN KEY (a) REFERENCES t;", "c IDENTITY (a) ALWAYS;"}) {
         const auto rules = table_rules("a INT", "", constraint);
         CHECK(verdict_on(rules, "{}").contains("use INSERT or UPDATE"));
         CHECK(verdict_on(rules, "{}", {}, {.is_from_sql = true}) == "ok");
@@ -206,6 +254,12 @@ TEST_CASE("constraints that need other rows reject the writes that could violate
     const auto referenced = table_rules("a INT PRIMARY KEY", "", "c REFERENCED BY t;");
     CHECK(verdict_on(referenced, "{}", "1") == "ok");
     CHECK(verdict_on(referenced, {}, "1", {.is_compacted = true}).contains("use DELETE"));
+}
+
+TEST_CASE("the constants of a rule take memory in proportion to its text") {
+    std::string rule = "value in '" + std::string(2000, 'x') + "'.split('')";
+    for (int i = 0; i < 50; ++i) rule += " + []";
+    CHECK(!RecordRule::compile(rule));
 }
 
 TEST_CASE("the budget of a batch never decides whether a record is valid") {

@@ -10,6 +10,7 @@
 #include "node/errors.h"
 #include "record/expectation.h"
 #include "record/rank.h"
+#include "rules/rank_rule.h"
 
 namespace dlog::kafka {
 
@@ -18,6 +19,12 @@ namespace {
 bool places_keys(const node::TopicView& topic) {
     return topic.value_rules && topic.partition_count() > 1 &&
            metadata::model_of(topic.topic->configs) != "log";
+}
+
+/// The worst case, because the cleaner and each reader repeat the work.
+std::uint64_t rank_steps(const RankRule& rule, const record::Record& record) {
+    return rules::rank_steps_max((rule.uses_value() ? record.value->size() : 0) +
+                                 record.headers.bytes().size());
 }
 
 }  // namespace
@@ -38,7 +45,8 @@ void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
                    .is_compacted = topic_.config.cleanup_compact,
                    .is_from_sql = is_from_sql,
                    .steps_left = steps_max};
-    if (topic_.rules->has_columns() || schemas == nullptr || !schemas->value.exists()) return;
+    if (!topic_.rules || topic_.rules->has_columns() || !schemas || !schemas->value.exists())
+        return;
     // The columns are those that SQL derives from the schema.
     const decoding::SchemaVersion& latest = schemas->value.latest();
     if (!rule_check_.charge(latest.compiled->size()) || latest.codec.messages().size() > 1) return;
@@ -46,9 +54,9 @@ void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
         rule_check_.registry_columns.emplace(columns);
 }
 
-bool RecordChecks::are_needed() const {
-    return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ || key_checks_ ||
-           have_keys() ||
+bool RecordChecks::are_costly() const {
+    return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ ||
+           (key_checks_ && topic_.cdc) || have_keys() ||
            topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue ||
            topic_.config.compaction_strategy.rule != nullptr;
 }
@@ -59,10 +67,10 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
             errors_.add(index, *std::move(reason));
         }
     }
-    if (auto reason = key_checks_ ? key_checks_->check(record) : std::nullopt)
-        return errors_.add(index, *std::move(reason));
     auto [decoded, undecodable] =
         decoder_ ? decoder_->check(record) : subjects::BatchDecoder::Checked{record};
+    if (auto reason = key_checks_ ? key_checks_->check(record, decoded) : std::nullopt)
+        return errors_.add(index, *std::move(reason));
     if (undecodable) return errors_.add(index, *std::move(undecodable));
     // Tombstones are not checked. They may go to any partition, to remove a misplaced record.
     if (const auto& rules = topic_.value_rules; rules && decoded.value) {
@@ -83,7 +91,8 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
             "compaction.strategy=value compares numbers as doubles, and this number has more "
             "digits than a double: round it to 15 digits, or use compaction.strategy=header");
     }
-    if (const auto& rule = topic_.config.compaction_strategy.rule; rule && record.value) {
+    if (const auto& rule = topic_.config.compaction_strategy.rule;
+        rule && record.value && rule_check_.charge(rank_steps(*rule, record))) {
         const auto rank = rule->rank(as_text(*record.value), record::rank_headers(record.headers));
         if (!rank) errors_.add(index, "compaction.strategy.rule gives no rank: " + rank.error());
     }
