@@ -63,6 +63,8 @@ def test_a_rule_binds_producers_and_sql_until_it_is_removed(node, sql):
     with pytest.raises(psycopg.errors.CheckViolation, match="^the record violates the rule `value.amount != 0`$"):
         sql.execute("INSERT INTO orders VALUES (2, 5), (3, 0)")
     assert answer(sql, "INSERT INTO orders VALUES (4, 5); DELETE FROM orders; SELECT count(*) FROM orders") == "0"
+    with pytest.raises(psycopg.Error, match="rule reads the column amount"):
+        sql.execute("ALTER TABLE orders DROP total")
     dlog(node, "topic", "alter", "orders", "--rule", "")
     assert send(node, "orders", bad[:1], "1") == ["ok"]
 
@@ -93,11 +95,27 @@ def test_a_batch_that_exceeds_the_budget_of_the_compute_pool_is_rejected(node):
     dlog(node, "topic", "create", "patterns", "-p", 1, "--rule", "!key.matches('^x{800}')")
     settings = {"linger.ms": 600_000, "message.timeout.ms": 0, "batch.num.messages": 3000}
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, **settings})
+    # Records that wait for the topic's metadata during a flush could be sent in several batches.
+    producer.produce("patterns", b"", b"k", partition=0)
+    assert producer.flush(PATIENCE_S) == 0
     errors = []
     for _ in range(3000):
         producer.produce("patterns", b"", b"k" * 100, partition=0, on_delivery=lambda error, _: errors.append(error))
     assert producer.flush(PATIENCE_S) == 0
     assert {error and error.name() for error in errors} == {"MSG_SIZE_TOO_LARGE"}
+
+
+@pytest.mark.full
+def test_a_compaction_rule_counts_against_the_budget_of_a_batch(node):
+    ranked = ("-c", "cleanup.policy=compact", "-c", "compaction.strategy=rule", "-c", "compaction.strategy.rule=value")
+    dlog(node, "topic", "create", "ranked", "-p", 1, *ranked)
+    settings = {"compression.type": "zstd", "message.max.bytes": 100 << 20}
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, **settings})
+    errors = []
+    for size in (1 << 20, 51 << 20):
+        producer.produce("ranked", b"1".ljust(size), b"k", on_delivery=lambda error, _: errors.append(error))
+        assert producer.flush(PATIENCE_S) == 0
+    assert [error and error.name() for error in errors] == [None, "MSG_SIZE_TOO_LARGE"]
 
 
 def test_constraints_bind_producers_with_validation(node, sql):
@@ -117,6 +135,8 @@ def test_constraints_bind_producers_with_validation(node, sql):
     told = dlog(node, "topic", "alter", "notes", "-c", "schema.validation=true", code=1)
     assert "notes_note_check cannot be translated" in told
     assert answer(sql, """INSERT INTO notes (_value) VALUES ('{"note":"A"}')""") == "error 0A000"
+    with pytest.raises(psycopg.Error, match="cannot check the constraints"):
+        sql.execute("CREATE CONTINUOUS QUERY copying INTO badges AS SELECT length(note) AS n FROM notes")
 
 
 # For each column: its type, and JSON values.

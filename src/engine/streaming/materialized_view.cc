@@ -18,6 +18,7 @@
 #include "streaming/live_state.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -80,6 +81,11 @@ void check_target(const contract::Topic& target, const LivePlan& plan) {
         reject("a continuous query can write only to a plain topic, and " +
                    ddl::quoted(target.name) + " is not one",
                "Use CREATE MATERIALIZED VIEW to maintain rows by key.");
+    // The query's rows bypass the engine's checks, and the leader trusts SQL's commits.
+    if (const auto constraints = schema::parse_constraints(target.constraints);
+        !constraints || std::ranges::any_of(*constraints, concerns_writes))
+        reject("a continuous query cannot check the constraints of " + ddl::quoted(target.name),
+               "Drop them, and use WHERE or a topic rule instead.");
     if (target.fields.empty()) return;
     // Like a Kafka producer, the query writes members, so it outlives a rename in its target.
     for (const contract::Field& field : fields_of(plan)) {
@@ -268,10 +274,11 @@ std::optional<std::string> read_progress(contract::Log& log, const TopicPtr& vie
     return std::nullopt;
 }
 
-Refreshed refresh_changefeed(LiveSession& session, const LivePlan& plan,
+Refreshed refresh_changefeed(LiveSession& session, const LivePlan& plan, std::string id,
                              const PinnedLog::Ranges& cuts, live::Progress progress,
                              LiveStore& store) {
     const ChangefeedTarget target{
+        .feed_id = std::move(id),
         .partition_count = find_exact_topic(session.log(), plan.definition.target)->partition_count,
         .put = [&](std::vector<NewRecord> events) { store.put(std::move(events)); }};
     const ChangefeedStep step = advance_changefeed(
@@ -491,9 +498,13 @@ bool MaterializedView::refresh_once(std::optional<InputCuts> cuts, bool checks_r
         session_.skip_failed_records(
             skippable_inputs(*plan_),
             checks_rows ? storable_rows_check(session_, plan_->first_stage()) : ResultCheck());
+    // If the schema is registered later, these queries may be unable to return to the record.
+    if (plan_->is_continuous() || plan_->first_stage().has_windows)
+        session_.require_known_schemas();
     Refreshed refreshed =
         plan_->definition.options.is_changefeed
-            ? refresh_changefeed(session_, *plan_, cuts->front(), memory_->progress, store)
+            ? refresh_changefeed(session_, *plan_, view_->id, cuts->front(), memory_->progress,
+                                 store)
             : duck::refresh(session_, *plan_, *std::move(cuts), memory_->progress, store,
                             {.only_appends = plan_->is_continuous(),
                              .is_stored = true,

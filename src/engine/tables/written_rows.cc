@@ -43,10 +43,6 @@ struct Writes : duckdb::ClientContextState {
     Offer offer;
 };
 
-bool concerns_writes(const Constraint& constraint) {
-    return has_key(constraint) || constraint.kind == ConstraintKind::kCheck || constraint.is_always;
-}
-
 struct OfferData : duckdb::TableFunctionData {
     RowsPtr rows;
     contract::TopicPtr topic;
@@ -89,6 +85,10 @@ void scan_offer(ClientContext& /*context*/, duckdb::TableFunctionInput& input, D
 bool has_key(const Constraint& constraint) {
     return constraint.is_unique || constraint.kind == ConstraintKind::kForeignKey ||
            constraint.kind == ConstraintKind::kReferencedBy;
+}
+
+bool concerns_writes(const Constraint& constraint) {
+    return has_key(constraint) || constraint.kind == ConstraintKind::kCheck || constraint.is_always;
 }
 
 Constraints constraints_of(ClientContext& context, const contract::Topic& topic) {

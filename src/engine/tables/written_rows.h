@@ -19,6 +19,8 @@ using Constraints = std::shared_ptr<const std::vector<schema::Constraint>>;
 
 /// Whether the constraint is a unique key, or either side of a foreign key.
 [[nodiscard]] bool has_key(const schema::Constraint& constraint);
+/// Whether a write can violate the constraint.
+[[nodiscard]] bool concerns_writes(const schema::Constraint& constraint);
 /// Returns the topic's constraints, or null if none of them applies to writes.
 [[nodiscard]] Constraints constraints_of(duckdb::ClientContext& context,
                                          const contract::Topic& topic);
