@@ -368,13 +368,24 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
         visit_principals(caller, type,
                          [&](auto, const ByName& names) { names.visit_all(find_exception); });
     }
+    // Its records bypass all checks of the registry, so `*` lets only administrators change it.
+    const Grant cluster =
+        is_registry ? grant_on(caller, ResourceType::kCluster, kClusterName) : Grant();
+    const bool is_read_only = is_registry && (cluster.denying(kAlter) || !cluster.allowing(kAlter));
     const auto visit_pattern = [&](std::string_view principal, PatternType pattern_type,
                                    std::string_view pattern, const Grants& grants) {
         if (is_journal ? pattern.starts_with(kMirrorJournalPrefix)
-                       : !is_registry || pattern != kWildcard)
+                       : !is_registry || pattern == kRegistryTopicName)
             return visit(principal, pattern_type, pattern, grants);
-        visit(principal, pattern_type, pattern,
-              grants.without_allows(pattern_type != PatternType::kLiteral || has_exception));
+        Grants rest = grants.without_allows(pattern_type != PatternType::kLiteral || has_exception);
+        if (is_read_only) {
+            const Grant granted = rest.at({caller, name});
+            rest = grants.without_allows(true);
+            for (const Operation operation : {kRead, kDescribe, kDescribeConfigs}) {
+                if (granted.allowing(operation)) rest.everywhere.allowed |= bit(operation);
+            }
+        }
+        visit(principal, pattern_type, pattern, rest);
     };
     visit_principals(caller, type, [&](std::string_view principal, const ByName& names) {
         if (const Patterns* all = names.find(kWildcard); all != nullptr && name != kWildcard) {

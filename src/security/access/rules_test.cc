@@ -77,17 +77,19 @@ TEST_CASE("a mirror's journal is no way around the ACLs of its tables") {
     }
 }
 
-TEST_CASE("an ACL for all topics covers the registry's topic only if no topic is denied") {
+TEST_CASE("an ACL for all topics covers the registry's topic only as far as it is no way around") {
     const Rules rules = rules_of({
         rule(kTopic, "*", kLiteral, "User:*", kAll, kAllow),
         rule(kTopic, "payroll", kLiteral, "User:limited", kRead, kDeny),
         rule(kTopic, "payroll", kLiteral, "User:mirror", kRead, kDeny),
         rule(kTopic, "_schemas", kLiteral, "User:mirror", kAll, kAllow),
+        rule(kTopic, "_", kPrefixed, "User:limited", kAll, kAllow),
+        rule(ResourceType::kCluster, "kafka-cluster", kLiteral, "User:admin", kAlter, kAllow),
     });
-    for (const std::string name : {"all", "limited", "mirror"}) {
+    for (const std::string name : {"admin", "all", "limited", "mirror"}) {
         for (const Operation operation : {kRead, kWrite, kDelete}) {
             CHECK(rules.may(kStrict, user(name), operation, kTopic, "_schemas") ==
-                  (name != "limited"));
+                  (name == "all" ? operation == kRead : name != "limited"));
         }
     }
 }
