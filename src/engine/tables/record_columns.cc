@@ -151,6 +151,10 @@ void RecordColumns::choose_records() {
     chosen_.clear();
     held_.clear();
     std::size_t bytes = 0;
+    // A value that is still framed may expand 256 times, and takes the defaults of its schema.
+    const bool has_schema = topic_->subjects.encodes_values;
+    const std::size_t frame_bytes =
+        has_schema ? topic_->subjects.schemas->value.latest().codec.memory_bytes() / 16 : 0;
     const auto has_room = [&] {
         return chosen_.size() < STANDARD_VECTOR_SIZE && bytes < kChunkBytes;
     };
@@ -168,6 +172,8 @@ void RecordColumns::choose_records() {
             if (!timestamps_.has(microseconds(record.timestamp_ms))) continue;
             chosen_.push_back(record);
             bytes += record.key.size() + record.value.size();
+            if (has_schema && record.decoding == nullptr)
+                bytes += std::min<std::size_t>(frame_bytes, 32 << 10) + 15 * record.value.size();
         }
         if (chosen_.size() > count_before) held_.push_back(records_);
         if (next_record_ == all.size()) records_.reset();

@@ -11,6 +11,8 @@ namespace dlog::decoding {
 
 namespace {
 
+constexpr std::size_t kDecodersBytesMax = 64 << 20;
+
 /// Returns the contents of a JSON string, which may be stored in `json`, or else `json` itself.
 std::string_view unquote_key(std::string& json) {
     if (json.size() < 2 || json.front() != '"' || json.back() != '"') return json;
@@ -42,11 +44,18 @@ DecodedRecord RecordDecoder::decode(std::string_view key, std::string_view value
 
 void RecordDecoder::read_table_key(const cdc::KeyFormat& format, DecodedRecord& record) {
     if (record.key.data() == nullptr) return;
-    record.key = key_.text = canonical_key(format, schemas_.get(), record.key);
-    if (!record.key.starts_with(kMisfitKeyMark))
+    const std::size_t stored_bytes = record.key.size();
+    record.key = key_.text = canonical_key(format, schemas_.get(), record.key, &work_bytes_);
+    work_bytes_ += record.key.size();
+    if (!format.schema_id()) return;
+    if (!record.key.starts_with(kMisfitKeyMark)) {
         record.key_schema = format.schema_id();
-    else if (format.schema_id() && (!schemas_ || !schemas_->key.find(*format.schema_id())))
+    } else if (const auto* version = schemas_ ? schemas_->key.find(*format.schema_id()) : nullptr) {
+        // The decoding may have failed only at its limit.
+        work_bytes_ += 4 * version->codec.memory_bytes() + 256 * stored_bytes;
+    } else {
         record.has_unknown_id = true;
+    }
 }
 
 void RecordDecoder::read_event(DecodedRecord& record) {
@@ -80,23 +89,30 @@ const serde::Result<serde::Decoder>& RecordDecoder::decoder_for(Side& side,
     std::optional<std::span<const std::string>> members;
     if (options_.members && !side.is_key && !events_) members = *options_.members;
     work_bytes_ += writer.codec.memory_bytes() + reader.memory_bytes();
-    return side.decoders.emplace(writer.id, serde::Decoder::of(writer.codec, reader, members))
-        .first->second;
+    auto decoder = options_.is_lossless ? serde::Decoder::lossless(writer.codec, reader)
+                                        : serde::Decoder::of(writer.codec, reader, members);
+    if (side.decoders_bytes > kDecodersBytesMax) {
+        side.decoders.clear();
+        side.decoders_bytes = 0;
+    }
+    if (decoder) side.decoders_bytes += decoder->memory_bytes();
+    return side.decoders.emplace(writer.id, std::move(decoder)).first->second;
 }
 
 serde::Result<void> RecordDecoder::decode_payload(Side& side, const SchemaVersion& writer,
                                                   std::string_view payload) {
     if (options_.is_strict && writer.codec.type() == serde::SchemaType::kJson) {
-        if (auto reason = writer.codec.find_error(payload))
+        if (auto reason = writer.codec.find_error(payload, &work_bytes_))
             return std::unexpected(*std::move(reason));
     }
     const Subject& subject = side.is_key ? schemas_->key : schemas_->value;
     // A decoder would cost more to prepare than a small batch costs to decode.
-    if (!options_.members && (options_.is_as_written || writer.id == subject.latest().id))
-        return writer.codec.decode(payload, side.text);
+    if (!options_.members && !options_.is_lossless &&
+        (options_.is_as_written || writer.id == subject.latest().id))
+        return writer.codec.decode(payload, side.text, &work_bytes_);
     const serde::Result<serde::Decoder>& decoder = decoder_for(side, writer);
     if (!decoder) return std::unexpected(decoder.error());
-    return decoder->decode(payload, side.text);
+    return decoder->decode(payload, side.text, &work_bytes_);
 }
 
 std::optional<std::int32_t> RecordDecoder::unframe(Side& side, std::string_view& part,
@@ -106,6 +122,7 @@ std::optional<std::int32_t> RecordDecoder::unframe(Side& side, std::string_view&
     const Subject* subject = nullptr;
     if (schemas_ != nullptr) subject = side.is_key ? &schemas_->key : &schemas_->value;
     const SchemaVersion* const writer = subject ? subject->find(frame->schema_id) : nullptr;
+    if (subject != nullptr) work_bytes_ += subject->versions.size() / 8;
     std::string reason;
     if (writer == nullptr) {
         record.has_unknown_id = true;
@@ -114,12 +131,13 @@ std::optional<std::int32_t> RecordDecoder::unframe(Side& side, std::string_view&
     } else {
         side.text.clear();
         const auto decoded = decode_payload(side, *writer, frame->payload);
-        work_bytes_ += side.text.size();
         if (decoded) {
             part = side.is_key ? unquote_key(side.text) : side.text;
             return writer->id;
         }
-        reason = ", but does not match it: " + decoded.error();
+        reason = (options_.is_lossless ? ", and cannot be converted to the latest version: "
+                                       : ", but does not match it: ") +
+                 decoded.error();
     }
     if (!record.error.empty()) return std::nullopt;
     error_ = std::string(side.is_key ? "the key" : "the value") + " has schema id " +

@@ -16,6 +16,9 @@
 
 namespace dlog::decoding {
 
+/// The most `work_bytes` that one batch may take on a thread that users share: about 2 seconds.
+inline constexpr std::size_t kBatchWorkBytesMax = 200'000'000;
+
 struct DecoderOptions {
     /// If set, keys become canonical (`table_keys.h`), and change events become rows or tombstones.
     cdc::TableFormatPtr cdc = {};
@@ -25,6 +28,8 @@ struct DecoderOptions {
     bool is_as_written = false;
     /// Also validates JSON payloads against their JSON Schema, as `schema.validation` does.
     bool is_strict = false;
+    /// A record is invalid if the latest version cannot hold all of it. See `serde::Decoder`.
+    bool is_lossless = false;
 };
 
 /// The views refer to the stored record or to the decoder, and are valid until its next call. A
@@ -55,15 +60,16 @@ class RecordDecoder {
     /// A faster way to get `DecoderOptions::members`, with one cell for each. Returns false if the
     /// record needs `decode`. The cells are valid until the next call.
     [[nodiscard]] bool read_cells(std::string_view value, std::span<serde::Cell> cells);
-    /// The bytes of output and of prepared schemas so far, which can far exceed the input.
+    /// The cost so far, in the unit of `serde::Codec::decode`. It can far exceed the input.
     [[nodiscard]] std::size_t work_bytes() const { return work_bytes_; }
 
   private:
     /// The state for keys, or for values.
     struct Side {
         bool is_key = false;
-        /// By writer id, so there are at most as many as the subject has versions.
+        /// By writer id. Each includes the reader's fields, so their sum is limited.
         std::map<std::int32_t, serde::Result<serde::Decoder>> decoders = {};
+        std::size_t decoders_bytes = 0;
         std::string text = {};
     };
 

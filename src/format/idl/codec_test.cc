@@ -94,10 +94,26 @@ TEST_CASE("the messages that no other one uses are listed first") {
 TEST_CASE("a type that doubles at each level has bounded columns, values and defaults") {
     const Codec codec = codec_for(SchemaType::kAvro, doubling_record(60, ""));
     CHECK(schema::columns_text(codec.columns()).size() < 1'000'000);
-    CHECK(codec.find_error("").value_or("").contains("expands"));
+    std::size_t work = 0;
+    CHECK(codec.find_error("", &work).value_or("").contains("expands"));
+    CHECK(work > 4096);
     const auto with_defaults =
         compile(SchemaType::kAvro, doubling_record(22, R"(,"default":{})"), {});
     CHECK(with_defaults.error().contains("too large"));
+}
+
+TEST_CASE("two small schemas cannot make a large decoder") {
+    // Cycles of coprime lengths make each pair of records meet.
+    const auto cycle = [](int length) {
+        std::string text = "syntax = \"proto3\";";
+        for (int i = 0; i < length; ++i) {
+            text += "message M" + std::to_string(i) + " { M" + std::to_string((i + 1) % length) +
+                    " m = 1; }";
+        }
+        return codec_for(SchemaType::kProtobuf, text);
+    };
+    CHECK(serde::Decoder::of(cycle(100), cycle(100)));
+    CHECK(!serde::Decoder::of(cycle(100), cycle(101)));
 }
 
 TEST_CASE("deeply nested values are rejected") {

@@ -14,6 +14,7 @@ namespace {
 /// References can expand a small schema to a huge type. Beyond these limits, a value is JSON.
 constexpr std::size_t kTypeDepthMax = 16;
 constexpr int kTypeNodesMax = 4'000;
+constexpr std::size_t kTypeWorkMax = 2 << 20;
 constexpr std::size_t kConjunctsMax = 64;
 
 class ColumnTypes {
@@ -29,7 +30,7 @@ class ColumnTypes {
 
   private:
     /// Also follows an `anyOf` or `oneOf` that only adds null to one branch.
-    std::vector<NodeId> conjuncts_of(NodeId node) const {
+    std::vector<NodeId> conjuncts_of(NodeId node) {
         std::vector<NodeId> nodes;
         add_conjuncts(program_, node, nodes);
         for (std::size_t i = 0; i < std::min(nodes.size(), kConjunctsMax); ++i) {
@@ -41,15 +42,19 @@ class ColumnTypes {
                 if (branches.size() == 1) add_conjuncts(program_, branches[0], nodes);
             }
         }
+        work_ += nodes.size() * nodes.size();
         return nodes;
     }
 
-    Types types_of(const std::vector<NodeId>& nodes) const {
+    Types types_of(const std::vector<NodeId>& nodes) {
         Types types = kAnyType;
         for (const NodeId node : nodes) {
             for (const Constraint& constraint : program_.nodes[node].constraints) {
                 Types listed = constraint.values.empty() ? kAnyType : 0;
-                for (const Value* const value : constraint.values) listed |= type_of(*value);
+                for (const Value* const value : constraint.values) {
+                    listed |= type_of(*value);
+                    work_ += 1 + value->text.size() / 16;
+                }
                 types &= constraint.types & listed;
             }
         }
@@ -72,6 +77,7 @@ class ColumnTypes {
         std::string members;
         std::set<std::string> names;
         for (const schema::Column& member : properties_of(nodes)) {
+            work_ += member.name.size();
             // The names of a struct's members are case-insensitive.
             if (member.name.empty() || !names.insert(lower_ascii(member.name)).second)
                 return "JSON";
@@ -90,7 +96,7 @@ class ColumnTypes {
     }
 
     std::string sql_type_of(NodeId node) {
-        if (++visited_ > kTypeNodesMax) return "JSON";
+        if (++visited_ > kTypeNodesMax || work_ > kTypeWorkMax) return "JSON";
         const std::vector<NodeId> nodes = conjuncts_of(node);
         const Types types = types_of(nodes) & ~kNull;
         if (types == kBoolean) return "BOOLEAN";
@@ -112,6 +118,7 @@ class ColumnTypes {
     /// The conjuncts of each enclosing value.
     std::vector<std::vector<NodeId>> open_;
     int visited_ = 0;
+    std::size_t work_ = 0;  ///< compared nodes and values, and bytes of names
 };
 
 }  // namespace

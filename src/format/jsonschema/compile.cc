@@ -121,7 +121,9 @@ class Compiler {
 
         [[nodiscard]] Scope below(const Value& parent, const Value& item) const {
             const bool is_member = parent.kind == Value::Kind::kObject;
-            return {base, location + '/' + (is_member ? item.name : std::to_string(item.position)),
+            return {base,
+                    location + '/' +
+                        (is_member ? item.name.substr(0, 100) : std::to_string(item.position)),
                     draft};
         }
     };

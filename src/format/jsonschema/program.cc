@@ -60,6 +60,8 @@ constexpr std::pair<std::string_view, Types> kTypeNames[] = {
 /// The limits on a schema's regular expressions: their number, and their instructions in all.
 constexpr std::size_t kPatternsMax = 256;
 constexpr std::size_t kInstructionsMax = 50'000;
+constexpr std::size_t kPatternBytesMax = 16 << 10;
+constexpr std::size_t kProgramBytesMax = 32 << 20;
 
 /// Translates what RE2 reads differently from ECMA-262: `\uXXXX`, `\s`, `\S` and the dot.
 std::string re2_syntax_of(std::string_view pattern) {
@@ -87,13 +89,45 @@ std::string re2_syntax_of(std::string_view pattern) {
     return text;
 }
 
+/// A counted repetition is many instructions. In the common form `^.{1,255}`, only those of one
+/// character run at a time, because no choice precedes it.
+std::size_t width_of(std::string_view pattern, const pattern::Search& search) {
+    constexpr std::size_t kCharacterWidth = 32;
+    const std::string atom =
+        R"((?:\[\^?(?:[^\]\\^]|\\.)(?:[^\]\\]|\\.)*\]|\\[dDsSwW.-]|[\w.@:/ -]))";
+    static const auto kStart = pattern::Search::make(
+        R"(^\^(?:)" + atom + R"((?:\{\d+\})?)*)" + atom + R"(\{[\d,]+\})", false);
+    const std::size_t size = search.program_size();
+    std::string_view start;
+    if (pattern.contains('|') || !kStart.value().find(pattern, 0, {&start, 1})) return size;
+    const auto fixed = pattern::Search::make(re2_syntax_of(start), false);
+    return fixed ? size - std::min(size, fixed->program_size()) + kCharacterWidth : size;
+}
+
 std::expected<void, std::string> add_pattern(std::string_view pattern, Constraint& constraint) {
-    auto search = pattern::Search::make(re2_syntax_of(pattern), false);
+    if (pattern.size() > kPatternBytesMax)
+        return std::unexpected("a regular expression of at most 16 KiB");
+    const std::string text = re2_syntax_of(pattern);
+    auto search = pattern::Search::make(text, false);
+    // RE2 fills the rest of its memory limit with cached states, and works without them too.
+    const std::size_t memory_bytes = (48 << 10) + (search ? 256 * search->program_size() : 0);
+    if (search) search = pattern::Search::make(text, false, memory_bytes);
     if (!search)
         return std::unexpected("a regular expression without lookaround or backreferences (" +
                                search.error() + ')');
-    constraint.patterns.push_back(*std::move(search));
+    constraint.patterns.push_back({*search, width_of(pattern, *search)});
+    // It also keeps the syntax tree, in which a Unicode class has hundreds of ranges.
+    constraint.pattern_bytes += memory_bytes + 128 * text.size();
+    for (std::size_t at = 1; at < text.size(); ++at)
+        if (text[at - 1] == '\\' && (text[at] == 'p' || text[at] == 'P'))
+            constraint.pattern_bytes += 8 << 10;
     return {};
+}
+
+std::size_t memory_of(const Value& value) {
+    std::size_t bytes = sizeof value + value.name.size() + value.text.size();
+    for (const Value& item : value.items) bytes += memory_of(item);
+    return bytes;
 }
 
 bool is_list_of_names(const Value& value) {
@@ -159,6 +193,7 @@ class ProgramLoader {
         if (source.kind != Value::Kind::kArray || source.items.empty()) return malformed();
         for (const Value& keywords : source.items)
             if (auto added = add_node(keywords); !added) return added;
+        program_.memory_bytes += memory_of(source);
         heights_.resize(source.items.size());
         for (NodeId node = 0; node < heights_.size(); ++node)
             if (!has_bounded_height(node, Program::kInPlaceDepthMax))
@@ -181,9 +216,11 @@ class ProgramLoader {
             if (operand == nullptr) continue;
             auto constraint = make_constraint(static_cast<Keyword>(i), *operand);
             if (!constraint || !link(*constraint)) return malformed();
-            for (const pattern::Search& pattern : constraint->patterns) {
-                instructions_ += pattern.program_size();
-                if (++patterns_ > kPatternsMax || instructions_ > kInstructionsMax)
+            program_.memory_bytes += sizeof(Constraint) + constraint->pattern_bytes;
+            for (const Pattern& pattern : constraint->patterns) {
+                instructions_ += pattern.search.program_size();
+                if (++patterns_ > kPatternsMax || instructions_ > kInstructionsMax ||
+                    program_.memory_bytes > kProgramBytesMax)
                     return std::unexpected("it has too many or too large regular expressions");
             }
             node.constraints.push_back(*std::move(constraint));
@@ -295,6 +332,10 @@ std::expected<Schema, std::string> Schema::load(std::string_view text) {
     auto program = std::make_shared<Program>();
     if (auto loaded = load_program(text, *program); !loaded) return std::unexpected(loaded.error());
     return Schema(std::move(program));
+}
+
+std::size_t Schema::memory_bytes() const {
+    return program_->memory_bytes;
 }
 
 }  // namespace dlog::jsonschema

@@ -66,17 +66,24 @@ struct KeywordInfo {
 /// An index into `Program::nodes`.
 using NodeId = std::uint32_t;
 
+struct Pattern {
+    pattern::Search search;
+    /// The most instructions that RE2 may run for one byte.
+    std::size_t width = 0;
+};
+
 /// A keyword and its operand. The operand's shape determines which other members are set.
 struct Constraint {
     Keyword keyword = Keyword::kType;
     const Value* operand = nullptr;
     /// One for each item of the operand, or one for a single subschema or pattern.
     std::vector<NodeId> schemas = {};
-    std::vector<pattern::Search> patterns = {};
+    std::vector<Pattern> patterns = {};
     /// The values of `const` or `enum`, sorted.
     std::vector<const Value*> values = {};
     Number number = {};
     Types types = kAnyType;
+    std::size_t pattern_bytes = 0;  ///< the most memory that `patterns` can take
 
     /// Returns the subschema for a member name, if the shape is kSchemasByName.
     [[nodiscard]] std::optional<NodeId> schema_named(std::string_view name) const;
@@ -98,6 +105,7 @@ struct Program {
     /// The operands point into this.
     Value source;
     std::vector<Node> nodes;
+    std::size_t memory_bytes = 0;
 
     static constexpr int kInPlaceDepthMax = 64;
 };

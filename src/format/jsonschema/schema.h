@@ -4,6 +4,7 @@
 /// other functions take only programs, so the text of a schema is parsed only by the compiler.
 #pragma once
 
+#include <cstddef>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -44,12 +45,16 @@ class Schema {
 
     /// Returns the reason why `json` is not a valid instance, or nothing if it is valid. The work
     /// is bounded by a multiple of the instance's size; an instance that needs more is invalid.
-    [[nodiscard]] std::optional<std::string> find_error(std::string_view json) const;
+    /// Adds the steps, of about 10 ns each, to `work`.
+    [[nodiscard]] std::optional<std::string> find_error(std::string_view json,
+                                                        std::size_t* work = nullptr) const;
     /// Returns the reasons why this schema may reject an instance of `writer`: none if it accepts
     /// them all. The check is conservative: it also reports a change that it cannot prove safe.
     [[nodiscard]] std::vector<std::string> find_incompatibilities(const Schema& writer) const;
     /// Returns a column for each declared property. Empty unless the instances are objects.
     [[nodiscard]] std::vector<schema::Column> columns() const;
+    /// An estimate, which includes all that the caches of regular expressions may grow to.
+    [[nodiscard]] std::size_t memory_bytes() const;
 
   private:
     explicit Schema(std::shared_ptr<const Program> program) : program_(std::move(program)) {}

@@ -168,6 +168,29 @@ TEST_CASE("hostile schemas and instances are bounded") {
         error_of(doubling, std::string(60, '[') + std::string(60, ']')).contains("too many steps"));
 }
 
+TEST_CASE("regular expressions are charged their worst case, in time and in memory") {
+    std::size_t work = 0;
+    CHECK(!schema_of(R"({"pattern":"^x[a-z]{2}.{1,255}$"})")
+               .find_error("\"xyz" + std::string(200, 'a') + '"', &work));
+    CHECK(work < 10'000);
+    const Schema wide = schema_of(R"({"pattern":"^[ab]*a[ab]{900}c"})");
+    CHECK(wide.find_error('"' + std::string(1000, 'a') + '"', &work));
+    CHECK(work > 400'000);
+    CHECK(wide.find_error('"' + std::string(300'000, 'a') + '"')->contains("too many steps"));
+    CHECK(wide.memory_bytes() > 100'000);
+}
+
+TEST_CASE("a long name that is used many times does not multiply the size of the columns") {
+    std::string text = R"({"definitions":{"a":{"type":"object","properties":{")" +
+                       std::string(50'000, 'n') + R"(":{}}}},"properties":{"last":{})";
+    for (int i = 0; i < 200; ++i)
+        text += ",\"p" + std::to_string(i) + R"(":{"$ref":"#/definitions/a"})";
+    std::size_t bytes = 0;
+    for (const schema::Column& column : schema_of(text + "}}").columns())
+        bytes += column.type.size();
+    CHECK(bytes < 3'000'000);
+}
+
 TEST_CASE("a reader is compatible if it accepts all that the writer does") {
     const auto closed = [](const std::string& properties, const std::string& required = "") {
         return R"({"type":"object","additionalProperties":false,"properties":{)" + properties +

@@ -15,6 +15,8 @@ constexpr int kRecursionMax = 400;
 /// The steps for an instance: a fixed number, and more for each byte.
 constexpr std::int64_t kStepsMin = 500;
 constexpr std::int64_t kStepsPerByte = 32;
+constexpr std::int64_t kStepsMax = 100'000'000;
+constexpr std::size_t kParseStepsPerByte = 3;
 constexpr std::size_t kQuotedBytesMax = 100;
 
 Number number_of(std::size_t count) {
@@ -113,10 +115,13 @@ bool Validator::check(const Constraint& constraint, const Frame& frame) {
     return check_scalar(constraint, frame.instance) || reject(constraint);
 }
 
-bool Validator::matches(const pattern::Search& pattern, std::string_view text) {
-    // In the worst case, RE2 runs each instruction on each byte.
-    steps_ += (std::ssize(text) + 8) * static_cast<std::int64_t>(pattern.program_size() / 32 + 1);
-    return !is_exhausted() && pattern.find(text, 0, {});
+bool Validator::matches(const Pattern& pattern, std::string_view text) {
+    const std::int64_t size = std::ssize(text) + 8;
+    const std::int64_t worst = size * static_cast<std::int64_t>(pattern.width / 2);
+    if (pattern_steps_ + worst > kStepsMax) steps_ = std::max(steps_, steps_max_);
+    steps_ += size;
+    if (!is_exhausted()) pattern_steps_ += worst;
+    return !is_exhausted() && pattern.search.find(text, 0, {});
 }
 
 bool Validator::check_scalar(const Constraint& constraint, const Value& instance) {
@@ -278,11 +283,14 @@ bool Validator::check_in_place(const Constraint& constraint, const Frame& frame)
     }
 }
 
-std::optional<std::string> Schema::find_error(std::string_view json) const {
+std::optional<std::string> Schema::find_error(std::string_view json, std::size_t* work) const {
+    if (work != nullptr) *work += kParseStepsPerByte * json.size();
     const auto instance = parse_json(json);
     if (!instance) return instance.error();
-    Validator validator(*program_, kStepsMin + kStepsPerByte * std::ssize(json));
+    Validator validator(*program_,
+                        std::min(kStepsMin + kStepsPerByte * std::ssize(json), kStepsMax));
     const bool is_valid = validator.accepts(0, *instance);
+    if (work != nullptr) *work += static_cast<std::size_t>(validator.steps());
     if (validator.is_exhausted()) return "the schema needs too many steps for a value of this size";
     return is_valid ? std::nullopt : std::optional(validator.error());
 }

@@ -22,6 +22,7 @@ class Validator {
     }
     /// Whether the evaluation has exceeded its steps, or the limit on its recursion.
     [[nodiscard]] bool is_exhausted() const { return steps_ > steps_max_; }
+    [[nodiscard]] std::int64_t steps() const { return steps_ + pattern_steps_; }
     /// Describes the last rejection. The instance must still exist.
     [[nodiscard]] std::string error() const;
 
@@ -50,12 +51,15 @@ class Validator {
     bool check_members(const Frame& frame);
     bool has_members(const Constraint& constraint, const Value& names, const Value& instance);
     bool has_unique_items(const Value& instance);
-    bool matches(const pattern::Search& pattern, std::string_view text);
+    bool matches(const Pattern& pattern, std::string_view text);
     bool reject(const Constraint& constraint, const Value* member = nullptr);
 
     const Program& program_;
     const std::int64_t steps_max_;
     std::int64_t steps_ = 0;
+    /// The worst case of the regular expressions. It is usually far too high, so it has its own
+    /// limit, which does not depend on the instance's size.
+    std::int64_t pattern_steps_ = 0;
     int depth_ = 0;
 
     /// The last rejection: its keyword, a missing member's name, and the path to the rejected

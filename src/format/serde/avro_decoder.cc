@@ -220,9 +220,10 @@ class AvroDecoder : public Output {
 
 }  // namespace
 
-Result<void> decode_avro(const Plan& plan, std::string_view payload, std::string& json) {
+Result<void> decode_avro(const Plan& plan, std::string_view payload, std::string& json,
+                         std::size_t& work) {
     AvroDecoder decoder(plan, payload, json);
-    return decoder.result(decoder.decode());
+    return decoder.result(decoder.decode(), work);
 }
 
 bool read_avro_cells(const Plan& plan, std::string_view payload, std::span<Cell> cells,

@@ -30,21 +30,34 @@ struct Codec::Loaded {
     const SqlTypes sql;
     Plan plan;
     std::optional<jsonschema::Schema> json_schema;
+    std::vector<schema::Column> columns;  ///< of the first message
     std::size_t memory_bytes = 0;
 };
 
 namespace {
 
-Result<void> decode_with(const Plan& plan, std::string_view payload, std::string& json) {
+constexpr std::size_t kCodecBytesMax = 32 << 20;
+
+Result<void> decode_with(const Plan& plan, std::string_view payload, std::string& json,
+                         std::size_t* work) {
+    std::size_t ignored = 0;
+    std::size_t& sum = work != nullptr ? *work : ignored;
+    sum += payload.size();
     if (plan.type == SchemaType::kJson) {
         json += payload;
         return {};
     }
     const std::size_t start = json.size();
-    Result<void> result = plan.type == SchemaType::kAvro ? decode_avro(plan, payload, json)
-                                                         : decode_protobuf(plan, payload, json);
+    Result<void> result = plan.type == SchemaType::kAvro
+                              ? decode_avro(plan, payload, json, sum)
+                              : decode_protobuf(plan, payload, json, sum);
     if (!result) json.resize(start);
     return result;
+}
+
+/// Two small schemas can have quadratically many pairs of types.
+std::size_t plan_bytes_max(const Codec& writer, const Codec& reader) {
+    return (256 << 10) + 4 * (writer.memory_bytes() + reader.memory_bytes());
 }
 
 }  // namespace
@@ -55,14 +68,23 @@ Result<Codec> Codec::load(std::string_view compiled) {
     if (loaded->table.type == SchemaType::kJson) {
         DLOG_TRY_ASSIGN(loaded->json_schema, jsonschema::Schema::load(loaded->table.program));
         loaded->plan.type = SchemaType::kJson;
+        loaded->columns = loaded->json_schema->columns();
+        loaded->memory_bytes = loaded->json_schema->memory_bytes();
     } else {
-        DLOG_TRY_ASSIGN(loaded->plan, make_plan(loaded->side(), loaded->side(), std::nullopt));
+        DLOG_TRY_ASSIGN(loaded->plan,
+                        make_plan(loaded->side(), loaded->side(), std::nullopt, kCodecBytesMax));
+        if (const auto root = loaded->find_root({}))
+            loaded->columns = loaded->sql.columns_of(root->type);
     }
-    loaded->memory_bytes = sizeof(Loaded) + 4 * compiled.size();
+    loaded->memory_bytes += sizeof(Loaded) + 4 * compiled.size();
+    for (const schema::Column& column : loaded->columns)
+        loaded->memory_bytes += sizeof column + column.type.size();
     for (const Step& step : loaded->plan.steps) {
         loaded->memory_bytes +=
             sizeof(Type) + sizeof(Step) + step.members.size() * (sizeof(Field) + sizeof(Member));
     }
+    if (loaded->memory_bytes > kCodecBytesMax)
+        return std::unexpected("the schema needs more than 32 MiB of memory in compiled form");
     return Codec(std::move(loaded));
 }
 
@@ -74,15 +96,15 @@ std::size_t Codec::memory_bytes() const {
     return loaded_->memory_bytes;
 }
 
-std::optional<std::string> Codec::find_error(std::string_view payload) const {
-    if (loaded_->json_schema) return loaded_->json_schema->find_error(payload);
+std::optional<std::string> Codec::find_error(std::string_view payload, std::size_t* work) const {
+    if (loaded_->json_schema) return loaded_->json_schema->find_error(payload, work);
     std::string json;
-    Result<void> result = decode(payload, json);
+    Result<void> result = decode(payload, json, work);
     return result ? std::nullopt : std::optional(std::move(result).error());
 }
 
-Result<void> Codec::decode(std::string_view payload, std::string& json) const {
-    return decode_with(loaded_->plan, payload, json);
+Result<void> Codec::decode(std::string_view payload, std::string& json, std::size_t* work) const {
+    return decode_with(loaded_->plan, payload, json, work);
 }
 
 Result<void> Codec::encode(std::string_view json, std::string& payload,
@@ -103,7 +125,7 @@ Result<void> Codec::encode(std::string_view json, std::string& payload,
 }
 
 std::vector<schema::Column> Codec::columns(std::string_view message) const {
-    if (loaded_->json_schema) return loaded_->json_schema->columns();
+    if (message.empty() || type() != SchemaType::kProtobuf) return loaded_->columns;
     const auto root = loaded_->find_root(message);
     return root ? loaded_->sql.columns_of(root->type) : std::vector<schema::Column>();
 }
@@ -146,12 +168,24 @@ Result<Decoder> Decoder::of(const Codec& writer, const Codec& reader,
                             std::optional<std::span<const std::string>> members) {
     if (writer.loaded_->json_schema || (writer.loaded_ == reader.loaded_ && !members))
         return Decoder({writer.loaded_, &writer.loaded_->plan});
-    DLOG_TRY_ASSIGN(Plan plan, make_plan(writer.loaded_->side(), reader.loaded_->side(), members));
+    DLOG_TRY_ASSIGN(Plan plan, make_plan(writer.loaded_->side(), reader.loaded_->side(), members,
+                                         plan_bytes_max(writer, reader)));
     return Decoder(std::make_shared<const Plan>(std::move(plan)));
 }
 
-Result<void> Decoder::decode(std::string_view payload, std::string& json) const {
-    return decode_with(*plan_, payload, json);
+std::size_t Decoder::memory_bytes() const {
+    return plan_->memory_bytes;
+}
+
+Result<Decoder> Decoder::lossless(const Codec& writer, const Codec& reader) {
+    if (writer.loaded_->json_schema) return of(writer, reader);
+    DLOG_TRY_ASSIGN(Plan plan, make_plan(writer.loaded_->side(), reader.loaded_->side(),
+                                         std::nullopt, plan_bytes_max(writer, reader), true));
+    return Decoder(std::make_shared<const Plan>(std::move(plan)));
+}
+
+Result<void> Decoder::decode(std::string_view payload, std::string& json, std::size_t* work) const {
+    return decode_with(*plan_, payload, json, work);
 }
 
 bool Decoder::read_cells(std::string_view payload, std::span<Cell> cells,

@@ -37,18 +37,23 @@ class Codec {
     [[nodiscard]] static Result<Codec> load(std::string_view compiled);
 
     [[nodiscard]] SchemaType type() const;
-    /// An estimate of the heap memory in use, for caches.
+    /// An estimate of the heap memory in use, for caches. It is at most 32 MiB.
     [[nodiscard]] std::size_t memory_bytes() const;
 
     /// Returns the reason why the payload is invalid, or nothing if it is valid.
-    [[nodiscard]] std::optional<std::string> find_error(std::string_view payload) const;
+    ///
+    /// This and `decode` add their cost to `work`, also if they fail. Its unit is a byte of output,
+    /// or about 10 ns. A small payload can cost much, so a shared thread must bound the sum.
+    [[nodiscard]] std::optional<std::string> find_error(std::string_view payload,
+                                                        std::size_t* work = nullptr) const;
     /// Appends the payload's JSON, which is an object only if the schema is a record. For Avro and
     /// Protobuf, it fails exactly if `find_error` does. A JSON payload is copied unchecked. After a
     /// failure, `json` is unchanged. Time and output are linear in the payload's size.
-    [[nodiscard]] Result<void> decode(std::string_view payload, std::string& json) const;
+    [[nodiscard]] Result<void> decode(std::string_view payload, std::string& json,
+                                      std::size_t* work = nullptr) const;
     /// Appends the payload for `json`. An absent member takes its field's default, or else null.
-    /// Fails on an unknown member that is not null, and on a value that would have to be rounded.
-    /// After a failure, `payload` is unchanged.
+    /// Fails on an unknown member that is not null, on a null that its field cannot hold, and on a
+    /// value that would have to be rounded. After a failure, `payload` is unchanged.
     [[nodiscard]] Result<void> encode(std::string_view json, std::string& payload,
                                       std::string_view message = {}) const;
 
@@ -107,8 +112,14 @@ class Decoder {
         const Codec& writer, const Codec& reader,
         std::optional<std::span<const std::string>> members = std::nullopt);
 
+    [[nodiscard]] std::size_t memory_bytes() const;
+    /// For a value that will be written again with the reader: decoding fails if the payload has
+    /// data that the reader cannot hold, such as an unknown Protobuf field. No null is omitted.
+    [[nodiscard]] static Result<Decoder> lossless(const Codec& writer, const Codec& reader);
+
     /// Like `Codec::decode`.
-    [[nodiscard]] Result<void> decode(std::string_view payload, std::string& json) const;
+    [[nodiscard]] Result<void> decode(std::string_view payload, std::string& json,
+                                      std::size_t* work = nullptr) const;
     /// A faster `decode` for Avro records: fills one cell for each of `members`, which must be
     /// distinct. The cells refer to `payload` and `scratch`. Returns false for other schemas and
     /// for an invalid payload; the caller then uses `decode`.

@@ -17,6 +17,8 @@
 namespace dlog::serde {
 namespace {
 
+constexpr const char* kNotNullable = "a value is required, because the field cannot be null";
+
 /// The parts that both encoders share. Defaults can expand the input, so the work is limited.
 class Encoder {
   public:
@@ -105,8 +107,9 @@ class AvroEncoder : public Encoder {
     Result<void> write_field(const Field& field, const Json* member, int depth) {
         const Type& type = table_[field.type];
         const bool is_nullable = type.is(Kind::kNull) || null_branch(type) != nullptr;
-        if (member != nullptr && (is_nullable || !member->is(Json::Kind::kNull)))
-            return write(type, *member, depth);
+        if (member != nullptr && member->is(Json::Kind::kNull) && !is_nullable)
+            return std::unexpected(kNotNullable);
+        if (member != nullptr) return write(type, *member, depth);
         if (field.default_json.empty()) {
             if (is_nullable) return write(type, Json{}, depth);
             return std::unexpected("a value is required, because the field has no default");
@@ -171,6 +174,8 @@ class ProtobufEncoder : public Encoder {
         std::set<std::int32_t> oneofs;
         return for_each_field(type, json, [&](const Field& field, const Json* member) {
             if (member == nullptr || member->is(Json::Kind::kNull)) {
+                if (member != nullptr && field.presence == Presence::kImplicit)
+                    return Result<void>(std::unexpect, kNotNullable);
                 if (field.presence != Presence::kRequired) return Result<void>();
                 return Result<void>(std::unexpect, "a value is required");
             }

@@ -23,11 +23,19 @@ void prepend_field(std::string& path, std::string_view name) {
 }
 
 Output::Output(const Plan& plan, std::size_t payload_bytes, std::string& json)
-    : plan_(plan), json_(json), budget_(budget_of(plan, payload_bytes)) {}
+    : plan_(plan), json_(json), budget_max_(budget_of(plan, payload_bytes)) {}
 
-Result<void> Output::result(bool is_decoded) const {
+Result<void> Output::result(bool is_decoded, std::size_t& work) const {
+    work += static_cast<std::size_t>(budget_max_ - budget_);
     if (is_decoded) return {};
     return std::unexpected(path_.empty() ? reason_ : "field " + path_ + ": " + reason_);
+}
+
+bool Output::drop(const Member& member, std::size_t start) {
+    if (std::string_view(json_).substr(start + member.prefix.size()) != member.absent)
+        return fail("it has a value, but the field was removed");
+    json_.resize(start);
+    return true;
 }
 
 void Output::close(std::size_t start, char opening, char closing) {
@@ -63,6 +71,7 @@ bool Output::put_scalar(const Step& step, Scalar value) {
         const auto symbol = std::ranges::lower_bound(step.members, value.integer, {},
                                                      [](const Member& m) { return +m.number; });
         if (symbol != step.members.end() && symbol->number == value.integer) {
+            if (symbol->is_dropped) return fail("its symbol was removed");
             put(symbol->prefix);
             return charge(symbol->prefix.size());
         }

@@ -25,7 +25,8 @@ class Output {
   public:
     Output(const Plan& plan, std::size_t payload_bytes, std::string& json);
 
-    [[nodiscard]] Result<void> result(bool is_decoded) const;
+    /// Adds what was charged to `work`.
+    [[nodiscard]] Result<void> result(bool is_decoded, std::size_t& work) const;
 
   protected:
     /// The position of a map's entry in the output, from its leading comma.
@@ -61,7 +62,8 @@ class Output {
         is_shown_ = was_shown && member.is_shown;
         const std::size_t start = json_.size();
         put(member.prefix);
-        if (!charge(member.prefix.size()) || !read()) {
+        if (!charge(member.prefix.size()) || !read() ||
+            (member.is_dropped && !drop(member, start))) {
             prepend_field(path_, member.name);
             return false;
         }
@@ -94,7 +96,11 @@ class Output {
     int depth_ = 0;
 
   private:
-    std::int64_t budget_;
+    /// Removes the member that was output from `start` on, if it has its default.
+    bool drop(const Member& member, std::size_t start);
+
+    const std::int64_t budget_max_;
+    std::int64_t budget_ = budget_max_;
     const char* reason_ = "";
     std::string path_;
 };

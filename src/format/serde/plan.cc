@@ -20,7 +20,6 @@ namespace {
 
 /// In place of a reader's type: the writer's type is its own reader.
 constexpr TypeId kSelf = UINT32_MAX;
-constexpr std::size_t kPlanBytesMax = 64 << 20;
 
 std::string quoted_name(std::string_view before, std::string_view name, std::string_view after) {
     std::string text(before);
@@ -38,9 +37,14 @@ Form shown_form(const Form& writer, const Form& reader) {
 
 class Planner {
   public:
-    Planner(Side writer, Side reader, std::optional<std::span<const std::string>> members)
-        : writer_(writer), reader_(reader), is_projected_(members.has_value()) {
+    Planner(Side writer, Side reader, std::optional<std::span<const std::string>> members,
+            std::size_t bytes_max, bool is_lossless)
+        : writer_(writer),
+          reader_(reader),
+          is_projected_(members.has_value()),
+          bytes_max_(bytes_max) {
         plan_.type = writer.table.type;
+        plan_.is_lossless = is_lossless;
         for (const std::string& name : members.value_or(std::span<const std::string>()))
             cells_.emplace(name, static_cast<std::int32_t>(plan_.cell_count++));
         if (reader.table.type != SchemaType::kProtobuf) return;
@@ -55,7 +59,8 @@ class Planner {
             for (const Member& member : step.members)
                 plan_.text_bytes += member.prefix.size() + member.absent.size();
             work_ += sizeof step + step.members.size() * sizeof(Member);
-            if (work_ + 2 * plan_.text_bytes > kPlanBytesMax)
+            plan_.memory_bytes = work_ + 2 * plan_.text_bytes;
+            if (plan_.memory_bytes > bytes_max_)
                 return std::unexpected("the schema is too complex to decode");
             plan_.steps.push_back(std::move(step));
         }
@@ -160,8 +165,8 @@ class Planner {
         const Field* const sole = sole_branch(table, reader);
         const bool is_tagged = reader.is(Kind::kUnion) && sole == nullptr && !type.is(Kind::kNull);
         const Field* branch = sole;
-        if (is_tagged && pair.reader != kSelf && work_ <= kPlanBytesMax) {
-            work_ += reader.fields.size();
+        if (is_tagged && pair.reader != kSelf && work_ <= bytes_max_) {
+            for (const Field& other : reader.fields) work_ += 1 + table[other.type].aliases.size();
             branch = find_branch(type, table, reader);
         }
         const TypeId read = reader.is(Kind::kUnion) ? (branch ? branch->type : kSelf) : pair.reader;
@@ -188,15 +193,18 @@ class Planner {
         work_ += reader.fields.size() * sizeof(Member);
         std::vector<Member> symbols;
         for (const auto& [number, name] : names) {
-            symbols.push_back(
-                {.prefix = quoted_name("", name, ""), .name = std::string(name), .number = number});
+            const bool is_replaced = is_avro() && name != writer.fields[symbols.size()].name;
+            symbols.push_back({.is_dropped = is_replaced && plan_.is_lossless,
+                               .prefix = quoted_name("", name, ""),
+                               .name = std::string(name),
+                               .number = number});
         }
         return symbols;
     }
 
     /// Returns a member with the name and the default of `field`.
     Member named_member(const Field& field, const SqlTypes& sql, bool is_root) const {
-        Member member{.omits_null = is_root && sql.is_json(field.type),
+        Member member{.omits_null = is_root && sql.is_json(field.type) && !plan_.is_lossless,
                       .prefix = quoted_name(",", field.name, ":"),
                       .name = field.name,
                       .absent = field.default_json.empty() ? "null" : field.default_json,
@@ -233,10 +241,13 @@ class Planner {
             if (member.step == kNoStep) {
                 member = named_member(field, writer_.sql, pair.is_root);
                 member.step = step_of({.writer = field.type});
-                member.is_shown &= pair.is_root && !names.contains(field.name);
+                member.is_dropped = plan_.is_lossless;
+                member.is_shown &=
+                    member.is_dropped || (pair.is_root && !names.contains(field.name));
                 if (!member.is_shown) member.cell = -1;
             }
-            if (is_avro() || field.presence == Presence::kImplicit) member.absent.clear();
+            if (!member.is_dropped && (is_avro() || field.presence == Presence::kImplicit))
+                member.absent.clear();
             member.oneof = field.oneof;
             member.is_required = field.presence == Presence::kRequired;
             member.is_group = field.is_group;
@@ -249,6 +260,7 @@ class Planner {
     const Side writer_;
     const Side reader_;
     const bool is_projected_;
+    const std::size_t bytes_max_;
     std::map<std::string_view, std::int32_t> cells_;
     std::map<std::string_view, TypeId> messages_;  ///< the reader's, by local name
 
@@ -261,8 +273,9 @@ class Planner {
 }  // namespace
 
 Result<Plan> make_plan(Side writer, Side reader,
-                       std::optional<std::span<const std::string>> members) {
-    return Planner(writer, reader, members).run();
+                       std::optional<std::span<const std::string>> members, std::size_t bytes_max,
+                       bool is_lossless) {
+    return Planner(writer, reader, members, bytes_max, is_lossless).run();
 }
 
 }  // namespace dlog::serde

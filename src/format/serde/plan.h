@@ -23,6 +23,9 @@ struct Member {
     StepId step = kNoStep;   ///< kNoStep for a field that only the reader has
     std::int32_t cell = -1;  ///< the position among the selected members
     bool is_shown = true;
+    /// Set in a lossless plan if the reader lacks this symbol or field. The field's value must then
+    /// be `absent`.
+    bool is_dropped = false;
     bool omits_null = false;  ///< In a JSON column, null would be a value.
     /// `,"name":` for a field, `{"tag":` or nothing for a branch, and `"name"` for a symbol.
     std::string prefix = {};
@@ -52,7 +55,9 @@ struct Plan {
     std::vector<Step> steps = {};
     std::vector<StepId> roots = {};
     std::size_t cell_count = 0;
+    bool is_lossless = false;
     std::size_t text_bytes = 0;  ///< the size of all names and defaults
+    std::size_t memory_bytes = 0;
 };
 
 struct Side {
@@ -60,16 +65,17 @@ struct Side {
     const SqlTypes& sql;
 };
 
-/// See `Decoder::of`.
+/// See `Decoder::of` and `Decoder::lossless`. Fails if the plan needs more than `bytes_max`.
 [[nodiscard]] Result<Plan> make_plan(Side writer, Side reader,
-                                     std::optional<std::span<const std::string>> members);
+                                     std::optional<std::span<const std::string>> members,
+                                     std::size_t bytes_max, bool is_lossless = false);
 
-// These functions append to `json`, also if they fail.
+// These functions append to `json` and add to `work`, also if they fail.
 
 [[nodiscard]] Result<void> decode_avro(const Plan& plan, std::string_view payload,
-                                       std::string& json);
+                                       std::string& json, std::size_t& work);
 [[nodiscard]] Result<void> decode_protobuf(const Plan& plan, std::string_view payload,
-                                           std::string& json);
+                                           std::string& json, std::size_t& work);
 [[nodiscard]] bool read_avro_cells(const Plan& plan, std::string_view payload,
                                    std::span<Cell> cells, std::string& json);
 

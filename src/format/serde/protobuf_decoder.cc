@@ -122,12 +122,16 @@ class ProtobufDecoder : public Output {
                 if (!read_tag(input, number, field.wire) ||
                     !read_occurrence(input, number, field, depth_))
                     return malformed();
+                // A group has no length, so each enclosing one scans it again.
+                if (field.wire == Wire::kGroup && !charge(field.bytes.size())) return false;
                 const auto wanted = static_cast<std::int32_t>(number);
                 const auto member =
                     std::ranges::lower_bound(step.members, wanted, {}, &Member::number);
                 if (member == step.members.end() || member->number != wanted ||
-                    member->step == kNoStep)
+                    member->step == kNoStep) {
+                    if (plan_.is_lossless) return fail("the message has an unknown field");
                     continue;
+                }
                 if (!has_wire(*member, field.wire))
                     return put_member(*member, [&] { return fail("the wire type is wrong"); });
                 field.member = static_cast<std::uint32_t>(member - step.members.begin());
@@ -293,9 +297,10 @@ class ProtobufDecoder : public Output {
 
 }  // namespace
 
-Result<void> decode_protobuf(const Plan& plan, std::string_view payload, std::string& json) {
+Result<void> decode_protobuf(const Plan& plan, std::string_view payload, std::string& json,
+                             std::size_t& work) {
     ProtobufDecoder decoder(plan, payload.size(), json);
-    return decoder.result(decoder.decode(payload));
+    return decoder.result(decoder.decode(payload), work);
 }
 
 }  // namespace dlog::serde

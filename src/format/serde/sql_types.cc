@@ -132,8 +132,11 @@ schema::Column SqlTypes::column_of(const Field& field, bool is_json) const {
     if (!is_json && (value.is(Json::Kind::kBoolean) || value.is(Json::Kind::kNumber) ||
                      (is_string && !value.text.contains('\0'))))
         column.default_value = is_string ? in_quotes(value.text, '\'') : value.text;
-    // The encoder supplies a default that SQL cannot express, so such a column may be omitted.
-    column.is_required = !is_nullable && field.default_json.empty() == column.default_value.empty();
+    // The cast from JSON would not resolve the escapes of nested bytes.
+    const bool is_nested = value.is(Json::Kind::kArray) || value.is(Json::Kind::kObject);
+    if (is_nested && !field.default_json.contains('\\'))
+        column.default_value = in_quotes(field.default_json, '\'') + "::JSON";
+    column.is_required = !is_nullable;
     return column;
 }
 

@@ -1,5 +1,6 @@
 #include "subjects/batch_decoder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "decoding/stored_record.h"
@@ -7,6 +8,18 @@
 namespace dlog::subjects {
 
 namespace {
+
+/// A payload may expand 256 times, and its decoding cannot be interrupted.
+constexpr std::size_t kLoopRecordBytesMax = 8 << 10;
+constexpr std::size_t kLoopCodecBytesMax = 256 << 10;
+
+/// Whether even a small record may take long. A JSON Schema may have regular expressions.
+bool is_costly(const decoding::Subject& subject, bool is_validated) {
+    return std::ranges::any_of(subject.versions, [&](const decoding::SchemaVersion& version) {
+        return version.codec.memory_bytes() > kLoopCodecBytesMax ||
+               (is_validated && version.codec.type() == serde::SchemaType::kJson);
+    });
+}
 
 bool ranks_by_value(const node::TopicView& topic) {
     return topic.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue;
@@ -20,7 +33,8 @@ std::string unframed_error(std::string_view part, const decoding::Subject& subje
 }  // namespace
 
 bool checks_schemas(const node::TopicView& topic) {
-    return topic.is_validated || topic.rules != nullptr || ranks_by_value(topic);
+    const bool has_framed_keys = topic.cdc && topic.cdc->keys && topic.cdc->keys->schema_id();
+    return topic.is_validated || topic.rules != nullptr || ranks_by_value(topic) || has_framed_keys;
 }
 
 BatchDecoder::BatchDecoder(const node::TopicView& topic, BatchSchemas schemas,
@@ -32,9 +46,17 @@ BatchDecoder::BatchDecoder(const node::TopicView& topic, BatchSchemas schemas,
                {.cdc = topic.cdc,
                 // Only columns and rules depend on the names of the latest version.
                 .is_as_written = !topic.value_rules && topic.rules == nullptr,
-                .is_strict = topic.is_validated}) {}
+                .is_strict = topic.is_validated}) {
+    const decoding::TopicSchemasPtr& all = schemas_.schemas;
+    needs_pool_ =
+        is_on_loop() && all != nullptr &&
+        (is_costly(all->key, topic.is_validated) || is_costly(all->value, topic.is_validated));
+}
 
 BatchDecoder::Checked BatchDecoder::check(const record::Record& stored) {
+    const std::size_t size_bytes =
+        stored.key.value_or(ByteView()).size() + stored.value.value_or(ByteView()).size();
+    if (size_bytes > kLoopRecordBytesMax && schemas_.schemas && is_on_loop()) needs_pool_ = true;
     if (needs_current_schemas_ || is_over_budget()) return {stored};
     const decoding::DecodedRecord decoded = decoding::decode_stored(decoder_, stored);
     needs_current_schemas_ =

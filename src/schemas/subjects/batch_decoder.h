@@ -26,7 +26,8 @@ struct BatchSchemas {
 /// Any thread may use it. `topic` must outlive it.
 class BatchDecoder {
   public:
-    /// `work_bytes_max` limits `work_bytes`.
+    /// `work_bytes_max` limits `work_bytes`. Below `decoding::kBatchWorkBytesMax` it is the budget
+    /// of an event loop, which also excludes any one record that may take long.
     BatchDecoder(const node::TopicView& topic, BatchSchemas schemas, std::size_t work_bytes_max);
 
     struct Checked {
@@ -39,11 +40,14 @@ class BatchDecoder {
 
     // If one of these is true, the results are void, and the batch must be checked again.
     [[nodiscard]] bool needs_current_schemas() const { return needs_current_schemas_; }
-    [[nodiscard]] bool is_over_budget() const { return work_bytes() > work_bytes_max_; }
+    [[nodiscard]] bool is_over_budget() const {
+        return needs_pool_ || work_bytes() > work_bytes_max_;
+    }
 
     [[nodiscard]] std::size_t work_bytes() const { return decoder_.work_bytes(); }
 
   private:
+    [[nodiscard]] bool is_on_loop() const { return work_bytes_max_ < decoding::kBatchWorkBytesMax; }
     [[nodiscard]] std::optional<std::string> find_error(
         const record::Record& stored, const decoding::DecodedRecord& decoded) const;
 
@@ -52,6 +56,7 @@ class BatchDecoder {
     const std::size_t work_bytes_max_;
     decoding::RecordDecoder decoder_;
     bool needs_current_schemas_ = false;
+    bool needs_pool_ = false;
 };
 
 }  // namespace dlog::subjects

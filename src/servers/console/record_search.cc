@@ -115,9 +115,11 @@ record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& sp
     std::vector<record::Record> records;
     const decoding::TopicSchemasPtr schemas = schemas_.value_or(nullptr);
     decoding::RecordDecoder decoder(schemas, {.is_as_written = true});
+    const auto is_over_budget = [&] { return decoder.work_bytes() > decoding::kBatchWorkBytesMax; };
     const auto visit_all = [&] {
         if (!is_forward_) std::ranges::reverse(records);
         for (record::Record& one : records) {
+            if (is_over_budget()) break;
             if (schemas) one = decoding::with_parts(one, decoding::decode_stored(decoder, one));
             if (!visit(span.partition, one)) span.wants_more = false;
         }
@@ -137,6 +139,7 @@ record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& sp
             if (records.size() == kRecordsAtOnce) visit_all();
         }
         visit_all();
+        if (is_over_budget()) return unexpected(record::Error::kBomb);
     }
     return {};
 }
