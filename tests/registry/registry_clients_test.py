@@ -125,11 +125,32 @@ def test_the_acls_of_a_topic_protect_its_subjects(tmp_path):
         assert dlog(node, "registry", "list", *as_ann) == "ann-value\n"
         assert json.loads(dlog(node, "registry", "get", "--id", number, *as_ann))["name"] == "Salary"
         assert "requires the privilege delete" in dlog(node, "registry", "delete", "ann-value", *as_ann, code=1)
+        dlog_at(owner, "topic", "create", "bob", "--config", "schema.validation=true")
+        assert error_code(bob.register_schema, "bob-value", Schema("{}", "JSON")) == 40301
         retention = ("topic", "alter", "_schemas", "--config", "cleanup.policy=compact,delete")
         assert "needs cleanup.policy=compact" in dlog_at(owner, *retention, code=1)
         events = map(json.loads, dlog_at(owner, "consume", "__audit").splitlines())
-        outcomes = {each["principal"]: each["outcome"] for each in events if each["action"] == "RegisterSchema"}
-        assert outcomes == {"User:ann": "done", "User:bob": 'This requires the privilege write on the topic "ann".'}
+        outcomes = {(each["principal"], each["outcome"]) for each in events if each["action"] == "RegisterSchema"}
+        assert outcomes >= {("User:ann", "done"), ("User:bob", 'This requires the privilege write on the topic "ann".')}
+
+
+@pytest.mark.full
+def test_a_batch_of_tiny_records_that_are_costly_to_decode_is_rejected():
+    doubling = {"type": "record", "name": "R0", "fields": []}
+    for level in range(1, 40):
+        fields = [{"name": "a" * 400, "type": doubling}, {"name": "b" * 400, "type": f"R{level - 1}"}]
+        doubling = {"type": "record", "name": f"R{level}", "fields": fields}
+    with Node() as node:
+        dlog(node, "topic", "create", "t", "--partitions", "1", "--config", "schema.validation=true")
+        number = registry_of(node).register_schema("t-value", Schema(json.dumps(doubling), "AVRO"))
+        frame = b"\0" + number.to_bytes(4, "big")
+        # The batch is sent when it is full, because it would linger for longer than the test waits.
+        settings = {"batch.num.messages": 5000, "linger.ms": 900_000, "message.timeout.ms": 0}
+        producer, errors = Producer({"bootstrap.servers": node.bootstrap, **settings}), []
+        for _ in range(5000):
+            producer.produce("t", frame, partition=0, on_delivery=lambda error, _: errors.append(error.name()))
+        eventually(lambda: producer.poll(0.1) >= 0 and len(errors), "the batch is rejected", equals=5000)
+        assert set(errors) == {"MSG_SIZE_TOO_LARGE"}
 
 
 @pytest.mark.full

@@ -1,6 +1,7 @@
 #include "confluent/analysis.h"
 
 #include <set>
+#include <span>
 
 #include "base/parse_number.h"
 #include "base/result.h"
@@ -9,9 +10,10 @@ namespace dlog::confluent {
 
 namespace {
 
-constexpr std::size_t kReferencesMax = 256;
 constexpr std::size_t kReferencedBytesMax = 8 << 20;
 constexpr std::size_t kProblemsMax = 100;
+/// A problem quotes names from the schema, which may be long.
+constexpr std::size_t kProblemBytesMax = 2000;
 
 /// A message is a list of strings, each written as LENGTH:BYTES. A string may be a list itself.
 void append_item(std::string& list, std::string_view item) {
@@ -78,6 +80,13 @@ Result<Source> resolve_references(const State& state, SchemaPtr schema) {
     return source;
 }
 
+std::size_t Analysis::size_bytes() const {
+    std::size_t size =
+        sizeof(*this) + canonical.size() + normalized.size() + compiled.size() + serialized.size();
+    for (const std::string& problem : problems) size += problem.size();
+    return size;
+}
+
 std::string Query::key() const {
     return source_key(source) + (writer ? "<" + source_key(*writer) : "");
 }
@@ -131,7 +140,10 @@ std::string encode_analysis(const Analysis& analysis) {
 std::optional<Analysis> decode_analysis(std::string_view message) {
     const auto items = split_items(message, 4 + kProblemsMax);
     if (!items || items->size() < 4) return std::nullopt;
-    return Analysis{.problems = {items->begin() + 4, items->end()},
+    std::vector<std::string> problems;
+    for (const std::string_view problem : std::span(*items).subspan(4))
+        problems.emplace_back(problem.substr(0, kProblemBytesMax));
+    return Analysis{.problems = std::move(problems),
                     .canonical = std::string((*items)[0]),
                     .normalized = std::string((*items)[1]),
                     .compiled = std::string((*items)[2]),

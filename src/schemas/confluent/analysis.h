@@ -41,6 +41,8 @@ struct Analysis {
     std::string normalized = {};
     std::string compiled = {};
     std::string serialized = {};
+
+    [[nodiscard]] std::size_t size_bytes() const;
 };
 using AnalysisPtr = std::shared_ptr<const Analysis>;
 

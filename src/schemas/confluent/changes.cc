@@ -13,9 +13,9 @@ namespace {
 
 using access::Operation;
 
-/// Each node keeps the whole registry in memory. With the subject's limit, a tenant whose ACLs name
-/// single topics cannot fill it.
+/// Each node keeps the whole registry in memory.
 constexpr std::size_t kRegistryBytesMax = 256 << 20;
+constexpr std::size_t kUserBytesMax = 32 << 20;
 constexpr std::size_t kSubjectBytesLimit = 8 << 20;
 
 Result<void> check_writable(const Handler& handler) {
@@ -26,6 +26,15 @@ Result<void> check_writable(const Handler& handler) {
 }
 
 Result<void> check_capacity(const Handler& handler, std::size_t added_bytes) {
+    const std::string& user = handler.request.user;
+    if (handler.state.size_bytes_of(user) + added_bytes > kUserBytesMax &&
+        !handler.authorize(Operation::kAlterConfigs, kGlobal)) {
+        return fail(
+            Code::kTooLarge,
+            user +
+                " has 32 MiB of schemas and settings, which is the limit without the "
+                "privilege alter-configs on the cluster. Delete unused versions permanently.");
+    }
     const Subject* const subject = handler.state.find_subject(handler.request.subject);
     const bool is_full = handler.state.size_bytes() + added_bytes > kRegistryBytesMax;
     if (!is_full && (subject ? subject->size_bytes : 0) + added_bytes <= kSubjectBytesLimit)
@@ -33,6 +42,23 @@ Result<void> check_capacity(const Handler& handler, std::size_t added_bytes) {
     return fail(Code::kTooLarge,
                 std::string(is_full ? "The registry has 256 MiB" : "The subject has 8 MiB") +
                     " of schemas, which is the limit. Delete unused versions permanently.");
+}
+
+/// A writer must not loosen the checks on its own records, or the rules that other clients run. A
+/// schema's tags select the fields for those, so any new version could.
+Result<void> check_may_evolve(const Handler& handler, const Schema& schema) {
+    const auto has_rules = [](const Schema& one) { return one.rule_set.contains(R"("kind")"); };
+    const auto live = handler.versions(false);
+    const bool is_enforced = handler.request.is_enforced;
+    if (!is_enforced && !has_rules(schema) && (live.empty() || !has_rules(*live.back()->schema)))
+        return {};
+    auto allowed = handler.authorize(Operation::kAlterConfigs, handler.request.subject);
+    if (!allowed) {
+        allowed.error().message +=
+            is_enforced ? " It has schema.validation or rules, which a new version could loosen."
+                        : " A new version could change how the subject's rule set applies.";
+    }
+    return allowed;
 }
 
 std::int64_t next_version(const Handler& handler) {
@@ -126,6 +152,7 @@ Result<Decision> register_schema(const Handler& handler) {
         return Decision{registration_json(request, *match)};
     }
     DLOG_TRY(check_writable(handler));
+    DLOG_TRY(check_may_evolve(handler, schema));
     const bool is_import = state.mode_of(request.subject) == "IMPORT";
     for (const Reference& reference : schema.references) {
         if (is_import || !state.find_version(reference.subject, reference.version)->is_deleted)
@@ -136,7 +163,8 @@ Result<Decision> register_schema(const Handler& handler) {
                                                      : evolved_version(handler, std::move(schema)));
     DLOG_TRY(check_capacity(handler, cost_of(request.subject, *version.schema)));
     return Decision{registration_json(request, version),
-                    {VersionRecord{request.subject, version.number, version.id, version.schema}}};
+                    {VersionRecord{request.subject, version.number, version.id, version.schema,
+                                   false, request.user}}};
 }
 
 /// A soft-deleted schema still decodes old records, so its references must not be hard-deleted.
@@ -167,8 +195,8 @@ Result<std::vector<Record>> deletion_records(const Handler& handler,
     }
     if (request.version) {
         const Version& version = *state.find_version(subject, *numbers.begin());
-        records.emplace_back(
-            VersionRecord{subject, version.number, version.id, version.schema, true});
+        records.emplace_back(VersionRecord{subject, version.number, version.id, version.schema,
+                                           true, version.owner});
     } else {
         // Compaction keeps only this record, so it must cover what earlier ones have deleted.
         records.emplace_back(DeleteSubjectRecord{subject, handler.versions(true).back()->number});
@@ -226,7 +254,7 @@ Result<Decision> change_config(const Handler& handler) {
     if (is_set && !config.compatibility) config.compatibility = before->second.compatibility;
     if (is_set && !config.normalize) config.normalize = before->second.normalize;
     return Decision{to_text(config_json(request.config, "compatibility")),
-                    {ConfigRecord{subject, std::move(config)}}};
+                    {ConfigRecord{subject, std::move(config), request.user}}};
 }
 
 Result<Decision> change_mode(const Handler& handler) {
@@ -249,7 +277,8 @@ Result<Decision> change_mode(const Handler& handler) {
                             ", because it has schemas. To import anyway, set force=true.");
         }
     }
-    return Decision{to_text({{"mode", request.mode}}), {ModeRecord{subject, request.mode}}};
+    return Decision{to_text({{"mode", request.mode}}),
+                    {ModeRecord{subject, request.mode, request.user}}};
 }
 
 }  // namespace

@@ -93,6 +93,7 @@ Result<Decision> decide(const State& state, const Request& request, const Author
     std::size_t reference_budget = 100'000;
     const Handler handler{state, request, may, analyses, reference_budget};
     if (request.action >= Action::kRegister) return handler.change();
+    if (request.action == Action::kListSchemas) return handler.list_schemas();
     if (request.subject != kGlobal) {
         DLOG_TRY(handler.authorize(Operation::kDescribe, request.subject));
     }

@@ -25,6 +25,8 @@ struct Decision {
     /// The response is valid only if these are appended atomically, and directly after the records
     /// from which the state was built.
     std::vector<Record> records = {};
+    /// If set, it returns the body, which is too large for an event loop. Any thread may call it.
+    std::function<std::string()> make_body = {};
 };
 
 [[nodiscard]] Result<Decision> decide(const State& state, const Request& request,

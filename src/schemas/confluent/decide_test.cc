@@ -48,9 +48,10 @@ struct Registry {
         for (const auto pair : split_at(halves.size() > 1 ? halves[1] : "", '&')) {
             parameters.emplace_back(split_at(pair, '=')[0], split_at(pair, '=')[1]);
         }
-        const auto request =
-            parse_request(method, {segments.begin(), segments.end()}, parameters, body);
+        auto request = parse_request(method, {segments.begin(), segments.end()}, parameters, body);
         if (!request) return std::unexpected(request.error());
+        request->user = user;
+        request->is_enforced = is_enforced;
         for (Analyses analyses;;) {
             auto decision = decide(state, *request, may, analyses);
             if (decision || decision.error().code != Code::kPending) return decision;
@@ -68,7 +69,7 @@ struct Registry {
         const auto decision = run(method, target, body);
         if (!decision) return "error " + std::to_string(static_cast<int>(decision.error().code));
         for (const Record& record : decision->records) append(encode_record(record));
-        return decision->body;
+        return decision->make_body ? decision->make_body() : decision->body;
     }
     std::string get(std::string_view target) { return call("GET", target); }
     std::string add(const std::string& subject, const std::string& text, std::string more = "") {
@@ -96,6 +97,8 @@ struct Registry {
     State state = {};
     std::vector<EncodedRecord> log = {};
     Authorizer may = [](auto...) { return true; };
+    std::string user = "User:ann";
+    bool is_enforced = false;
 };
 
 std::string id(int number) {
@@ -252,6 +255,47 @@ TEST_CASE("a tenant cannot read, change or take the ids of another's subjects") 
     CHECK(registry.get("schemas/ids/1/subjects") == R"(["own-key"])");
     registry.mode("/own-value", "IMPORT");
     CHECK(registry.add("own-value", "o", R"(,"id":2147483647)") == "error 40301");
+}
+
+TEST_CASE("a tenant cannot fill the registry with versions or with settings") {
+    Registry registry;
+    registry.may = [](Operation, access::ResourceType type, std::string_view) {
+        return type == access::ResourceType::kTopic;
+    };
+    registry.add("s", "a");
+    registry.level("/s", "NONE");
+    registry.mode("/s", "READWRITE");
+    CHECK(registry.compacted().state.size_bytes_of("User:ann") == registry.state.size_bytes());
+    const SchemaPtr large = make_schema({.text = std::string(kSchemaBytesMax, 'a')});
+    for (std::int32_t number = 1; number <= 32; ++number)
+        registry.state.apply(VersionRecord{"large", number, 2, large, true, "User:ann"});
+    CHECK(registry.add("t", "b") == "error 42209");
+    CHECK(registry.level("/t", "NONE") == "error 42209");
+    CHECK(registry.mode("/t", "READONLY") == "error 42209");
+    registry.user = "User:bob";
+    CHECK(registry.add("t", "b") == id(3));
+    registry.call("DELETE", "subjects/t/versions/1");
+    CHECK(registry.state.size_bytes_of("User:bob") > 0);
+    registry.call("DELETE", "subjects/large?permanent=true");
+    registry.user = "User:ann";
+    CHECK(registry.add("u", "b") == id(3));
+}
+
+TEST_CASE("a writer cannot loosen the validation or the rule set that binds it") {
+    const std::string rules = R"(,"ruleSet":{"domainRules":[
+        {"kind":"TRANSFORM","mode":"WRITEREAD","name":"n","type":"ENCRYPT"}]})";
+    Registry registry;
+    registry.add("encrypted", "a", rules);
+    registry.may = [](Operation operation, auto...) {
+        return operation != Operation::kAlterConfigs;
+    };
+    CHECK(registry.add("encrypted", "a") == id(1));
+    CHECK(registry.add("encrypted", "ab", R"(,"ruleSet":{})") == "error 40301");
+    CHECK(registry.add("s-value", "a", rules) == "error 40301");
+    CHECK(registry.add("s-value", "a") == id(2));
+    registry.is_enforced = true;
+    CHECK(registry.add("s-value", "a") == id(2));
+    CHECK(registry.add("s-value", "ab") == "error 40301");
 }
 
 TEST_CASE("a new version inherits rules and metadata, and unsupported ones are rejected") {

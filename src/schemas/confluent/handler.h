@@ -51,6 +51,7 @@ struct Handler {
 
     // reads.cc
     [[nodiscard]] Result<Json> read() const;
+    [[nodiscard]] Result<Decision> list_schemas() const;
     // changes.cc
     [[nodiscard]] Result<Decision> change() const;
 };

@@ -63,8 +63,10 @@ Result<Schema> Handler::canonical_schema() const {
         }
         const Subject* const subject = state.find_subject(reference.subject);
         if (subject == nullptr || reference.version != kLatestVersion) continue;
-        for (const auto& [number, version] : subject->versions) {
-            if (!version.is_deleted) reference.version = number;
+        for (const auto& [number, version] : subject->versions | std::views::reverse) {
+            if (version.is_deleted) continue;
+            reference.version = number;
+            break;
         }
     }
     const SchemaPtr given = make_schema(schema);
@@ -86,11 +88,13 @@ Result<Schema> Handler::canonical_schema() const {
 Result<const Version*> Handler::find_match(const Schema& schema, bool with_deleted) const {
     std::vector<const Version*> candidates = versions(with_deleted);
     std::ranges::reverse(candidates);
+    const std::set references(schema.references.begin(), schema.references.end());
+    const auto is_shared = [&](const Reference& one) { return references.contains(one); };
     // Serializers send neither metadata nor rules, and must find the version that has them.
     std::erase_if(candidates, [&](const Version* version) {
         const Schema& other = *version->schema;
-        return other.type != schema.type ||
-               !std::ranges::is_permutation(other.references, schema.references) ||
+        return other.type != schema.type || other.references.size() != references.size() ||
+               !std::ranges::all_of(other.references, is_shared) ||
                (!schema.metadata.empty() && other.metadata != schema.metadata) ||
                (!schema.rule_set.empty() && other.rule_set != schema.rule_set);
     });

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/joined.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "confluent/handler.h"
@@ -13,6 +14,7 @@ namespace dlog::confluent {
 namespace {
 
 constexpr std::size_t kListedBytesMax = 16 << 20;
+constexpr std::size_t kSearchedBytesMax = 1 << 20;
 
 /// Applies the parameters `offset` and `limit`.
 template <class Item>
@@ -96,29 +98,6 @@ Result<Json> list_uses(const Handler& handler) {
     return Json(page_of(handler.request, std::move(uses)));
 }
 
-Result<Json> list_schemas(const Handler& handler) {
-    std::vector<std::pair<std::string_view, const Version*>> found;
-    const bool is_latest_only = handler.request.flag("latestOnly");
-    for (const auto& [name, subject] : handler.state.subjects()) {
-        if (!has_prefix(handler.request, name) || !handler.may_read(name)) continue;
-        for (const auto& [number, version] : subject.versions) {
-            if (!is_listed(handler.request, version.is_deleted)) continue;
-            if (is_latest_only && !found.empty() && found.back().first == name) found.pop_back();
-            found.emplace_back(name, &version);
-        }
-    }
-    Json all = Json::array();
-    std::size_t size_bytes = 0;
-    for (const auto& [name, version] : page_of(handler.request, std::move(found))) {
-        size_bytes += cost_of(name, *version->schema);
-        if (size_bytes > kListedBytesMax) {
-            return fail(Code::kTooLarge, "The list exceeds 16 MiB. Use limit and offset.");
-        }
-        all.push_back(version_json(name, *version));
-    }
-    return all;
-}
-
 Json list_subjects(const Handler& handler) {
     std::vector<std::string_view> names;
     for (const auto& [name, subject] : handler.state.subjects()) {
@@ -155,7 +134,10 @@ Result<Json> find_by_metadata(const Handler& handler) {
     for (const auto& [name, value] : handler.request.parameters) {
         if (name == "key" || name == "value") (name == "key" ? keys : values).push_back(value);
     }
+    std::size_t size_bytes = 0;
     for (const Version* const version : all | std::views::reverse) {
+        if ((size_bytes += version->schema->metadata.size()) > kSearchedBytesMax)
+            return fail(Code::kTooLarge, "Only the latest 1 MiB of metadata can be searched.");
         Json metadata = parse_object(version->schema->metadata).value_or(Json::object());
         const auto has_property = [&](const std::string& key, const std::string& value) {
             return string_member(metadata["properties"], key.c_str()).value_or("") == value;
@@ -218,14 +200,40 @@ Result<Json> get_setting(const Handler& handler) {
 
 }  // namespace
 
+Result<Decision> Handler::list_schemas() const {
+    std::vector<std::pair<std::string_view, const Version*>> found;
+    const bool is_latest_only = request.flag("latestOnly");
+    for (const auto& [name, subject] : state.subjects()) {
+        if (!has_prefix(request, name) || !may_read(name)) continue;
+        for (const auto& [number, version] : subject.versions) {
+            if (!is_listed(request, version.is_deleted)) continue;
+            if (is_latest_only && !found.empty() && found.back().first == name) found.pop_back();
+            found.emplace_back(name, &version);
+        }
+    }
+    std::vector<std::pair<std::string, Version>> listed;
+    std::size_t size_bytes = 0;
+    for (const auto& [name, version] : page_of(request, std::move(found))) {
+        size_bytes += cost_of(name, *version->schema);
+        if (size_bytes > kListedBytesMax) {
+            return fail(Code::kTooLarge, "The list exceeds 16 MiB. Use limit and offset.");
+        }
+        listed.emplace_back(name, *version);
+    }
+    const auto text_of = [](const auto& one) {
+        return to_text(version_json(one.first, one.second));
+    };
+    return Decision{.body = {}, .make_body = [listed = std::move(listed), text_of] {
+                        return '[' + joined(listed, ",", text_of) + ']';
+                    }};
+}
+
 Result<Json> Handler::read() const {
     switch (request.action) {
         case Action::kListTypes:
             return Json::array({"JSON", "PROTOBUF", "AVRO"});
         case Action::kListContexts:
             return Json::array({"."});
-        case Action::kListSchemas:
-            return list_schemas(*this);
         case Action::kGetSchema:
             return get_schema(*this);
         case Action::kListSubjectsOfSchema:

@@ -23,9 +23,11 @@ std::string record_key(std::string_view type, std::string_view subject, std::int
     return key + R"(,"version":)" + std::to_string(version) + R"(,"magic":1})";
 }
 
-EncodedRecord with_subject(std::string key, const std::string& subject, Json value) {
+EncodedRecord with_subject(std::string key, const std::string& subject, Json value,
+                           const std::string& owner = {}) {
     if (value.is_null()) return {std::move(key), std::nullopt};
     if (!subject.empty()) value["subject"] = subject;
+    if (!owner.empty()) value["owner"] = owner;
     return {std::move(key), to_text(value)};
 }
 
@@ -42,7 +44,7 @@ struct Encoder {
                 {{"version", record.version}, {"id", record.id}, {"deleted", record.is_deleted}});
         }
         return with_subject(record_key("SCHEMA", record.subject, record.version), record.subject,
-                            std::move(value));
+                            std::move(value), record.owner);
     }
     EncodedRecord operator()(const DeleteSubjectRecord& record) const {
         return with_subject(record_key("DELETE_SUBJECT", record.subject), record.subject,
@@ -55,16 +57,21 @@ struct Encoder {
     EncodedRecord operator()(const ConfigRecord& record) const {
         return with_subject(
             record_key("CONFIG", record.subject), record.subject,
-            record.config ? config_json(*record.config, "compatibilityLevel") : Json());
+            record.config ? config_json(*record.config, "compatibilityLevel") : Json(),
+            record.owner);
     }
     EncodedRecord operator()(const ModeRecord& record) const {
         return with_subject(record_key("MODE", record.subject), record.subject,
-                            record.mode ? Json{{"mode", *record.mode}} : Json());
+                            record.mode ? Json{{"mode", *record.mode}} : Json(), record.owner);
     }
     EncodedRecord operator()(const MaxIdRecord& record) const {
         return {R"({"keytype":"NOOP","magic":0})", to_text({{"maxId", record.id}})};
     }
 };
+
+std::string owner_in(const Json& value) {
+    return string_member(value, "owner").value_or(std::nullopt).value_or("");
+}
 
 Result<Record> decode_version(std::string subject, const Json& key, const Json& value) {
     DLOG_TRY_ASSIGN(const auto version, integer_member(key, "version"));
@@ -80,6 +87,7 @@ Result<Record> decode_version(std::string subject, const Json& key, const Json& 
     record.id = *id;
     record.schema = make_schema(std::move(schema));
     record.is_deleted = is_deleted.value_or(false);
+    record.owner = owner_in(value);
     return record;
 }
 
@@ -152,13 +160,14 @@ Result<Record> decode_record(std::string_view key_text,
     }
     if (type == "CONFIG") {
         DLOG_TRY_ASSIGN(Config config, read_config(value, "compatibilityLevel"));
-        return ConfigRecord{std::move(subject), value_text ? std::optional(config) : std::nullopt};
+        return ConfigRecord{std::move(subject), value_text ? std::optional(config) : std::nullopt,
+                            owner_in(value)};
     }
     if (type != "MODE") return fail(Code::kBadRequest, "The key type is unknown.");
     DLOG_TRY_ASSIGN(auto mode, string_member(value, "mode"));
     // An unknown mode, such as FORWARD, must not allow changes.
     if (mode && !is_mode(*mode)) mode = "READONLY";
-    return ModeRecord{std::move(subject), std::move(mode)};
+    return ModeRecord{std::move(subject), std::move(mode), owner_in(value)};
 }
 
 }  // namespace dlog::confluent

@@ -27,12 +27,15 @@ struct Config {
 [[nodiscard]] bool is_compatibility_level(std::string_view name);
 [[nodiscard]] bool is_mode(std::string_view name);
 
+// An `owner` is the principal whose quota the record counts against. Other registries write none.
+
 struct VersionRecord {
     std::string subject;
     std::int32_t version = 0;
     std::int32_t id = 0;
     SchemaPtr schema = nullptr;  ///< Null for a hard deletion.
     bool is_deleted = false;
+    std::string owner = {};
 };
 
 /// Soft-deletes the subject's versions up to `version`.
@@ -49,11 +52,13 @@ struct ClearSubjectRecord {
 struct ConfigRecord {
     std::string subject;
     std::optional<Config> config = {};
+    std::string owner = {};
 };
 
 struct ModeRecord {
     std::string subject;
     std::optional<std::string> mode = {};
+    std::string owner = {};
 };
 
 /// Keeps the highest id after compaction has removed its schema. Confluent's registry ignores it.

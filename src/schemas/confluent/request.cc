@@ -130,6 +130,8 @@ Result<void> check_rule_set(const Json& body) {
 Result<void> read_schema_body(const Json& body, Request& request) {
     DLOG_TRY_ASSIGN(Schema schema, read_schema(body));
     if (schema.size_bytes() > kSchemaBytesMax) return fail(Code::kTooLarge, kTooLargeText);
+    if (schema.references.size() > kReferencesMax)
+        return fail(Code::kTooLarge, "A schema may refer to 256 others.");
     DLOG_TRY(check_rule_set(body));
     for (const char* name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
         if (body.contains(name) && !body[name].empty()) {

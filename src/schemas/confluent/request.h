@@ -65,6 +65,11 @@ struct Request {
     Config config = {};
     std::string mode = {};
 
+    // From the node.
+    std::string user = {};
+    /// The subject's topic checks its records with the schemas, for validation or for rules.
+    bool is_enforced = false;
+
     /// Returns the first query parameter of this name, or an empty string.
     [[nodiscard]] std::string_view parameter(std::string_view name) const;
     [[nodiscard]] bool flag(std::string_view name) const;

@@ -13,6 +13,7 @@
 namespace dlog::confluent {
 
 inline constexpr std::size_t kSchemaBytesMax = 1 << 20;
+inline constexpr std::size_t kReferencesMax = 256;
 
 /// Confluent's error codes. The first three digits are the HTTP status.
 enum class Code : std::int32_t {
@@ -66,7 +67,7 @@ struct Reference {
     std::string subject;
     std::int32_t version = 0;
 
-    bool operator==(const Reference&) const = default;
+    auto operator<=>(const Reference&) const = default;
 };
 
 struct Schema {

@@ -43,9 +43,10 @@ bool State::apply_one(const VersionRecord& record) {
     entry.versions.insert(version);
     ids_by_fingerprint_.emplace(entry.schema->fingerprint, record.id);
     Subject& subject = subjects_[record.subject];
-    subject.versions[record.version] = {record.version, record.id, record.is_deleted, entry.schema};
+    subject.versions[record.version] = {record.version, record.id, record.is_deleted, entry.schema,
+                                        record.owner};
     subject.size_bytes += cost_of(record.subject, *entry.schema);
-    size_bytes_ += cost_of(record.subject, *entry.schema);
+    charge(record.owner, cost_of(record.subject, *entry.schema));
     return apply_one(MaxIdRecord{record.id});
 }
 
@@ -54,7 +55,8 @@ void State::remove(const std::string& name, std::int32_t number) {
     if (version == nullptr) return;
     const std::size_t cost = cost_of(name, *version->schema);
     const auto entry = ids_.find(version->id);
-    DLOG_ASSERT(entry != ids_.end() && size_bytes_ >= cost, version->id, size_bytes_);
+    DLOG_ASSERT(entry != ids_.end(), version->id);
+    refund(version->owner, cost);
     entry->second.versions.erase({name, number});
     if (entry->second.versions.empty()) {
         ids_by_fingerprint_.erase({version->schema->fingerprint, version->id});
@@ -63,7 +65,6 @@ void State::remove(const std::string& name, std::int32_t number) {
     Subject& subject = subjects_.at(name);
     subject.versions.erase(number);
     subject.size_bytes -= cost;
-    size_bytes_ -= cost;
     if (subject.versions.empty()) subjects_.erase(name);
 }
 
@@ -89,21 +90,39 @@ bool State::apply_one(const ClearSubjectRecord& record) {
 }
 
 template <class Value>
-void State::set(ByName<Value>& settings, const std::string& subject,
-                const std::optional<Value>& value) {
-    size_bytes_ -= settings.erase(subject) * kEntryBytes;
+void State::set(ByName<Value>& settings, ByName<std::string>& owners, const std::string& subject,
+                const std::optional<Value>& value, const std::string& owner) {
+    const std::size_t cost = kEntryBytes + 2 * subject.size();
+    if (settings.erase(subject) > 0) refund(owners.extract(subject).mapped(), cost);
     if (!value) return;
     settings.emplace(subject, *value);
-    size_bytes_ += kEntryBytes;
+    owners.emplace(subject, owner);
+    charge(owner, cost);
+}
+
+void State::charge(const std::string& owner, std::size_t cost) {
+    size_bytes_ += cost;
+    bytes_by_owner_[owner] += cost;
+}
+
+void State::refund(const std::string& owner, std::size_t cost) {
+    DLOG_ASSERT(size_bytes_of(owner) >= cost, owner, cost);
+    size_bytes_ -= cost;
+    if ((bytes_by_owner_[owner] -= cost) == 0) bytes_by_owner_.erase(owner);
+}
+
+std::size_t State::size_bytes_of(std::string_view owner) const {
+    const std::size_t* const found = find_in(bytes_by_owner_, owner);
+    return found == nullptr ? 0 : *found;
 }
 
 bool State::apply_one(const ConfigRecord& record) {
-    set(configs_, record.subject, record.config);
+    set(configs_, config_owners_, record.subject, record.config, record.owner);
     return true;
 }
 
 bool State::apply_one(const ModeRecord& record) {
-    set(modes_, record.subject, record.mode);
+    set(modes_, mode_owners_, record.subject, record.mode, record.owner);
     return true;
 }
 

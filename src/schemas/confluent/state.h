@@ -21,6 +21,7 @@ struct Version {
     std::int32_t id = 0;
     bool is_deleted = false;  ///< Soft-deleted: hidden from the subject, but readable by its id.
     SchemaPtr schema;
+    std::string owner = {};
 };
 
 struct Subject {
@@ -64,6 +65,8 @@ class State {
     [[nodiscard]] std::int32_t max_id() const { return max_id_; }
     /// Estimates the memory in use.
     [[nodiscard]] std::size_t size_bytes() const { return size_bytes_; }
+    /// Returns the part of `size_bytes` that counts against a user's quota.
+    [[nodiscard]] std::size_t size_bytes_of(std::string_view owner) const;
 
     /// Returns the settings in effect: the subject's own, else the global ones, else the defaults.
     [[nodiscard]] Config config_of(std::string_view subject) const;
@@ -78,14 +81,19 @@ class State {
     bool apply_one(const MaxIdRecord& record);
     void remove(const std::string& subject, std::int32_t number);
     template <class Value>
-    void set(ByName<Value>& settings, const std::string& subject,
-             const std::optional<Value>& value);
+    void set(ByName<Value>& settings, ByName<std::string>& owners, const std::string& subject,
+             const std::optional<Value>& value, const std::string& owner);
+    void charge(const std::string& owner, std::size_t cost);
+    void refund(const std::string& owner, std::size_t cost);
 
     ByName<Subject> subjects_;
     std::map<std::int32_t, IdEntry> ids_;
     std::set<std::pair<std::string, std::int32_t>> ids_by_fingerprint_;
     ByName<Config> configs_;
     ByName<std::string> modes_;
+    ByName<std::string> config_owners_;
+    ByName<std::string> mode_owners_;
+    ByName<std::size_t> bytes_by_owner_;
     std::int32_t max_id_ = 0;
     std::size_t size_bytes_ = 0;
 };

@@ -1,6 +1,7 @@
 /// The node's side of `dlog-schemas`.
 #pragma once
 
+#include <array>
 #include <set>
 #include <string>
 
@@ -13,27 +14,53 @@
 
 namespace dlog::registry {
 
-/// Belongs to core 0. Each user has at most one query in the process's queue, so a user with slow
-/// schemas delays another's query by one timeout at most.
+/// Lets each user do one thing at a time. Belongs to one core.
+class UserTurns {
+  public:
+    explicit UserTurns(port::Clock& clock) : clock_(clock) {}
+
+    /// Fails if the deadline passes first.
+    [[nodiscard]] port::Task<confluent::Result<void>> take(std::string user, Instant deadline);
+    void release(const std::string& user);
+
+  private:
+    port::Clock& clock_;
+    std::set<std::string> busy_;
+    port::Notifier released_;
+};
+
+/// Belongs to core 0. There are two processes, and a user occupies at most one, so one user with
+/// slow schemas delays nobody else. The second one starts only while the first is busy.
 class Compiler {
   public:
     explicit Compiler(const port::Ports& ports);
 
     /// Call it before the first query.
     void set_launcher(subprocess::Launcher launcher) { launcher_ = std::move(launcher); }
-    /// An invalid schema is a successful analysis with problems. `user` is empty for the node.
+    /// An invalid schema is a successful analysis with problems. `deadline` limits only the wait
+    /// for a process.
     [[nodiscard]] port::Task<confluent::Result<confluent::AnalysisPtr>> analyze(
-        confluent::Query query, std::string user);
-    [[nodiscard]] port::Task<void> stop() { return process_.stop(); }
+        confluent::Query query, std::string user, Instant deadline);
+    [[nodiscard]] port::Task<void> stop();
 
   private:
-    port::Task<confluent::Result<confluent::AnalysisPtr>> run(const confluent::Query* query);
+    struct Worker {
+        subprocess::Subprocess process;
+        bool is_busy = false;
+    };
 
+    Worker make_worker(const port::Ports& ports);
+    port::Task<confluent::Result<confluent::AnalysisPtr>> run_when_idle(
+        const confluent::Query* query, Instant deadline);
+    port::Task<confluent::Result<confluent::AnalysisPtr>> run(subprocess::Subprocess* process,
+                                                              const confluent::Query* query);
+
+    port::Clock& clock_;
     subprocess::Launcher launcher_;
-    subprocess::Subprocess process_;
-    Lru<confluent::AnalysisPtr> cache_;
-    std::set<std::string> busy_users_;
+    std::array<Worker, 2> workers_;
     port::Notifier finished_;
+    UserTurns turns_;
+    Lru<confluent::AnalysisPtr> cache_;
 };
 
 }  // namespace dlog::registry

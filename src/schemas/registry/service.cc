@@ -22,6 +22,14 @@ namespace {
 /// Below the 30 seconds or more that clients wait, so that they get the reason.
 constexpr Duration kRequestTimeout = seconds(25);
 constexpr std::size_t kCodecCacheBytes = 64 << 20;
+/// Each version is compiled with all that it refers to, so this can far exceed a subject's size.
+constexpr std::size_t kRequestAnalysesBytesMax = 64 << 20;
+
+bool is_enforced(const node::Core& core, std::string_view subject) {
+    const std::string_view name = confluent::topic_of(subject);
+    const node::TopicView* const topic = name == subject ? nullptr : core.view->find(name);
+    return topic != nullptr && (topic->is_validated || topic->rules != nullptr);
+}
 
 Task<void> announce_change(node::Core* home) {
     for (node::Core* const core : home->shared.cores) {
@@ -41,6 +49,7 @@ Service::Service(node::Core& core, KafkaAccess access)
     : core_(core),
       log_(core, std::move(access), std::bind_front(announce_change, &core)),
       compiler_(core.ports),
+      loads_(core.ports.clock),
       codecs_(kCodecCacheBytes) {}
 
 Instant Service::deadline() const {
@@ -62,16 +71,25 @@ Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request 
     };
     const auto is_in_time = [&] { return core_.ports.clock.now() < end && !is_stopping_; };
     confluent::Analyses analyses;
+    std::size_t analyses_bytes = 0;
+    request.user = caller.principal.text();
     while (is_in_time()) {
+        request.is_enforced = is_enforced(core_, request.subject);
         auto decision = decide(log_.state(), request, may, analyses);
         if (!decision && decision.error().code == Code::kPending) {
             for (const confluent::Query& query : analyses.take_missing()) {
                 if (!is_in_time()) break;
                 DLOG_CO_TRY_ASSIGN(auto analysis,
-                                   co_await compiler_.analyze(query, caller.principal.text()));
+                                   co_await compiler_.analyze(query, request.user, end));
+                if ((analyses_bytes += analysis->size_bytes()) > kRequestAnalysesBytesMax)
+                    co_return fail(Code::kTooLarge,
+                                   "The subject's versions are too large to compare them all.");
                 analyses.add(query, std::move(analysis));
             }
         } else if (!decision || decision->records.empty()) {
+            // A serializer produces next, also if another one has just registered its schema.
+            if (decision && request.action == confluent::Action::kRegister)
+                DLOG_CO_TRY(co_await log_.propagate(end));
             co_return decision;
         } else if (is_writing_) {
             while (is_writing_) co_await written_.wait();
@@ -81,8 +99,10 @@ Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request 
             is_writing_ = false;
             written_.notify_all();
             if (!is_written) co_return unexpected(is_written.error());
-            change_count_ += *is_written ? 1U : 0U;
-            if (*is_written) co_return decision;
+            if (!*is_written) continue;
+            ++change_count_;
+            DLOG_CO_TRY(co_await log_.propagate(end));
+            co_return decision;
         }
     }
     co_return fail(Code::kStoreError, "The request timed out, and has changed nothing. Retry it.");
@@ -102,15 +122,27 @@ Task<confluent::Result<CompiledSchemaPtr>> Service::schema(std::int32_t id) {
     if (is_stopping_) co_return fail(Code::kStoreError, "The node is stopping.");
     const port::Gate::Hold hold = core_.work.enter();
     if (log_.state().find_id(id) == nullptr) DLOG_CO_TRY(co_await log_.catch_up(deadline()));
+    std::string owner;
+    if (const confluent::IdEntry* const entry = log_.state().find_id(id)) {
+        const auto& [subject, number] = *entry->versions.begin();
+        owner = log_.state().find_version(subject, number)->owner;
+    }
+    DLOG_CO_TRY(co_await loads_.take(owner, deadline()));
+    auto compiled = co_await load(id, owner);
+    loads_.release(owner);
+    co_return compiled;
+}
+
+Task<confluent::Result<CompiledSchemaPtr>> Service::load(std::int32_t id, std::string owner) {
+    if (CompiledSchemaPtr known = cached_schema(id)) co_return known;
     const std::string name = "The schema with the id " + std::to_string(id);
     const confluent::IdEntry* const entry = log_.state().find_id(id);
     if (entry == nullptr) co_return fail(Code::kSchemaNotFound, name + " is not in the registry.");
     const confluent::SchemaPtr schema = entry->schema;
     DLOG_CO_TRY_ASSIGN(auto source, resolve_references(log_.state(), schema));
-    const auto analysis = co_await compiler_.analyze({std::move(source)}, "");
+    const auto analysis = co_await compiler_.analyze({std::move(source)}, owner, deadline());
     // It was compiled when it was registered, so a failure is probably transient.
     if (!analysis) co_return fail(Code::kStoreError, analysis.error().message);
-    if (CompiledSchemaPtr known = cached_schema(id)) co_return known;
     const confluent::Analysis& result = **analysis;
     std::optional<serde::Result<serde::Codec>> codec;
     if (result.problems.empty()) {

@@ -36,9 +36,14 @@ class Service {
     void measure(node::MetricSums& sums) const;
 
   private:
+    port::Task<confluent::Result<CompiledSchemaPtr>> load(std::int32_t id, std::string owner);
+
     node::Core& core_;
     SchemaLog log_;
     Compiler compiler_;
+    /// By the schema's owner, so that concurrent lookups share one codec, and one tenant's lookups
+    /// do not delay another's.
+    UserTurns loads_;
     /// The node's writes take turns, because concurrent ones would only conflict.
     bool is_writing_ = false;
     port::Notifier written_;

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <set>
@@ -15,6 +16,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "protocol/messages/delete_topics.h"
+#include "protocol/messages/rescue_partitions.h"
 #include "serde/codec.h"
 #include "subprocess/in_process.h"
 
@@ -131,6 +133,54 @@ TEST_CASE("a change survives the crash of the topic's leader, and is reported on
     }
 }
 
+TEST_CASE("a registration is acknowledged only when all cores of all live nodes have it") {
+    Registries nodes(3);
+    const auto add_and_check = [&](const std::string& subject, std::vector<std::int32_t> live) {
+        id_of(nodes.add(live[0], subject, subject));
+        for (const std::int32_t node : live) {
+            CHECK(nodes.core(node, 1).view->find("_schemas") != nullptr);
+            CHECK(nodes.core(node, 1).part<Lookup>().cached_versions(subject).size() == 1);
+        }
+    };
+    add_and_check("a", {1, 2, 3});
+    const std::int32_t leader = leader_of(nodes, 1, "_schemas");
+    add_and_check("b", {leader, 1, 2, 3});
+    nodes.world.crash(nodes.host(leader % 3 + 1));
+    add_and_check("c", {leader, (leader + 1) % 3 + 1});
+}
+
+Task<void> recover_schemas_topic(Wire& wire, bool* is_done) {
+    protocol::RescuePartitionsRequest request;
+    request.partitions.emplace().push_back({.topic = "_schemas", .partition_index = 0});
+    const auto reply = co_await broker::testing::call(wire, 0, std::move(request));
+    *is_done = reply.message.error_code == protocol::ErrorCode::kNone &&
+               reply.message.partitions.at(0).error_code == protocol::ErrorCode::kNone;
+}
+
+TEST_CASE("after an unclean recovery, no node keeps a lost schema, and its id is not reused") {
+    Registries nodes(5);
+    CHECK(id_of(nodes.add(1, "a", "a")) == "1");
+    std::vector<std::int32_t> replicas;
+    nodes.run(1, [&](Wire& wire) { return replicas_of(wire, "_schemas", replicas); });
+    std::int32_t observer = 1;
+    while (std::ranges::count(replicas, observer) > 0) ++observer;
+    nodes.world.run_for(seconds(1));
+    nodes.world.crash(nodes.host(replicas[0]));
+    CHECK(id_of(nodes.add(observer, "lost", "lost")) == "2");
+    nodes.world.crash(nodes.host(replicas[1]));
+    nodes.world.crash(nodes.host(replicas[2]));
+    nodes.world.restart(nodes.host(replicas[0]));
+    bool is_recovered = false;
+    for (int tries = 0; tries < 20 && !is_recovered; ++tries) {
+        nodes.world.run_for(seconds(2));
+        nodes.run(observer, [&](Wire& wire) { return recover_schemas_topic(wire, &is_recovered); });
+    }
+    REQUIRE(is_recovered);
+    CHECK(id_of(nodes.add(replicas[0], "b", "b")) == "1000002");
+    CHECK(id_of(nodes.add(observer, "c", "c")) == "1000003");
+    CHECK(nodes.get(observer, "subjects") == R"(["a","b","c"])");
+}
+
 Task<void> look_up(node::Core* home, std::int32_t id, Outcome outcome) {
     const auto found = co_await node::on(home, &home->other(CoreId(1)), [id](node::Core& there) {
         return there.part<Lookup>().schema(id);
@@ -182,6 +232,28 @@ TEST_CASE("a crash of dlog-schemas fails one request, and a known schema is pars
     nodes.program(1).stop_soon();
     CHECK(nodes.world.run_until([&] { return nodes.program(1).has_stopped; }, seconds(5)));
     CHECK(outcome->has_value());
+}
+
+Task<void> analyze_for(Compiler* compiler, std::string user, std::string text, Instant deadline,
+                       std::vector<std::string>* finished) {
+    confluent::Query query{{confluent::make_schema({.text = text})}};
+    const auto analysis = co_await compiler->analyze(std::move(query), user, deadline);
+    finished->push_back(analysis ? text : "timeout");
+}
+
+TEST_CASE("one user's slow schemas delay no other user, and wait no longer than their requests") {
+    Registries nodes(1);
+    const port::Ports& ports = nodes.core(1).ports;
+    Compiler& compiler = nodes.service(1).compiler();
+    const auto analyze = [](ByteView query) { return analyzer::analyze(as_text(query)); };
+    compiler.set_launcher(subprocess::in_process(ports, analyze, seconds(9)));
+    std::vector<std::string> finished;
+    const Instant deadline = ports.clock.now() + seconds(12);
+    for (const std::string text : {"a1", "a2", "a3", "b1"})
+        ports.spawn.spawn(analyze_for(&compiler, text.substr(0, 1), text, deadline, &finished));
+    REQUIRE(nodes.world.run_until([&] { return finished.size() == 4; }, seconds(60)));
+    CHECK(finished[2] == "timeout");
+    CHECK(finished[3] == "a2");
 }
 
 TEST_CASE("a topic that could lose or reorder schemas takes no changes") {

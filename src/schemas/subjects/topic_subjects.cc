@@ -18,8 +18,9 @@ namespace dlog::subjects {
 
 namespace {
 
-/// The compiled versions of one topic are sent in one message.
-constexpr std::size_t kTopicBytesMax = 32 << 20;
+/// For the loaded versions of one topic. Their compiled form, which is sent in one message, has at
+/// most a quarter of that size.
+constexpr std::size_t kTopicBytesMax = 128 << 20;
 constexpr std::size_t kKnownBytesMax = 64 << 20;
 /// The memory of a cache entry without schemas.
 constexpr std::size_t kEntryBytes = 1 << 10;
@@ -67,20 +68,15 @@ std::int64_t TopicSubjects::definitions_version() const {
                                  : static_cast<std::int64_t>(core_.view->version() + generation());
 }
 
-bool TopicSubjects::is_caught_up(Freshness freshness) const {
-    if (!has_registry()) return true;
-    return freshness == Freshness::kLocal && is_loaded_ &&
-           core_.part<registry::Lookup>().is_loaded();
+bool TopicSubjects::is_loaded() const {
+    return !has_registry() || core_.part<registry::Lookup>().is_loaded();
 }
 
 port::Task<registry::LookupResult<void>> TopicSubjects::catch_up(Freshness freshness) {
-    if (is_caught_up(freshness)) co_return {};
-    // The lookup of any subject updates the whole copy.
-    const auto read = co_await core_.part<registry::Lookup>().versions({});
-    if (!read)
-        co_return std::unexpected(in_context(read.error(), "cannot read the schema registry"));
-    is_loaded_ = true;
-    co_return {};
+    if (!has_registry() || (freshness == Freshness::kLocal && is_loaded())) co_return {};
+    const auto read = co_await core_.part<registry::Lookup>().catch_up();
+    if (read) co_return {};
+    co_return std::unexpected(in_context(read.error(), "cannot read the schema registry"));
 }
 
 std::vector<std::int32_t> TopicSubjects::ids_of(const std::string& subject) const {
@@ -120,7 +116,7 @@ std::optional<std::string> TopicSubjects::find_uncovered(std::string_view topic,
 
 std::optional<decoding::TopicSchemasPtr> TopicSubjects::cached(std::string_view topic) {
     if (topic.empty() || !has_registry()) return nullptr;
-    if (!is_caught_up(Freshness::kLocal)) return std::nullopt;
+    if (!is_loaded()) return std::nullopt;
     const std::uint64_t now = generation();
     const auto known = known_.find(topic);
     if (known != known_.end() && known_generation_ == now) return known->second;
@@ -130,7 +126,7 @@ std::optional<decoding::TopicSchemasPtr> TopicSubjects::cached(std::string_view 
         const std::vector<std::int32_t> ids = ids_of(subject->name);
         for (const std::int32_t id : ids) {
             const auto schema = core_.part<registry::Lookup>().cached_schema(id);
-            if (schema == nullptr || (size_bytes += schema->bytes.size()) > kTopicBytesMax)
+            if (schema == nullptr || (size_bytes += schema->codec->memory_bytes()) > kTopicBytesMax)
                 return std::nullopt;
             add_version(schemas, *subject, schema, id == ids.back());
         }
@@ -156,10 +152,10 @@ port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::fin
                     "cannot load schema " + std::to_string(id) + " of subject " + subject->name));
             }
             add_version(schemas, *subject, *schema, id == ids.back());
-            if ((size_bytes += (*schema)->bytes.size()) <= kTopicBytesMax) continue;
+            if ((size_bytes += (*schema)->codec->memory_bytes()) <= kTopicBytesMax) continue;
             co_return std::unexpected(registry::LookupError{
                 .message = "the versions of subject " + subject->name +
-                           " exceed 32 MiB: permanently delete those that no record uses"});
+                           " need over 128 MiB: permanently delete those that no record uses"});
         }
     }
     co_return keep(topic, std::move(schemas), began);

@@ -10,6 +10,7 @@
 #include "base/trim.h"
 #include "confluent/request.h"
 #include "guard/core_guard.h"
+#include "kafka/compute_pool.h"
 #include "registry/service.h"
 #include "web/large_text.h"
 
@@ -76,6 +77,9 @@ port::Task<confluent::Result<std::string>> run_registry_request(node::Core* core
              .is_rejected = is_forbidden});
     }
     if (!decision) co_return unexpected(std::move(decision).error());
+    if (decision->make_body)
+        co_await kafka::offload_for(*core,
+                                    *caller)([&] { decision->body = decision->make_body(); });
     co_return std::move(decision->body);
 }
 
