@@ -202,20 +202,13 @@ std::optional<RemoteLog::KnownTopic> RemoteLog::known(std::string_view name) {
 }
 
 contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
-    if (const auto topic = known(name); topic && !topic->is_volatile) return topic->topic;
+    if (const auto topic = known(name)) return topic->topic;
     ipc::FindTopic question;
     question.name = name;
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, question));
     is_metered_ = told.message.is_metered;
     if (told.message.topics.empty()) return nullptr;
     const ipc::TopicList::TopicData& found = told.message.topics.front();
-    if (found.is_volatile) {
-        // The same object keeps prepared statements and catalog entries valid.
-        const std::lock_guard lock(mutex_);
-        const auto before = known_.find(name);
-        if (before != known_.end() && before->second.version == told.message.version)
-            return before->second.topic;
-    }
     bool is_lasting = true;
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, complete_topic(found, is_lasting));
     const std::lock_guard lock(mutex_);
@@ -224,8 +217,7 @@ contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
     if (topic->secrecy.empty() && is_lasting) {
         known_.insert_or_assign(std::string(name), KnownTopic{.version = told.message.version,
                                                               .topic = topic,
-                                                              .is_writable = found.is_writable,
-                                                              .is_volatile = found.is_volatile});
+                                                              .is_writable = found.is_writable});
     }
     return topic;
 }
@@ -456,8 +448,17 @@ std::unique_ptr<contract::Writer> RemoteLog::write() {
         const auto told = known(topic.address());
         return told && told->is_writable;
     };
+    const auto has_new_schemas = [this](const contract::Topic& topic) {
+        if (const auto told = known(topic.address()); told && told->topic->id == topic.id)
+            return told->topic->subjects.digest != topic.subjects.digest;
+        // The write itself reports a topic that is gone.
+        const auto now = request_subjects(topic.id, topic.subjects, false);
+        return now && now->digest != topic.subjects.digest;
+    };
     return open_writer(link_, session_, ++last_number_,
-                       {.may_write = may_write, .forget_topics = [this] { forget_topics(); }});
+                       {.may_write = may_write,
+                        .forget_topics = [this] { forget_topics(); },
+                        .has_new_schemas = has_new_schemas});
 }
 
 std::shared_ptr<contract::Locks> RemoteLog::begin_locks() {

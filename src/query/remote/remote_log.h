@@ -114,8 +114,6 @@ class RemoteLog final : public contract::Log {
         std::int64_t version = 0;
         contract::TopicPtr topic;
         bool is_writable = false;
-        /// Each lookup must check with the node that `version` is still current.
-        bool is_volatile = false;
     };
     /// Returns the topic's cached metadata, if it is still valid.
     [[nodiscard]] std::optional<KnownTopic> known(std::string_view name);

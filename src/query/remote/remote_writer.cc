@@ -107,6 +107,11 @@ class RemoteWriter final : public contract::Writer {
     /// Checks write access early, so that the statement fails rather than the commit.
     contract::Result<void> check(const contract::Topic& topic) {
         if (checked_.contains(topic.address())) return {};
+        // An open transaction must not write the format that a registration has replaced.
+        if (hooks_.has_new_schemas(topic)) {
+            hooks_.forget_topics();
+            return std::unexpected(contract::outdated_definition(topic.name));
+        }
         if (hooks_.may_write(topic)) {
             checked_.insert(topic.address());
             return {};
@@ -126,8 +131,25 @@ class RemoteWriter final : public contract::Writer {
         return encoder_->encode(record);
     }
 
+    /// The records have their table's committed format, and would be misread under another.
+    contract::Result<void> check_formats_kept() const {
+        for (const contract::CatalogChange& change : changes_) {
+            if (!checked_.contains(change.topic->address())) continue;
+            for (const std::string_view name : {cdc::kFormatSetting, cdc::kKeyFormatSetting,
+                                                cdc::kTimeUnitSetting, cdc::kDecimalsSetting}) {
+                if (!change.alteration.settings.contains(std::string(name))) continue;
+                return contract::fail(sqlstate::kFeatureNotSupported,
+                                      "a transaction cannot both write to \"" + change.topic->name +
+                                          "\" and change its " + std::string(name),
+                                      "Commit the ALTER TABLE first.");
+            }
+        }
+        return {};
+    }
+
     contract::Result<void> send_held(bool is_commit,
                                      std::span<const contract::TopicEnds> read = {}) {
+        DLOG_TRY(check_formats_kept());
         ipc::WriteRecords message = ipc::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
@@ -152,7 +174,7 @@ class RemoteWriter final : public contract::Writer {
     contract::Result<void> send(ipc::WriteRecords message) {
         DLOG_TRY_ASSIGN(auto response, ask<ipc::Appended>(link_, session_, std::move(message)));
         for (auto& run : response.message.runs) {
-            // A schema can change a row, as Protobuf does with NULL, so it must be read back.
+            // A schema adds the defaults of undeclared fields, so the row must be read back.
             if (encoded_ids_.contains(run.topic_id)) continue;
             appended_.push_back({.topic_id = std::move(run.topic_id),
                                  .partition = run.partition,

@@ -17,6 +17,8 @@ struct WriterHooks {
     /// Called after DDL, and when the node rejects records, possibly because their topic has
     /// changed.
     std::function<void()> forget_topics;
+    /// Whether the topic's subjects have changed since it was looked up.
+    std::function<bool(const contract::Topic&)> has_new_schemas;
 };
 
 /// Opens a writer. It buffers up to one batch of records until the commit; larger writes are sent

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/result.h"
 #include "metadata/internal_topics.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -36,14 +37,24 @@ port::Task<LookupResult<CompiledSchemaPtr>> Lookup::schema(std::int32_t id) {
     co_return *std::move(found);
 }
 
-port::Task<LookupResult<std::vector<SubjectVersion>>> Lookup::versions(std::string subject) {
-    if (core_.view->find(metadata::kSchemasTopicName) == nullptr)
-        co_return std::vector<SubjectVersion>();
+port::Task<LookupResult<void>> Lookup::catch_up() {
     const auto current = co_await node::on(&core_, &core_.other(CoreId(0)), [&](node::Core&) {
         return service_.log().catch_up(service_.deadline());
     });
     if (!current) co_return lookup_error(current.error());
-    co_return cached_versions(subject);
+    co_return {};
+}
+
+port::Task<LookupResult<void>> Lookup::catch_up_all_cores() {
+    DLOG_CO_TRY(co_await catch_up());
+    for (node::Core* const core : core_.shared.cores) {
+        const bool has_topic = co_await node::on(&core_, core, [](node::Core& there) {
+            there.part<Lookup>().changed().notify_all();
+            return there.view->find(metadata::kSchemasTopicName) != nullptr;
+        });
+        if (!has_topic) co_return std::unexpected(LookupError{true, "The topic _schemas is new."});
+    }
+    co_return {};
 }
 
 std::vector<SubjectVersion> Lookup::cached_versions(std::string_view subject) const {

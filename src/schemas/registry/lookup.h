@@ -65,13 +65,13 @@ class Lookup final : public node::Part {
     /// the call, on any node.
     [[nodiscard]] port::Task<LookupResult<CompiledSchemaPtr>> schema(std::int32_t id);
 
-    /// Returns the subject's versions in ascending order, or none if it does not exist. Sees every
-    /// acknowledged change, which costs a request to the leader of `_schemas`. Only whether that
-    /// topic exists is taken from the core's metadata, like the existence of any other topic.
-    [[nodiscard]] port::Task<LookupResult<std::vector<SubjectVersion>>> versions(
-        std::string subject);
-    /// Like `versions`, but from the node's copy, which may be behind or not loaded yet. Any thread
-    /// may call it.
+    /// Waits until the node's copy has every acknowledged change, which costs a request to the
+    /// leader of `_schemas`.
+    [[nodiscard]] port::Task<LookupResult<void>> catch_up();
+    /// Also waits until each core has learned of those changes. See `SchemaLog::propagate`.
+    [[nodiscard]] port::Task<LookupResult<void>> catch_up_all_cores();
+    /// Returns the subject's versions in the node's copy, in ascending order. Any thread may call
+    /// it.
     [[nodiscard]] std::vector<SubjectVersion> cached_versions(std::string_view subject) const;
 
     /// False while the copy is empty only because `_schemas` is new, or absent. A restore can

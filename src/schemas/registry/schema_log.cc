@@ -1,5 +1,6 @@
 #include "registry/schema_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/log.h"
@@ -15,6 +16,7 @@
 #include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "port/time_slice.h"
+#include "protocol/messages/describe_schemas.h"
 #include "registry/append.h"
 
 namespace dlog::registry {
@@ -27,9 +29,38 @@ using port::Task;
 namespace {
 
 /// If the topic is unreachable for this long, the copy is loaded again: it may have missed
-/// tombstones, or an unclean recovery.
+/// tombstones.
 constexpr Duration kOutageMax = seconds(10);
 constexpr Duration kFetchWait = seconds(2);
+/// After this time without a response, `propagate` checks whether the node is still alive.
+constexpr Duration kNodeWait = seconds(2);
+/// More ids than fit into the registry.
+constexpr std::int32_t kLostIdsMax = 1'000'000;
+
+Task<client::Result<void>> catch_up_node(client::Cluster* cluster, NodeId node) {
+    DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster->connection_to(node));
+    const Instant deadline = cluster->ports().clock.now() + kNodeWait;
+    protocol::DescribeSchemasRequest request;
+    request.topic = kSchemasTopicName;
+    DLOG_CO_TRY_ASSIGN(const auto response,
+                       co_await connection->call(std::move(request), {.deadline = deadline}));
+    if (response->error_code == protocol::ErrorCode::kNone) co_return {};
+    co_return unexpected(client::broker_error(response->error_code, response->error_message));
+}
+
+Task<client::Result<void>> catch_up_nodes(client::Cluster* cluster, Instant deadline) {
+    // The metadata lists only the live nodes.
+    const std::string topic(kSchemasTopicName);
+    cluster->forget_topic(topic);
+    DLOG_CO_TRY(co_await cluster->shape_of(topic, deadline));
+    for (const NodeId node : cluster->known_brokers()) {
+        auto done = co_await catch_up_node(cluster, node);
+        if (done) continue;
+        done.error().detail = "node " + std::to_string(node.value) + ": " + done.error().detail;
+        co_return done;
+    }
+    co_return {};
+}
 
 Task<confluent::Result<Offset>> offset_at(client::Cluster* cluster, TopicId topic, Timestamp time,
                                           Instant deadline) {
@@ -79,7 +110,13 @@ void SchemaLog::find_topic() {
     if (work_.is_closed()) return;
     const node::TopicView* const found = core_.view->find(kSchemasTopicName);
     const auto topic = found == nullptr ? std::nullopt : std::optional(found->topic->id);
-    if (std::exchange(topic_, topic) == topic) return;
+    // After an unclean recovery, the copy may have records that the log has lost.
+    const auto recovery = topic ? found->partition(0).rescue : consensus::raft::UncleanRecovery();
+    if (topic == topic_ && recovery.id.value == recovery_id_) return;
+    topic_ = topic;
+    recovery_id_ = recovery.id.value;
+    recovered_end_ = recovery.end;
+    has_record_after_recovery_ = false;
     ++epoch_;
     {
         const std::lock_guard lock(mutex_);
@@ -95,6 +132,7 @@ void SchemaLog::find_topic() {
 Task<void> SchemaLog::stop() {
     work_.close();
     if (client_ != nullptr) client_->cluster.close();
+    if (peers_ != nullptr) peers_->cluster.close();
     advanced_.notify_all();
     while (work_.held() > 0) co_await work_.left().wait();
 }
@@ -171,6 +209,7 @@ Task<confluent::Result<void>> SchemaLog::apply(Replay* replay, const client::Fet
     const std::lock_guard lock(mutex_);
     confluent::State& state = replay->loading ? *replay->loading : state_;
     for (const auto& [offset, record] : records) {
+        has_record_after_recovery_ |= offset >= recovered_end_;
         if (record && state.apply(*record)) continue;
         ++skipped_count_;
         core_.ports.log.warn(
@@ -207,6 +246,27 @@ Task<confluent::Result<void>> SchemaLog::catch_up(Instant deadline) {
         }
     }
     if (work_.is_closed()) co_return fail(Code::kStoreError, "The node is stopping.");
+    co_return {};
+}
+
+Task<confluent::Result<void>> SchemaLog::propagate(Instant deadline) {
+    if (work_.is_closed()) co_return fail(Code::kUnknownOutcome, "The node is stopping.");
+    const std::uint64_t generation = generation_;
+    if (!topic_ || propagated_ == generation ||
+        core_.view->state().feature_level() < metadata::kRulesLevel)
+        co_return {};
+    const port::Gate::Hold hold = core_.work.enter();
+    if (peers_ == nullptr) peers_ = std::make_unique<Client>(core_.ports, access_);
+    client::Cluster* const cluster = &peers_->cluster;
+    for (client::Backoff backoff(cluster->config(), cluster->random());;) {
+        const auto done = co_await catch_up_nodes(cluster, deadline);
+        if (done) break;
+        if (co_await cluster->wait(backoff.next(), deadline)) continue;
+        co_return fail(Code::kUnknownOutcome,
+                       "The change has been made, but has not reached all nodes: " +
+                           done.error().text() + ". Retry the request.");
+    }
+    propagated_ = generation;
     co_return {};
 }
 
@@ -257,14 +317,21 @@ Task<confluent::Result<bool>> SchemaLog::append(std::vector<confluent::Record> r
     if (!topic_) {
         DLOG_CO_TRY(co_await create_topic());
     } else if (end) {
+        // Records may still have the ids that an unclean recovery has lost.
+        const bool skips_ids = recovery_id_ != 0 && !has_record_after_recovery_;
+        const std::int32_t max_id = std::min(state_.max_id(), INT32_MAX - kLostIdsMax);
+        if (skips_ids) records = {confluent::MaxIdRecord{max_id + kLostIdsMax}};
         std::vector<confluent::EncodedRecord> encoded;
         for (const confluent::Record& one : records) encoded.push_back(encode_record(one));
         DLOG_CO_TRY_ASSIGN(const bool is_written,
                            co_await append_at(&client().cluster, metadata::hidden_name(*topic_),
                                               *end, std::move(encoded), deadline));
         // This saves the next writer a conflict. The change is made even if it fails.
-        if (is_written) static_cast<void>(co_await catch_up(deadline));
-        if (is_written) co_return true;
+        if (is_written) {
+            propagated_.reset();
+            static_cast<void>(co_await catch_up(deadline));
+            co_return !skips_ids;
+        }
     }
     DLOG_CO_TRY(co_await catch_up(deadline));
     // The records that caused the conflict may not be committed yet.

@@ -64,6 +64,9 @@ class SchemaLog {
     /// nothing was written, and the caller must decide again. Creates the topic if necessary.
     [[nodiscard]] port::Task<confluent::Result<bool>> append(std::vector<confluent::Record> records,
                                                              Instant deadline);
+    /// Waits until every live node has what this copy has. SQL and validation can then rely on
+    /// their node's copy, so that a topic without subjects never depends on `_schemas`.
+    [[nodiscard]] port::Task<confluent::Result<void>> propagate(Instant deadline);
 
   private:
     struct Client;
@@ -82,14 +85,23 @@ class SchemaLog {
     const KafkaAccess access_;
     const std::function<port::Task<void>()> announce_;
     std::unique_ptr<Client> client_;  ///< Null until the topic exists.
+    /// For `propagate`. Its requests cause others, which must not queue behind them.
+    std::unique_ptr<Client> peers_;
     std::optional<TopicId> topic_;
-    /// Counts the changes of `topic_`. A rename can bring the same topic back.
+    /// The id of the topic's last unclean recovery, or 0, and the end of the log that survived.
+    std::int64_t recovery_id_ = 0;
+    Offset recovered_end_;
+    /// Counts the changes of `topic_` and `recovery_id_`. A rename can bring the same topic back.
     std::uint64_t epoch_ = 0;
     /// Core 0 holds it to change `state_`, and other threads to read it.
     mutable std::mutex mutex_;
     confluent::State state_;
     /// The offset after the last record in `state_`. Unset until the topic is loaded.
     std::optional<Offset> end_;
+    /// Whether `state_` has a record that was written after the last unclean recovery.
+    bool has_record_after_recovery_ = false;
+    /// The `generation` that all live nodes are known to have.
+    std::optional<std::uint64_t> propagated_;
     std::atomic<std::uint64_t> generation_ = 0;
     std::atomic<bool> is_loaded_ = false;
     std::uint64_t skipped_count_ = 0;

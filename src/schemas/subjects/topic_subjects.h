@@ -17,7 +17,8 @@
 namespace dlog::subjects {
 
 enum class Freshness : std::uint8_t {
-    /// The node's copy of the registry, which follows it closely. Waits only for its first load.
+    /// The node's copy of the registry. It has every acknowledged change, unless the node was cut
+    /// off from the cluster. Waits only for its first load.
     kLocal,
     /// Includes every acknowledged change, which costs a request to the leader of `_schemas`.
     kCurrent,
@@ -39,8 +40,8 @@ class TopicSubjects final : public node::Part {
     [[nodiscard]] std::int64_t definitions_version() const;
     /// Brings the node's copy up to date.
     [[nodiscard]] port::Task<registry::LookupResult<void>> catch_up(Freshness freshness);
-    /// True if `catch_up` would return at once.
-    [[nodiscard]] bool is_caught_up(Freshness freshness) const;
+    /// True if `catch_up` would return at once with `Freshness::kLocal`.
+    [[nodiscard]] bool is_loaded() const;
 
     // These read the node's copy, so `catch_up` must have succeeded before.
 
@@ -63,7 +64,6 @@ class TopicSubjects final : public node::Part {
                                    std::uint64_t generation);
 
     node::Core& core_;
-    bool is_loaded_ = false;
     /// The results of one generation, by topic.
     std::map<std::string, decoding::TopicSchemasPtr, std::less<>> known_;
     std::uint64_t known_generation_ = 0;

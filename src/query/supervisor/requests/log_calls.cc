@@ -130,7 +130,7 @@ void LogCalls::tell_done(std::int64_t call, const contract::Result<void>& result
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::ListTopics question) {
-    const auto loaded = co_await await_registry(&log_, subjects::Freshness::kLocal);
+    const auto loaded = co_await await_registry(&log_);
     if (!loaded) co_return fail(call, loaded.error());
     tell(call, question.is_dropped ? log_.list_dropped() : log_.list_topics());
 }
@@ -146,9 +146,9 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindTopic question) {
         return log_.find_topic_at(question.name, HybridTime(question.time), earlier);
     };
     auto found = find();
-    if (const auto freshness = found ? freshness_for(core_, *found) : std::nullopt) {
-        const auto updated = co_await await_registry(&log_, *freshness);
-        if (!updated) co_return fail(call, updated.error());
+    if (found && lacks_registry(core_, *found)) {
+        const auto loaded = co_await await_registry(&log_);
+        if (!loaded) co_return fail(call, loaded.error());
         found = find();
     }
     if (!found) co_return fail(call, found.error());
@@ -358,7 +358,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::EndWrite question) {
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CreateTopic question) {
     if (!question.is_hidden) co_return tell_done(call, co_await log_.create(question));
-    const auto loaded = co_await await_registry(&log_, subjects::Freshness::kLocal);
+    const auto loaded = co_await await_registry(&log_);
     if (!loaded) co_return fail(call, loaded.error());
     const auto id = co_await ddl_.create_hidden(std::move(question));
     if (!id) co_return fail(call, id.error());

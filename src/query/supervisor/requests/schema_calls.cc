@@ -62,24 +62,20 @@ void describe_subjects(const node::Core& core, TopicId id, ipc::TopicList::Topic
     if (!registry.has_registry()) return;
     // An earlier definition also has the subjects of the topic's present name.
     const node::TopicView* const present = core.view->find(id);
-    const std::string_view stem = present == nullptr ? "" : subjects::subject_stem(*present);
-    topic.has_subjects = registry.has_subjects(stem);
-    topic.is_volatile = !stem.empty() && topic.schema.empty();
+    topic.has_subjects =
+        present != nullptr && registry.has_subjects(subjects::subject_stem(*present));
 }
 
-std::optional<Freshness> freshness_for(const node::Core& core, const ipc::TopicList& topics) {
-    if (topics.topics.empty() || !core.part<TopicSubjects>().has_registry()) return std::nullopt;
+bool lacks_registry(const node::Core& core, const ipc::TopicList& topics) {
+    if (topics.topics.empty() || core.part<TopicSubjects>().is_loaded()) return false;
     const node::TopicView* const topic = topic_with_id(core, topics.topics.front().id);
-    if (topic == nullptr || subjects::subject_stem(*topic).empty()) return std::nullopt;
-    if (topics.topics.front().is_volatile) return Freshness::kCurrent;
-    if (core.part<TopicSubjects>().is_caught_up(Freshness::kLocal)) return std::nullopt;
-    return Freshness::kLocal;
+    return topic != nullptr && !subjects::subject_stem(*topic).empty();
 }
 
-port::Task<contract::Result<void>> await_registry(NodeLog* log, Freshness freshness) {
+port::Task<contract::Result<void>> await_registry(NodeLog* log) {
     TopicSubjects& registry = log->core().part<TopicSubjects>();
-    if (registry.is_caught_up(freshness)) co_return {};
-    co_return co_await await_lookup(log, registry.catch_up(freshness));
+    if (registry.is_loaded()) co_return {};
+    co_return co_await await_lookup(log, registry.catch_up(Freshness::kLocal));
 }
 
 port::Task<contract::Result<ipc::SchemaList>> find_schemas(NodeLog* log, ipc::FindSchemas request,

@@ -1,7 +1,6 @@
 /// The SQL engine's access to the schema registry.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "contract/error.h"
@@ -14,16 +13,13 @@
 
 namespace dlog::supervisor {
 
-/// Sets `has_subjects` and `is_volatile`, from the node's copy of the registry.
+/// Sets `has_subjects`, from the node's copy of the registry.
 void describe_subjects(const node::Core& core, TopicId id, ipc::TopicList::TopicData& topic);
 
-/// Updates the node's copy of the registry. An interrupt ends the wait.
-[[nodiscard]] port::Task<contract::Result<void>> await_registry(NodeLog* log,
-                                                                subjects::Freshness freshness);
-/// Returns the freshness that `topics` need. A topic without declared columns needs the latest
-/// change, because a producer may have just registered its columns.
-[[nodiscard]] std::optional<subjects::Freshness> freshness_for(const node::Core& core,
-                                                               const ipc::TopicList& topics);
+/// Whether the first topic can have subjects, and the node has not loaded the registry yet.
+[[nodiscard]] bool lacks_registry(const node::Core& core, const ipc::TopicList& topics);
+/// Waits until the node has loaded the registry. An interrupt ends the wait.
+[[nodiscard]] port::Task<contract::Result<void>> await_registry(NodeLog* log);
 
 /// The response points into `schemas`.
 [[nodiscard]] port::Task<contract::Result<ipc::SchemaList>> find_schemas(

@@ -1,10 +1,13 @@
-/// DescribeSchemas: gives `dlog consume` the schemas of a topic's subjects.
+/// DescribeSchemas: gives `dlog consume` the schemas of a topic's subjects. Another node sends it
+/// for the topic `_schemas`, to wait until this one has a change of the registry.
 #include <string>
+#include <utility>
 
 #include "base/bytes.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
+#include "metadata/internal_topics.h"
 #include "node/core.h"
 #include "protocol/messages/describe_schemas.h"
 #include "subjects/topic_subjects.h"
@@ -20,8 +23,13 @@ port::Task<Response> handle_describe_schemas(Request request) {
     const NamedTopic named = find_topic(request, *core.view, body->topic);
     response.error_code = named.error;
     if (named.topic == nullptr) co_return respond(request, response);
-    const auto found = co_await core.part<subjects::TopicSubjects>().find(
-        std::string(subjects::subject_stem(*named.topic)), subjects::Freshness::kCurrent);
+    registry::LookupResult<decoding::TopicSchemasPtr> found;
+    if (body->topic != metadata::kSchemasTopicName) {
+        found = co_await core.part<subjects::TopicSubjects>().find(
+            std::string(subjects::subject_stem(*named.topic)), subjects::Freshness::kCurrent);
+    } else if (auto done = co_await core.part<registry::Lookup>().catch_up_all_cores(); !done) {
+        found = std::unexpected(std::move(done).error());
+    }
     if (!found) {
         response.error_code = found.error().is_retriable ? ErrorCode::kRequestTimedOut
                                                          : ErrorCode::kUnknownServerError;
