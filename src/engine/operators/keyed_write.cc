@@ -28,6 +28,7 @@
 #include "duck/vectors.h"
 #include "operators/keyed_scan.h"
 #include "operators/row_collector.h"
+#include "operators/stored_values.h"
 #include "operators/upserts.h"
 #include "sparql/fact_record.h"
 #include "sparql/term.h"
@@ -91,12 +92,15 @@ struct WriteState : duckdb::GlobalSinkState {
     WriteState(ClientContext& context, KeyedTable& table)
         : keys(table), json(table), collector(context, table), returned(context, table.GetTypes()) {
         rows.InitializeEmpty(table.GetTypes());
+        if (table.topic()->subjects.encodes_values && !table.topic()->is_document())
+            stored.emplace(context, table);
     }
 
     RowKeys keys;
     JsonRows json;
     RowCollector collector;
-    std::optional<KeyedRows> seen;  ///< scratch space for decoding one record
+    std::optional<KeyedRows> seen;       ///< scratch space for decoding one record
+    std::optional<StoredValues> stored;  ///< set if the table has a value subject
     DataChunk rows;
     std::vector<RowChange> removed;
     std::vector<RowChange> updated;
@@ -195,9 +199,13 @@ class RowWriter {
             }
             if (!keys[row]) state.keys.reject_null(state.rows, row);
             if (layout_.original == kNoColumn) state.keys.check_new(state.rows, row);
-            if (layout_.original != kNoColumn)
-                value = with_rest(context, state, row, std::move(value),
-                                  rest_in(context, state, chunk.GetValue(layout_.original, row)));
+            if (layout_.original != kNoColumn) {
+                const duckdb::Value json = chunk.GetValue(layout_.original, row);
+                value =
+                    with_rest(context, state, row, std::move(value), rest_in(context, state, json));
+                if (state.stored && !json.IsNull())
+                    value = state.stored->merged(duckdb::StringValue::Get(json), value);
+            }
             state.inserted.push_back(
                 {*std::move(keys[row]), contract::kNoRecord, std::move(value)});
         }
@@ -208,6 +216,7 @@ class RowWriter {
         check_right(context, table_);
         auto& transaction = LogTransaction::of(context, table_.ParentCatalog());
         const contract::TopicPtr& topic = table_.topic();
+        if (state.stored && layout_.action == Action::kUpdate) keep_stored_values(state);
         // Deletes come before inserts, so that a key can move from one row to another.
         transaction.change_rows(topic, std::exchange(state.removed, {}));
         transaction.change_rows(topic, std::exchange(state.updated, {}));
@@ -217,6 +226,15 @@ class RowWriter {
     }
 
   private:
+    static void keep_stored_values(WriteState& state) {
+        std::vector<StoredValues::Update> updates;
+        for (RowChange& row : state.updated) updates.push_back({&row, &*row.value});
+        // A row whose key changes is removed, and inserted again.
+        for (std::size_t i = 0; i < state.removed.size(); ++i)
+            updates.push_back({&state.removed[i], &*state.inserted.at(i).value});
+        state.stored->complete(updates);
+    }
+
     void collect(ClientContext& context, DataChunk& chunk, WriteState& state) const {
         if (layout_.action != Action::kDelete) state.collector.add_after(state.rows);
         if (layout_.action == Action::kInsert) return;
@@ -491,6 +509,7 @@ void insert_copies(ClientContext& context, KeyedTable& table, duckdb::ColumnData
     const RowWriter writer(
         table, {.columns = columns_in_order(table), .original = table.sources().size()});
     WriteState state(context, table);
+    if (state.stored) state.stored->check_all();
     auto types = table.GetTypes();
     types.push_back(rows.Types().back());
     DataChunk cast;

@@ -26,6 +26,34 @@ TEST_CASE("a record is read in the shape of the latest version, or as it was wri
     CHECK(RecordDecoder(schemas, {.is_as_written = true}).decode({}, value).value == R"({"id":7})");
 }
 
+TEST_CASE("a lossless decoder rejects what the latest version cannot hold, at any depth") {
+    const auto read = [](const std::vector<TestingVersion>& versions, std::string_view payload) {
+        RecordDecoder decoder(testing_schemas(versions), {.is_lossless = true});
+        const std::string value = testing_frame(1, payload);
+        const DecodedRecord record = decoder.decode({}, value);
+        return std::string(record.error.empty() ? record.value : record.error);
+    };
+    const std::vector<TestingVersion> avro = {
+        {1, R"({"type":"record","name":"R","fields":[{"name":"gone","type":"int","default":1},
+            {"name":"s","type":{"type":"record","name":"S","fields":[
+            {"name":"x","type":["null","int"]},
+            {"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}}]}}]})"},
+        {2, R"({"type":"record","name":"R","fields":[
+            {"name":"s","type":{"type":"record","name":"S","fields":[
+            {"name":"e","type":{"type":"enum","name":"E","symbols":["A"],"default":"A"}}]}}]})"}};
+    CHECK(read(avro, {"\2\0\0", 3}) == R"({"s":{"e":"A"}})");
+    CHECK(read(avro, {"\4\0\0", 3}).contains("field gone: it has a value"));
+    CHECK(read(avro, {"\2\2\2\0", 4}).contains("field s.x: it has a value"));
+    CHECK(read(avro, {"\2\0\2", 3}).contains("field s.e: its symbol was removed"));
+    constexpr auto kProtobuf = serde::SchemaType::kProtobuf;
+    const std::vector<TestingVersion> protobuf = {
+        {1, R"(syntax = "proto3"; message M { int32 a = 1; int32 b = 2; })", kProtobuf},
+        {2, R"(syntax = "proto3"; message M { int32 a = 1; })", kProtobuf}};
+    CHECK(read(protobuf, {"\0\x08\1", 3}) == R"({"a":1})");
+    CHECK(read(protobuf, {"\0\x10\1", 3}).contains("field b: it has a value"));
+    CHECK(read({protobuf[0]}, {"\0\x18\1", 3}).contains("an unknown field"));
+}
+
 TEST_CASE("a record without a frame is returned as it is") {
     RecordDecoder decoder(testing_schemas({kFirstUser}));
     const std::string binary_key = testing_frame(1, "\x02");

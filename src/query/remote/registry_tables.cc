@@ -91,8 +91,8 @@ std::string RowEncoder::adapt(std::string_view row) const {
         const std::string& name = *present.insert(builtins::string_in(quoted)).first;
         const auto known = members_.find(name);
         const Member member = known == members_.end() ? Member() : known->second;
-        // The record key holds a key column, and UPDATE carries over the fields of older versions.
-        if (is_keyed && !member.is_in_schema && (!member.field || member.field->is_key)) continue;
+        // The record key holds a key column.
+        if (!member.is_in_schema && member.field != nullptr && member.field->is_key) continue;
         if (is_keyed) adapted.append(is_empty ? "" : ",").append(quoted).append(":").append(value);
         is_empty = false;
     }

@@ -94,7 +94,7 @@ TEST_CASE("a batch that expands is returned whole, in pieces") {
     CHECK(read == std::vector(12'000, "{\"" + std::string(200, 'w') + "\":1}"));
 }
 
-TEST_CASE("a row is written with its NULLs, and without members that only the key or past has") {
+TEST_CASE("a row is written with its NULLs, and without members that only the key has") {
     const auto schemas = testing_schemas({kOrder});
     const auto written = [&](const contract::TopicPtr& topic, std::string row) -> std::string {
         contract::NewRecord record{.topic = topic, .value = std::move(row)};
@@ -109,7 +109,8 @@ TEST_CASE("a row is written with its NULLs, and without members that only the ke
     CHECK(written(log, R"({"n":1} {})") == "23514");
     const contract::TopicPtr keyed =
         table_with(schemas, {{"id", "BIGINT", true}, {"n", "INTEGER"}, {"extra", "INTEGER"}});
-    CHECK(written(keyed, R"({"id":5,"n":1,"removed":2})") == R"({"n":1,"note":"none"})");
+    CHECK(written(keyed, R"({"id":5,"n":1})") == R"({"n":1,"note":"none"})");
+    CHECK(written(keyed, R"({"id":5,"n":1,"removed":2})") == "23514");
     CHECK(written(keyed, R"({"id":5,"n":1,"extra":2})") == "23514");
 }
 
