@@ -484,7 +484,7 @@ class LivePlanner {
                 plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
-            if (!first.clock) described += topic->subjects.digest;
+            described += topic->subjects.digest;
             // For a windowed view, changes to unused columns or to type decoding must not trigger a
             // rebuild, which would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)

@@ -147,8 +147,21 @@ void LiveSession::skip_failed_records(std::set<std::string> topics, ResultCheck 
     is_skipping_ = true;
 }
 
+void LiveSession::require_known_schemas() {
+    pinned_->on_unknown_schema([active = guards_](SourceRecord record, std::int32_t id) {
+        if (active && active->may_skip(record.topic))
+            return active->note(std::move(record), sqlstate::kInvalidBinaryRepresentation, false);
+        raise(sqlstate::kObjectNotInPrerequisiteState,
+              "the record at offset " + std::to_string(record.offset) + " of partition " +
+                  std::to_string(record.partition) + " has schema id " + std::to_string(id) +
+                  ", which is not a version of subject " + record.topic + "-value",
+              "Register or import that schema, or replace the query with on_error = 'skip'.");
+    });
+}
+
 FailedRecords LiveSession::take_failed_records() {
     stop_skipping();
+    pinned_->on_unknown_schema(nullptr);
     const auto ended = std::exchange(guards_, nullptr);
     return ended ? ended->take_failed() : FailedRecords();
 }

@@ -50,6 +50,9 @@ class LiveSession {
     void stop_skipping() { is_skipping_ = false; }
     /// Ends the skipping, and returns the records that were left out.
     FailedRecords take_failed_records();
+    /// Until `take_failed_records`, a record whose schema is unknown counts as failed. If it cannot
+    /// be skipped, it fails the query.
+    void require_known_schemas();
     /// Looks up rows of a keyed topic by key; `keys` has one list per partition. Reads the pinned
     /// state, or the state at the `earlier` cuts.
     std::vector<RowImage> look_up(const contract::TopicPtr& topic,

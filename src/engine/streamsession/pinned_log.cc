@@ -7,7 +7,9 @@
 #include "base/reserved_name.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "decoding/topic_schemas.h"
 #include "duck/errors.h"
+#include "serde/frame.h"
 
 namespace dlog::duck {
 
@@ -65,6 +67,34 @@ class DeltaCursor final : public contract::Cursor {
 
     const std::unique_ptr<contract::Cursor> all_;
     const contract::OffsetRange earlier_;
+};
+
+class SchemaCheckCursor final : public contract::Cursor {
+  public:
+    SchemaCheckCursor(std::unique_ptr<contract::Cursor> records, const contract::Scan& scan,
+                      PinnedLog::UnknownSchema report)
+        : records_(std::move(records)),
+          topic_(scan.topic),
+          partition_(scan.partition),
+          report_(std::move(report)) {}
+
+    Result<contract::RecordsPtr> next() override {
+        DLOG_TRY_ASSIGN(contract::RecordsPtr records, records_->next());
+        if (records == nullptr) return records;
+        const decoding::TopicSchemasPtr& schemas = topic_->subjects.schemas;
+        for (const contract::Record& record : records->all()) {
+            const auto frame = serde::read_frame(record.value);
+            if (frame && (!schemas || schemas->value.find(frame->schema_id) == nullptr))
+                report_({topic_->name, partition_, record.offset}, frame->schema_id);
+        }
+        return records;
+    }
+
+  private:
+    const std::unique_ptr<contract::Cursor> records_;
+    const TopicPtr topic_;
+    const std::int32_t partition_;
+    const PinnedLog::UnknownSchema report_;
 };
 
 /// A partition and an offset in it.
@@ -268,10 +298,16 @@ std::unique_ptr<contract::Cursor> PinnedLog::read(contract::Scan scan) {
         scan.topic = part->second.source;
         if (const Ranges& except = part->second.except; !except.empty()) {
             const auto& earlier = except.at(static_cast<std::size_t>(scan.partition));
-            return std::make_unique<DeltaCursor>(log_->read(std::move(scan)), earlier);
+            return std::make_unique<DeltaCursor>(read_source(scan), earlier);
         }
     }
-    return log_->read(std::move(scan));
+    return read_source(scan);
+}
+
+std::unique_ptr<contract::Cursor> PinnedLog::read_source(const contract::Scan& scan) {
+    auto cursor = log_->read(scan);
+    if (!on_unknown_schema_ || scan.topic->fields.empty() || scan.topic->is_keyed()) return cursor;
+    return std::make_unique<SchemaCheckCursor>(std::move(cursor), scan, on_unknown_schema_);
 }
 
 Result<bool> PinnedLog::still_has(const TopicPtr& topic, std::int32_t partition,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,6 +22,14 @@ struct RowImage {
     std::int32_t partition = 0;
     std::int64_t offset = 0;
     std::int64_t timestamp_ms = 0;
+};
+
+struct SourceRecord {
+    std::string topic;
+    std::int32_t partition = 0;
+    std::int64_t offset = 0;
+
+    auto operator<=>(const SourceRecord&) const = default;
 };
 
 /// Any thread of a statement may read it. It may be modified only between statements.
@@ -44,6 +53,12 @@ class PinnedLog final : public contract::Log {
 
     /// From now on, a scan fails with 72000 if its records are deleted before it reads them.
     void require_complete_reads() { requires_complete_reads_ = true; }
+
+    /// Any thread of a statement may call it, and it may throw.
+    using UnknownSchema = std::function<void(SourceRecord, std::int32_t schema_id)>;
+    /// Reports each record of a log with columns whose schema id is not a version of its subject.
+    /// Null ends that.
+    void on_unknown_schema(UnknownSchema report) { on_unknown_schema_ = std::move(report); }
 
     /// Makes the topic visible to statements, limited to these offset ranges.
     void pin(const contract::TopicPtr& topic, Ranges ranges);
@@ -116,11 +131,13 @@ class PinnedLog final : public contract::Log {
         Ranges except = {};
     };
     Part& part_of(const std::string& slot, const contract::TopicPtr& topic);
+    std::unique_ptr<contract::Cursor> read_source(const contract::Scan& scan);
 
     const std::shared_ptr<contract::Log> log_;
     bool is_planning_ = false;
     bool has_time_travel_ = false;
     bool requires_complete_reads_ = false;
+    UnknownSchema on_unknown_schema_;
     /// Keyed by the name that a statement looked up.
     std::map<std::string, contract::TopicPtr, std::less<>> found_;
     /// These three maps are keyed by topic name.

@@ -609,7 +609,7 @@ class Placement {
 }  // namespace guards
 
 std::string_view failure_reason(std::string_view state) {
-    static constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kReasons = {{
+    static constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kReasons = {{
         {sqlstate::kStringDataRightTruncation, "value too long for its type"},
         {sqlstate::kNumericValueOutOfRange, "numeric value out of range"},
         {sqlstate::kNullValueNotAllowed, "null value not allowed"},
@@ -622,6 +622,7 @@ std::string_view failure_reason(std::string_view state) {
         {sqlstate::kCharacterNotInRepertoire, "invalid byte sequence"},
         {sqlstate::kInvalidParameterValue, "invalid argument of a function"},
         {sqlstate::kInvalidTextRepresentation, "invalid input syntax for a type"},
+        {sqlstate::kInvalidBinaryRepresentation, "schema id is not a version of the subject"},
         {sqlstate::kNotNullViolation, "null value in a key column"},
         {sqlstate::kProgramLimitExceeded, "row or value too large"},
     }};

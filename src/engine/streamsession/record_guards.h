@@ -40,13 +40,6 @@ namespace dlog::duck {
 /// Describes such an error without a value, mostly by its name in PostgreSQL's appendix A.
 [[nodiscard]] std::string_view failure_reason(std::string_view state);
 
-struct SourceRecord {
-    std::string topic;
-    std::int32_t partition = 0;
-    std::int64_t offset = 0;
-
-    auto operator<=>(const SourceRecord&) const = default;
-};
 /// The SQLSTATE of each record's failure.
 using FailedRecords = std::map<SourceRecord, std::string>;
 
