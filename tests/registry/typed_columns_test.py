@@ -63,7 +63,7 @@ def avro(node: Node, topic: str, schema: str, value, field: str = MessageField.V
 def produce(node: Node, topic: str, *values: bytes | None, key: bytes | None = None) -> list:
     """Returns the delivery errors."""
     errors = []
-    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "partitioner": "murmur2_random"})
     for value in values:
         producer.produce(topic, value, key, on_delivery=lambda error, _: error and errors.append(error))
     assert producer.flush(PATIENCE_S) == 0
@@ -180,6 +180,71 @@ def test_a_table_and_its_view_show_records_once_their_schema_is_a_version_of_the
     eventually(lambda: sql("SELECT * FROM tiers ORDER BY tier"), "the view follows", equals=[("basic", 1), (None, 1)])
 
 
+@pytest.mark.full
+def test_update_keeps_what_it_does_not_assign_or_fails(node, sql):
+    seen = {"name": "seen", "type": {"type": "long", "logicalType": "timestamp-nanos"}}
+    sql("CREATE TABLE visits (id BIGINT PRIMARY KEY, name TEXT, seen TIMESTAMPTZ) WITH (partitions = 2)")
+    first = record(ID, NAME, seen, TIER)
+    for key, tier in enumerate(("basic", "basic", "gold")):
+        value = avro(node, "visits", first, {"id": key, "name": "a", "seen": 1_000_000_001, "tier": tier})
+        assert not produce(node, "visits", value, key=str(key).encode())
+    registry(node).register_schema("visits-value", Schema(record(ID, NAME, seen), "AVRO"))
+    sql("UPDATE visits SET name = 'b' WHERE id = 0")
+    sql("BEGIN; UPDATE visits SET name = 'b' WHERE id < 2; UPDATE visits SET id = 5 WHERE id = 1; COMMIT")
+    latest = {each["key"]: each["value"] for each in map(json.loads, dlog(node, "consume", "visits", "--json").splitlines())}
+    assert all("00:00:01.000000001" in str(latest[key]) for key in ("0", "5"))
+    with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="would lose data.*field tier"):
+        sql("UPDATE visits SET name = 'b'")
+    with pytest.raises(psycopg.errors.CheckViolation, match="field name.*cannot be null"):
+        sql("UPDATE visits SET name = NULL WHERE id = 0")
+    assert sql("SELECT id, name FROM visits ORDER BY id") == [(0, "b"), (2, "a"), (5, "b")]
+
+
+def test_protobuf_rows_lose_no_unknown_field_and_no_null(node, sql):
+    kind = order_class()
+    value = ProtobufSerializer(kind, registry(node), BY_TOPIC)(kind(amount=5), value_of("refunds"))
+    assert not produce(node, "refunds", value + b"\x48\x01")
+    with pytest.raises(psycopg.errors.CheckViolation, match="field amount.*cannot be null"):
+        sql("INSERT INTO refunds VALUES (NULL, ARRAY['a'])")
+    with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="unknown field"):
+        sql("ALTER TABLE refunds ADD PRIMARY KEY (amount)")
+
+
+@pytest.mark.full
+def test_windows_and_continuous_queries_do_not_lose_a_record_whose_schema_comes_later(node, sql):
+    sql("CREATE TABLE ticks (id BIGINT) WITH (partitions = 1)")
+    window = "TUMBLE(_timestamp, INTERVAL '1' DAY)"
+    sql(f"CREATE MATERIALIZED VIEW daily AS SELECT window_start, sum(id) AS total FROM ticks GROUP BY {window}")
+    sql("CREATE CONTINUOUS QUERY copier WITH (on_error = 'stop') INTO copied AS SELECT id FROM ticks")
+    assert not produce(node, "ticks", avro(node, "elsewhere", record(ID, NAME), {"id": 7, "name": "a"}))
+    listed = 'SELECT sqlstate FROM "daily.errors"'
+    eventually(lambda: sql(listed), "the view lists the record", equals=[("22P03",)], ignoring=psycopg.Error)
+    registry(node).register_schema("ticks-value", Schema(record(ID, NAME), "AVRO"))
+    eventually(lambda: sql("SELECT total FROM daily"), "the view is recomputed", equals=[(7,)])
+    eventually(lambda: sql("SELECT id FROM copied"), "the query resumes", equals=[(7,)], ignoring=psycopg.Error)
+
+
+def test_a_transaction_does_not_commit_json_after_the_first_registration(node, sql):
+    sql("CREATE TABLE drafts (id BIGINT) WITH (partitions = 1)")
+    sql("BEGIN; INSERT INTO drafts VALUES (1)")
+    registry(node).register_schema("drafts-value", Schema(record(ID), "AVRO"))
+    with pytest.raises(psycopg.errors.SerializationFailure):
+        sql("COMMIT")
+
+
+@pytest.mark.full
+def test_forget_takes_a_key_as_consume_shows_it():
+    with Node() as own:
+        dlog(own, "topic", "create", "t", "--partitions", 1, "--config", "encryption=per-key")
+        for n in (1, 2):
+            key = avro(own, "t", '"long"', n, MessageField.KEY)
+            assert not produce(own, "t", avro(own, "t", record(ID), {"id": n}), key=key)
+        dlog(own, "forget", "t", "--key", 1)
+        printed = dlog(own, "consume", "t")
+        assert '{"id":2}' in printed and '{"id":1}' not in printed
+        assert "t-key" in dlog(own, "forget", "t", "--key", "ann", code=1)
+
+
 def test_a_view_of_derived_columns_survives_a_new_version_and_framed_keys_are_text(node, sql):
     key = avro(node, "sales", '"string"', "ann", MessageField.KEY)
     produce(node, "sales", avro(node, "sales", record(ID), {"id": 1}), key=key)
@@ -216,7 +281,7 @@ def test_every_node_of_a_cluster_sees_a_new_version_at_once(tmp_path):
         registry(first).register_schema("t-value", Schema(record(ID), "AVRO"))
         sessions = [connect(each) for each in others]
         for session in sessions:
-            eventually(lambda s=session: rows(s, "SELECT id FROM t"), equals=[], ignoring=psycopg.Error)
+            assert rows(session, "SELECT id FROM t") == []
         fields = [ID]
         for n in range(8):
             fields.append({"name": f"c{n}", "type": "int", "default": 0})
@@ -241,7 +306,9 @@ def test_an_unavailable_registry_fails_a_query_and_leaves_no_null_rows(tmp_path)
         known = avro(other, "t", record(ID), {"id": 1})
         assert not produce(other, "t", known, key=b"1")
         assert rows(session, "SELECT * FROM t") == [(1, None)]
+        dlog(other, "topic", "create", "unrelated", "--partitions", 1, "--replication-factor", 3)
         cluster.nodes[holder].kill()
+        eventually(lambda: rows(session, "SELECT count(*) FROM unrelated"), equals=[(0,)], ignoring=psycopg.Error)
         # The next id belongs to a version that this node cannot know yet.
         unknown = struct.pack(">bi", 0, struct.unpack(">bi", known[:5])[1] + 1) + b"\x04\x00\x02b"
         assert not produce(other, "t", unknown, key=b"2")

@@ -8,7 +8,10 @@
 
 #include "base/result.h"
 #include "base/sorted.h"
+#include "cdc/table_format.h"
 #include "control/remote_append.h"
+#include "decoding/record_encoder.h"
+#include "decoding/table_keys.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -19,6 +22,8 @@
 #include "port/clock.h"
 #include "protocol/forget_limits.h"
 #include "record/builder.h"
+#include "serde/frame.h"
+#include "subjects/topic_subjects.h"
 
 namespace dlog::kafka {
 
@@ -77,6 +82,31 @@ void add_hidden_topics(const Request& request, const node::MetadataSnapshot& vie
             erasure.topics.push_back(topic.get());
         }
     }
+}
+
+/// SQL and `dlog consume` show decoded keys, so this adds the bytes with which each is stored.
+/// Returns false if those are uncertain for some key.
+bool add_stored_keys(const node::TopicView& topic, const decoding::TopicSchemasPtr& schemas,
+                     std::vector<std::string>& keys) {
+    bool is_complete = true;
+    for (const std::string& key : std::vector(keys)) {
+        if (serde::read_frame(key)) continue;
+        if (topic.cdc && topic.cdc->keys) {
+            if (auto stored = decoding::stored_key(*topic.cdc->keys, schemas.get(), key))
+                keys.push_back(*std::move(stored));
+        } else if (schemas) {
+            decoding::TopicSchemas one(topic.topic->name);
+            for (const decoding::SchemaVersion& version : schemas->key.versions) {
+                one.key.versions = {version};
+                auto stored = decoding::encode_key(one, key);
+                // JSON has many spellings, and a key does not name its Protobuf message.
+                is_complete &= stored && version.codec.type() != serde::SchemaType::kJson &&
+                               version.codec.messages().size() <= 1;
+                if (stored) keys.push_back(*std::move(stored));
+            }
+        }
+    }
+    return is_complete;
 }
 
 /// Writes a tombstone for each key, so that consumers that keep the latest value see the deletion,
@@ -142,6 +172,15 @@ port::Task<Response> handle_forget_keys(Request request) {
     }
     std::vector<std::string> keys;
     for (const auto& one : body->keys) keys.emplace_back(as_text(one.key));
+    const auto schemas = co_await core.part<subjects::TopicSubjects>().find(
+        std::string(subjects::subject_stem(*topics.front())), subjects::Freshness::kLocal);
+    if (!schemas || !add_stored_keys(*topics.front(), *schemas, keys)) {
+        erasure.obstacle =
+            schemas
+                ? "Keys that were serialized with a schema of subject " + body->topic +
+                      "-key may keep their values. Give the bytes that `dlog consume --raw` prints."
+                : "Keys with a schema may keep their values: " + schemas.error().message + '.';
+    }
     // Duplicate keys would only waste memory.
     sort_unique(keys);
     const Duration patience =
@@ -161,8 +200,7 @@ port::Task<Response> handle_forget_keys(Request request) {
     sort_unique(response.pending_nodes);
     if (response.error_code == ErrorCode::kNone && !obstacle.empty()) {
         response.error_code = ErrorCode::kInvalidRequest;
-        response.error_message =
-            obstacle + " The keys are forgotten in all other tables with that name.";
+        response.error_message = obstacle + " All other values of these keys are forgotten.";
     }
     co_return respond(request, response);
 }
