@@ -65,10 +65,11 @@ void shorten_cut(storage::PartitionCut& cut, Offset end) {
 }
 
 Cut describe_cut(const partition::Partition& log, storage::PartitionCut cut, Offset start,
-                 NodeId self) {
+                 NodeId self, bool keeps_open) {
     // This shows the same records, but readers need no overlay, and the record count is known. It
     // depends on the end of the log, so two cuts at one timestamp may differ in this form.
-    if (!cut.excluded.empty() && log.commit_times().has_only_open_transactions_from(cut.stable)) {
+    if (!keeps_open && !cut.excluded.empty() &&
+        log.commit_times().has_only_open_transactions_from(cut.stable)) {
         cut.end = cut.stable;
         cut.excluded.clear();
     }
@@ -223,13 +224,15 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
         co_return fail(*slot, kNotCovered, "has regained a replica since the snapshot was taken");
     }
     const Offset start = node::visible_start(owner_, log, snapshot_.time);
-    *slot->result = describe_cut(log, std::move(cut), start, owner_.config.node_id);
+    *slot->result = describe_cut(log, std::move(cut), start, owner_.config.node_id,
+                                 slot->partition.wants_last_batch);
     if (slot->partition.wants_last_batch) co_await add_last_batch(slot);
     slot->log = nullptr;
 }
 
 Task<void> CoreCutter::add_last_batch(CutSlot* slot) {
     Cut& cut = **slot->result;
+    // It may belong to an open transaction, which the range then includes as excluded.
     Offset end = cut.range.end;
     for (int reads = 0; reads < kLastBatchReadsMax && end > cut.range.first; ++reads) {
         const auto batch = co_await slot->log->read_records(

@@ -22,12 +22,12 @@ std::optional<std::string> frame_key(const SchemaVersion& version, std::string_v
 }
 
 std::optional<std::string> unframe_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
-                                       std::string_view stored) {
+                                       std::string_view stored, std::size_t* work) {
     const SchemaVersion* const version = key_version(format, schemas);
     const auto frame = serde::read_frame(stored);
     std::string json;
     if (version == nullptr || !frame || frame->schema_id != version->id ||
-        !version->codec.decode(frame->payload, json))
+        !version->codec.decode(frame->payload, json, work))
         return std::nullopt;
     // Protobuf has many encodings of one message, but a row must have one stored key.
     if (frame_key(*version, json) != stored) return std::nullopt;
@@ -37,9 +37,9 @@ std::optional<std::string> unframe_key(const cdc::KeyFormat& format, const Topic
 }  // namespace
 
 std::string canonical_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
-                          std::string_view stored) {
-    auto key =
-        format.schema_id() ? unframe_key(format, schemas, stored) : format.canonical_of(stored);
+                          std::string_view stored, std::size_t* work) {
+    auto key = format.schema_id() ? unframe_key(format, schemas, stored, work)
+                                  : format.canonical_of(stored);
     return key ? *std::move(key) : kMisfitKeyMark + std::string(stored);
 }
 
@@ -50,7 +50,7 @@ std::optional<std::string> stored_key(const cdc::KeyFormat& format, const TopicS
     if (!json || !format.schema_id()) return json;
     const SchemaVersion* const version = key_version(format, schemas);
     auto framed = version == nullptr ? std::nullopt : frame_key(*version, *json);
-    if (!framed || unframe_key(format, schemas, *framed) != canonical) return std::nullopt;
+    if (!framed || unframe_key(format, schemas, *framed, nullptr) != canonical) return std::nullopt;
     return framed;
 }
 

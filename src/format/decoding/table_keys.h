@@ -2,6 +2,7 @@
 /// format. The SQL engine sees only canonical keys, and the log only stored ones.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,9 +16,9 @@ namespace dlog::decoding {
 /// because it is not UTF-8, so such a record is a row of its own, which DELETE can remove.
 inline constexpr char kMisfitKeyMark = '\xFF';
 
-/// The two functions are inverses. `schemas` may be null.
+/// The two functions are inverses. `schemas` may be null. For `work`, see `Codec::decode`.
 [[nodiscard]] std::string canonical_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
-                                        std::string_view stored);
+                                        std::string_view stored, std::size_t* work = nullptr);
 /// Returns nothing if the format cannot express the key.
 [[nodiscard]] std::optional<std::string> stored_key(const cdc::KeyFormat& format,
                                                     const TopicSchemas* schemas,

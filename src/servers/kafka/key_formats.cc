@@ -1,5 +1,6 @@
 #include "kafka/key_formats.h"
 
+#include <algorithm>
 #include <expected>
 #include <utility>
 #include <vector>
@@ -8,11 +9,12 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "cdc/topic_settings.h"
+#include "decoding/table_keys.h"
 #include "kafka/redefinition.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "node/core.h"
+#include "node/topic_access.h"
 #include "serde/frame.h"
 #include "snapshots/cuts.h"
 #include "subjects/topic_subjects.h"
@@ -29,7 +31,8 @@ using Decided = std::expected<T, Rejection>;
 /// Covers an election.
 constexpr Duration kAdoptionTimeout = seconds(15);
 constexpr Duration kAdoptionPause = milliseconds(20);
-constexpr std::size_t kSampledPartitionsMax = 4;
+/// Every node keeps the setting, and an error message may quote it.
+constexpr std::size_t kAdoptedFormatBytesMax = 8192;
 
 /// Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
 Rejection adoption_delay(const std::string& reason) {
@@ -52,134 +55,184 @@ bool may_be_foreign(std::string_view key, std::span<const schema::Column> column
            cdc::KeyFormat::is_structured(key, columns);
 }
 
-/// Returns a recent key of each of a few partitions with records; empty if it has found none there.
-port::Task<Decided<std::vector<std::string>>> sample_keys(node::Core* core, TopicId topic,
-                                                          std::int32_t partition_count) {
-    snapshots::CutsRequest request{.deadline = core->ports.clock.now() + kAdoptionTimeout};
-    for (std::int32_t i = 0; i < partition_count; ++i)
-        request.partitions.push_back({topic, PartitionId(i)});
+std::vector<std::string> key_members_of(const metadata::ConfigMap& settings) {
+    std::vector<std::string> members;
+    const auto columns = settings.find(schema::kSetting);
+    if (columns == settings.end()) return members;
+    for (const schema::Column& column :
+         schema::parse_columns(columns->second).value_or(std::vector<schema::Column>()))
+        if (column.is_key) members.push_back(column.member());
+    return members;
+}
+
+std::string first_key_of(ByteView batch, record::ReaderScratch& scratch) {
+    auto reader = record::BatchReader::open(batch, scratch);
+    record::Record first;
+    if (!reader || reader->header().is_control() || !reader->next(first).value_or(false)) return {};
+    return std::string(as_text(first.key.value_or(ByteView())));
+}
+
+/// Returns the last batch of one partition, or nothing if the topic has no records, not even in an
+/// open transaction. Unless `version` is negative, it fails if the definition has changed.
+port::Task<Decided<std::optional<std::string>>> find_any_batch(node::Core* core,
+                                                               metadata::TopicPtr topic,
+                                                               std::int64_t version) {
+    snapshots::CutsRequest request{.wants_current_time = true,
+                                   .deadline = core->ports.clock.now() + kAdoptionTimeout};
+    for (std::int32_t i = 0; i < std::ssize(topic->partitions); ++i)
+        request.partitions.push_back({topic->id, PartitionId(i), version});
+    const auto has_records = [](const auto& cut) { return cut.range.first < cut.range.end; };
+    // The first request avoids reading a batch of every partition.
     auto found = co_await snapshots::find_cuts(core, request);
     if (!found) co_return std::unexpected(adoption_delay(found.error().message));
-    request.partitions.clear();
-    for (std::int32_t i = 0; const snapshots::Cut& cut : found->cuts) {
-        if (cut.range.first < cut.range.end && request.partitions.size() < kSampledPartitionsMax)
-            request.partitions.push_back(
-                {.topic = topic, .partition = PartitionId(i), .wants_last_batch = true});
-        ++i;
-    }
-    std::vector<std::string> keys;
-    if (request.partitions.empty()) co_return keys;
+    if (const auto cut = std::ranges::find_if(found->cuts, has_records); cut != found->cuts.end())
+        request.partitions = {
+            request.partitions[static_cast<std::size_t>(cut - found->cuts.begin())]};
+    for (snapshots::PartitionRef& partition : request.partitions) partition.wants_last_batch = true;
     found = co_await snapshots::find_cuts(core, request);
     if (!found) co_return std::unexpected(adoption_delay(found.error().message));
-    co_await core->ports.spawn.offload([&] {
-        record::ReaderScratch scratch;
-        for (const snapshots::Cut& cut : found->cuts) {
-            std::string& key = keys.emplace_back();
-            auto reader = record::BatchReader::open(as_bytes(cut.last_batch), scratch);
-            record::Record first;
-            if (reader && !reader->header().is_control() && reader->next(first).value_or(false))
-                key = as_text(first.key.value_or(ByteView()));
-        }
-    });
-    co_return keys;
+    const auto cut = std::ranges::find_if(found->cuts, has_records);
+    if (cut == found->cuts.end()) co_return std::nullopt;
+    co_return std::move(cut->last_batch);
 }
 
 /// Returns the `key.format` of a table with these settings and this key, or an empty string if the
-/// key is not foreign.
+/// key is not foreign. An error does not quote the key, which the user may not be allowed to read.
 port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string topic,
                                                metadata::ConfigMap settings, std::string key) {
     const bool has_events = cdc::format_settings_of(settings).format == "debezium";
     if (!may_be_foreign(key, cdc::undecided_key_of(settings), has_events)) co_return "";
     std::string json;
+    decoding::TopicSchemasPtr schemas;
     const auto frame = serde::read_frame(key);
     if (frame) {
         auto& registry = core->part<subjects::TopicSubjects>();
         if (!registry.has_registry()) co_return "";
         const auto found = co_await registry.find(topic, subjects::Freshness::kCurrent);
         if (!found) co_return std::unexpected(adoption_delay(found.error().message));
-        const auto* const version = *found ? (*found)->key.find(frame->schema_id) : nullptr;
+        schemas = *found;
+        const auto* const version = schemas ? schemas->key.find(frame->schema_id) : nullptr;
         if (version == nullptr || !version->codec.decode(frame->payload, json)) co_return "";
     }
     std::string& format = settings[std::string(cdc::kKeyFormatSetting)] =
         frame ? cdc::KeyFormat::setting_for(json, frame->schema_id)
               : cdc::KeyFormat::setting_for(key, std::nullopt);
-    const std::string subject = "A PRIMARY KEY over keys such as " + shown_key(key);
-    std::string fault = feature_level_error(core->view->state(), metadata::kRulesLevel, subject);
-    if (const auto fits = cdc::table_format_of(settings); fault.empty() && !fits)
-        fault = subject + " is not possible, because " + fits.error() + '.';
-    if (fault.empty() && !is_utf8(format)) fault = subject + " is not possible: it is not UTF-8.";
-    if (!fault.empty()) co_return std::unexpected(Rejection{ErrorCode::kInvalidRecord, fault});
+    const auto fault = [&](const std::string& reason) {
+        return std::unexpected(Rejection{ErrorCode::kInvalidRecord,
+                                         "A PRIMARY KEY over keys such as " + shown_key(format) +
+                                             " is not possible, because " + reason + '.'});
+    };
+    if (format.size() > kAdoptedFormatBytesMax || !is_utf8(format))
+        co_return fault("their format is too long, or not UTF-8");
+    const auto table = cdc::table_format_of(settings);
+    if (!table) co_return fault(table.error());
+    if (decoding::canonical_key(*(*table)->keys, schemas.get(), key)
+            .starts_with(decoding::kMisfitKeyMark)) {
+        co_return fault(
+            "SQL would spell them differently. JSON needs the escapes of Kafka Connect, and a "
+            "Protobuf key must be the first message of its file");
+    }
     co_return format;
 }
 
-/// Makes one attempt at `adopt_key_format`. `view` keeps the topic alive.
-port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, std::string key) {
-    const metadata::TopicState& topic = *view->topic;
-    auto format = co_await format_of_key(core, topic.name, topic.configs, key);
+port::Task<Rejection> require_no_records(node::Core* core, metadata::TopicPtr topic,
+                                         std::int64_t version, std::string format) {
+    const auto batch = co_await find_any_batch(core, topic, version);
+    if (!batch || !*batch) co_return batch ? Rejection{} : batch.error();
+    co_return Rejection{
+        ErrorCode::kInvalidRecord,
+        "The table has records but no key.format, so this key may not replace its row. If the "
+        "table has plain keys, create it anew, or have Kafka Connect write plain keys, with "
+        "ExtractField$Key and StringConverter. If this key is plain text, set key.format=plain. If "
+        "all its keys are like this one, set key.format=" +
+            format};
+}
+
+/// Makes one attempt at `adopt_key_format`.
+port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, std::string key,
+                                   const access::Caller* producer) {
+    const metadata::TopicPtr topic = view->topic;
+    if (topic->catalog.is_pending()) co_return adoption_delay("its definition is being changed");
+    const auto format = co_await format_of_key(core, topic->name, topic->configs, key);
     if (!format || format->empty()) co_return format ? Rejection{} : format.error();
-    const auto stored = co_await sample_keys(core, topic.id, view->partition_count());
-    if (!stored) co_return stored.error();
-    // The table's records decide, so that they stay readable.
-    for (const std::string& sample : *stored) {
-        format = co_await format_of_key(core, topic.name, topic.configs, sample);
-        if (!format) co_return format.error();
-        if (!format->empty()) continue;
-        co_return Rejection{
-            ErrorCode::kInvalidRecord,
-            "The table has plain keys, so the key " + shown_key(key) +
-                " would not replace its row. Create the table anew, or have Kafka Connect write "
-                "plain keys, with ExtractField$Key and StringConverter. If this key is plain text, "
-                "set key.format=plain."};
+    const std::int64_t version = topic->catalog.current.version;
+    Rejection rejection = co_await require_no_records(core, topic, version, *format);
+    if (rejection.code != ErrorCode::kNone) co_return rejection;
+    // With format=debezium, the table's owner has already left it to a connector.
+    if (view->cdc == nullptr &&
+        !node::may_use_topic(core->view->state(), core->config.access, *producer,
+                             access::Operation::kAlterConfigs, topic->name)) {
+        co_return Rejection{ErrorCode::kInvalidRecord,
+                            "The table would reject all plain keys after this one, so the producer "
+                            "needs the privilege alter-configs. Or have the table's owner set "
+                            "key.format=" +
+                                *format};
     }
-    metadata::TopicChange change{.id = topic.id, .expected_version = topic.catalog.current.version};
+    metadata::TopicChange change{.id = topic->id, .expected_version = version};
     change.settings.push_back({.name = std::string(cdc::kKeyFormatSetting), .value = *format});
-    const Rejection rejection = co_await commit_redefinition(core, std::move(change), {});
-    if (rejection.code == ErrorCode::kInvalidConfig || rejection.code == ErrorCode::kInvalidRequest)
+    const Precondition is_empty = [&] { return require_no_records(core, topic, -1, *format); };
+    rejection = co_await commit_redefinition(core, std::move(change), {}, is_empty);
+    if (rejection.code == ErrorCode::kInvalidConfig ||
+        rejection.code == ErrorCode::kInvalidRequest || rejection.code == ErrorCode::kInvalidRecord)
         co_return Rejection{ErrorCode::kInvalidRecord, rejection.message};
     if (rejection.code != ErrorCode::kNone) co_return adoption_delay(rejection.message);
     core->ports.log.info("a table has adopted the key format of its producer",
-                         {{"topic", topic.name}, {"key.format", *format}});
+                         {{"topic", topic->name}, {"key.format", *format}});
     co_return Rejection{};
 }
 
 }  // namespace
 
-bool KeyChecks::are_needed(const node::TopicView& topic) {
-    if (topic.cdc == nullptr && topic.undecided_key.empty()) return false;
+bool KeyChecks::are_needed(const node::TopicView& topic, ByteView batch,
+                           record::ReaderScratch& scratch) {
+    if (topic.cdc == nullptr) {
+        if (topic.undecided_key.empty()) return false;
+        // This keeps the fast validation for tables with plain keys.
+        const auto header = record::read_batch_header(batch);
+        if (header && !header->is_compressed() &&
+            !may_be_foreign(first_key_of(batch, scratch), topic.undecided_key, false))
+            return false;
+    }
     // dlog topic repartition copies invalid records too.
     const auto writer = topic.topic->configs.find(metadata::kMirrorWriterSetting);
     return writer == topic.topic->configs.end() || writer->second.empty();
 }
 
-std::optional<std::string> KeyChecks::check(const record::Record& record) {
+std::optional<std::string> KeyChecks::check(const record::Record& stored,
+                                            const record::Record& decoded) {
     const cdc::TableFormat* const table = topic_.cdc.get();
-    if (!record.key) {
+    if (!stored.key) {
         if (table == nullptr || !table->has_events) return std::nullopt;
         return "a change event without a key, such as that of a TRUNCATE, cannot be applied: "
                "TRUNCATE this table too, and have the connector take a new snapshot";
     }
-    const std::string_view key = as_text(*record.key);
+    const std::string_view key = as_text(*stored.key);
     if (table == nullptr || !table->keys) {
-        if (may_adopt_ && foreign_key_.empty() && !topic_.undecided_key.empty() &&
+        if (std::exchange(may_adopt_, false) && !topic_.undecided_key.empty() &&
             may_be_foreign(key, topic_.undecided_key, table != nullptr))
             foreign_key_ = key;
         return std::nullopt;
     }
-    const auto frame = serde::read_frame(key);
-    const auto id = table->keys->schema_id();
-    if (id ? frame && frame->schema_id == *id : table->keys->canonical_of(key).has_value())
+    if (table->keys->schema_id() ? !as_text(*decoded.key).starts_with(decoding::kMisfitKeyMark)
+                                 : table->keys->canonical_of(key).has_value())
         return std::nullopt;
     return "the key " + shown_key(key) + " is not spelled as the table's key.format, " +
-           shown_key(table->key_format) + ", so it would not replace its row";
+           shown_key(table->key_format) +
+           ", so it would not replace its row: write keys as the table's first producer did, or "
+           "use SQL";
 }
 
-port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::string foreign_key) {
+port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::string foreign_key,
+                                       const access::Caller* producer) {
+    // The nodes of the previous release accept any key.
+    if (core->view->state().feature_level() < metadata::kRulesLevel) co_return Rejection{};
     port::Clock& clock = core->ports.clock;
     for (const Instant deadline = clock.now() + kAdoptionTimeout;;) {
         const auto found = core->view->topics().find(topic);
         if (found == core->view->topics().end() || found->second->undecided_key.empty())
             co_return Rejection{};
-        const Rejection rejection = co_await try_adoption(core, found->second, foreign_key);
+        const Rejection rejection =
+            co_await try_adoption(core, found->second, foreign_key, producer);
         // The batches of other partitions compete for the same change.
         if (rejection.code != ErrorCode::kNotEnoughReplicas || clock.now() >= deadline ||
             !co_await core->stopping.pause_for(clock, kAdoptionPause))
@@ -187,12 +240,28 @@ port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::str
     }
 }
 
+bool misses_key_format(const node::MetadataSnapshot& view, const node::TopicView& checked) {
+    const node::TopicView* const present =
+        checked.undecided_key.empty() ? nullptr : view.find(checked.topic->id);
+    if (present == nullptr) return false;
+    const metadata::TopicState& topic = *present->topic;
+    if (!topic.catalog.is_pending()) return present->cdc != nullptr && present->cdc->keys;
+    const auto& changed =
+        view.state().pending_changes().find(topic.catalog.pending)->second->topics;
+    return std::ranges::any_of(changed, [&](const metadata::PendingTopic& one) {
+        return one.id == topic.id && !cdc::format_settings_of(one.next.configs).key_format.empty();
+    });
+}
+
 port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource* resource,
                                      bool replaces_all) {
-    const metadata::TopicPtr topic = resource->type == metadata::ConfigResource::kTopic
-                                         ? core->view->state().topic(resource->name)
-                                         : nullptr;
-    if (topic == nullptr || !cdc::undecided_key_of(topic->configs).empty()) co_return {};
+    const metadata::State& state = core->view->state();
+    const metadata::TopicPtr topic =
+        resource->type == metadata::ConfigResource::kTopic ? state.topic(resource->name) : nullptr;
+    const std::string setting(cdc::kKeyFormatSetting);
+    if (topic == nullptr || state.feature_level() < metadata::kRulesLevel ||
+        std::ranges::count(resource->changes, setting, &metadata::ConfigChange::name) > 0)
+        co_return {};
     metadata::ConfigMap next = replaces_all ? metadata::ConfigMap() : topic->configs;
     for (const metadata::ConfigChange& change : resource->changes) {
         next.erase(change.name);
@@ -200,16 +269,21 @@ port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource
             next.emplace(change.name, *change.value);
     }
     if (cdc::undecided_key_of(next).empty()) co_return {};
-    const auto stored =
-        co_await sample_keys(core, topic->id, static_cast<std::int32_t>(topic->partitions.size()));
-    if (!stored) co_return Rejection{ErrorCode::kLeaderNotAvailable, stored.error().message};
-    if (stored->empty()) co_return {};
-    const auto format = co_await format_of_key(core, topic->name, next, stored->front());
-    if (!format) co_return Rejection{ErrorCode::kInvalidConfig, format.error().message};
-    if (format->empty()) co_return {};
-    std::erase_if(resource->changes,
-                  [](const auto& one) { return one.name == cdc::kKeyFormatSetting; });
-    resource->changes.push_back({.name = std::string(cdc::kKeyFormatSetting), .value = *format});
+    std::string format(cdc::format_settings_of(topic->configs).key_format);
+    // The rows of an unchanged PRIMARY KEY must keep their keys, as at the end of a restore.
+    if (key_members_of(next) != key_members_of(topic->configs)) {
+        const auto batch = co_await find_any_batch(core, topic, -1);
+        if (!batch) co_return Rejection{ErrorCode::kLeaderNotAvailable, batch.error().message};
+        std::string key;
+        co_await core->ports.spawn.offload([&] {
+            record::ReaderScratch scratch;
+            if (*batch) key = first_key_of(as_bytes(**batch), scratch);
+        });
+        const auto found = co_await format_of_key(core, topic->name, next, key);
+        if (!found) co_return Rejection{ErrorCode::kInvalidConfig, found.error().message};
+        format = *found;
+    }
+    if (!format.empty()) resource->changes.push_back({.name = setting, .value = format});
     co_return {};
 }
 

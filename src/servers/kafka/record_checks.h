@@ -40,14 +40,14 @@ class RecordChecks final : public record::RecordObserver {
     [[nodiscard]] const rules::BatchCheck& rule_check() const { return rule_check_; }
     [[nodiscard]] std::uint32_t violations() const { return violations_; }
 
-    /// Call it before the first record, unless SQL has written the batch.
-    void check_keys(bool may_adopt) {
-        if (KeyChecks::are_needed(topic_)) key_checks_.emplace(topic_, may_adopt);
-    }
+    /// Call it before the first record, if `KeyChecks::are_needed`.
+    void check_keys(bool may_adopt) { key_checks_.emplace(topic_, may_adopt); }
     [[nodiscard]] const std::optional<KeyChecks>& key_checks() const { return key_checks_; }
 
     /// False if no check applies, so that the faster validation without an observer is enough.
-    [[nodiscard]] bool are_needed() const;
+    [[nodiscard]] bool are_needed() const { return key_checks_ || are_costly(); }
+    /// False if they look at no more than the first key.
+    [[nodiscard]] bool are_costly() const;
     [[nodiscard]] bool have_keys() const { return secret_.has_value(); }
     void seen(std::int32_t index, const record::Record& record) override;
 

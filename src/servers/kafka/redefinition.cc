@@ -19,7 +19,8 @@ constexpr Duration kRedefinitionTimeout = seconds(10);
 }  // namespace
 
 port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::TopicChange change,
-                                                    metadata::Author author) {
+                                                    metadata::Author author,
+                                                    Precondition precondition) {
     port::Clock& clock = core->ports.clock;
     const Instant deadline = clock.now() + kRedefinitionTimeout;
     const TopicId id = change.id;
@@ -38,7 +39,8 @@ port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::
         const auto passed = co_await definitions::await_prepared(
             core, finish.id, std::move(places),
             [&clock, deadline] { return clock.now() >= deadline; });
-        finish.commits = passed.has_value();
+        if (passed && precondition) rejection = co_await precondition();
+        finish.commits = passed && rejection.code == protocol::ErrorCode::kNone;
         if (passed) {
             finish.time = core->shard.hybrid_clock().stamp(*passed);
         } else {
