@@ -60,6 +60,15 @@ Error ranked_topic_error(std::string_view topic, std::string_view advice) {
 }
 
 port::Task<Result<void>> check_watch(Cluster& cluster, std::string topic, Instant deadline) {
+    std::vector<std::string> names = {"key.format"};
+    DLOG_CO_TRY_ASSIGN(SettingValues values, co_await describe_table_settings(
+                                                 cluster, topic, std::move(names), deadline));
+    if (const std::string& format = values["key.format"]; !format.empty() && format != "plain") {
+        co_return unexpected(Error{.kind = ErrorKind::kBadRequest,
+                                   .detail = "topic " + topic +
+                                             " has a key.format, so its records have other keys "
+                                             "than its rows: watch it with SUBSCRIBE in SQL"});
+    }
     DLOG_CO_TRY_ASSIGN(const auto strategy, co_await describe_strategy(cluster, topic, deadline));
     if (!strategy.is_ranked()) co_return {};
     co_return unexpected(ranked_topic_error(topic, "watch it with `dlog table follow` or in SQL"));

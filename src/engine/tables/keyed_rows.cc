@@ -8,9 +8,11 @@
 
 #include "base/key_partition.h"
 #include "base/row_key.h"
+#include "base/sqlstate.h"
 #include "cdc/event_reader.h"
 #include "ddl/column_types.h"
 #include "decoding/table_keys.h"
+#include "duck/errors.h"
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"
 #include "tables/row_records.h"
@@ -95,9 +97,21 @@ std::string cell_text(const Vector& vector, std::size_t row) {
     }
 }
 
+/// Without the schema, every key would be invalid, and a lookup would silently find no row.
+void require_key_schema(const contract::Topic& topic) {
+    const auto id = topic.cdc && topic.cdc->keys ? topic.cdc->keys->schema_id() : std::nullopt;
+    const auto& schemas = topic.subjects.schemas;
+    if (!id || (schemas && schemas->key.find(*id))) return;
+    raise(sqlstate::kObjectNotInPrerequisiteState,
+          "the keys of \"" + topic.name + "\" have schema id " + std::to_string(*id) +
+              ", which is not a version of subject " + topic.name + "-key",
+          "Register that schema under this subject.");
+}
+
 }  // namespace
 
 std::int32_t home_of(const contract::Topic& topic, std::string_view key) {
+    require_key_schema(topic);
     if (topic.partition_count == 1) return 0;
     std::optional<std::string> stored;
     if (topic.cdc && topic.cdc->keys)

@@ -33,6 +33,14 @@ bool is_unavailable(std::string_view value) {
     return std::ranges::count(kUnavailableValues, value) > 0;
 }
 
+/// An array in a JSON column is the document itself, whereas one in a JSON[] column has documents.
+bool is_document_array(const TableFormat& table, const std::string& member,
+                       const Encoding& encoding, std::string_view value) {
+    if (encoding.kind != Kind::kJson || !value.starts_with('[')) return false;
+    const auto column = std::ranges::find(table.columns, member, &schema::Column::member);
+    return column != table.columns.end() && !column->type.contains('[');
+}
+
 }  // namespace
 
 std::string row_with_error(const EventRow& read) {
@@ -101,6 +109,8 @@ EventRow EventReader::read(std::string_view event, bool is_typed) {
     const std::string_view payload = unwrap(event, is_typed);
     if (payload.starts_with("null")) return {};
     if (!format_->has_events) {
+        // A row whose first column is named schema has no payload.
+        if (payload.data() == event.data()) return {event};
         write_row(payload, {});
         return {row_, error_};
     }
@@ -146,9 +156,11 @@ void EventReader::write_row(std::string_view after, std::string_view before) {
             written.error() =
                 "the event lacks this unchanged TOASTed value: set REPLICA IDENTITY FULL on the "
                 "source table";
+        else if (found == encodings_.end() ||
+                 is_document_array(*format_, name, found->second, value))
+            written = append_sql_value(row_, value, Encoding());
         else
-            written = append_sql_value(row_, value,
-                                       found == encodings_.end() ? Encoding() : found->second);
+            written = append_sql_value(row_, value, found->second);
         if (written) continue;
         row_.resize(size);
         if (error_.empty()) error_ = name.substr(0, 100) + ": " + written.error();

@@ -73,9 +73,11 @@ std::string EventWriter::key(std::string_view row, std::string_view record_key) 
     std::string key;
     if (std::ranges::any_of(members_, &Member::is_key)) {
         append_row(key, row, true);
-        return key;
+        // All key columns of an invalid key are NULL, but each such key is a row of its own.
+        if (JsonChildren(key).next()->value != "null") return key;
+        key.back() = ',';
     }
-    key = "{\"_key\":";
+    key += key.empty() ? "{\"_key\":" : "\"_key\":";
     append_json_string(key, record_key);
     return key + '}';
 }

@@ -81,7 +81,15 @@ TEST_CASE("a key format has no data, and must fit the primary key") {
     CHECK(learned("a INT, b INT, PRIMARY KEY (a, b)", R"({"a":1})").contains("lacks a column"));
     CHECK(learned("t TIMESTAMP PRIMARY KEY", R"({"t":1})").contains("unit is unknown"));
     CHECK(learned("n NUMERIC(9,2) PRIMARY KEY", R"({"n":"AIA="})").contains("base64"));
+    CHECK(format_of("id INT", {.key_format = R"({"id":0})"}).error().contains("PRIMARY KEY"));
     CHECK(format_of("id INT", {.format = "debezium"}).error().contains("PRIMARY KEY"));
+}
+
+TEST_CASE("a text column takes any key that does not name it") {
+    const char* const key = R"({"schema":{},"payload":{"id":1}})";
+    CHECK_FALSE(KeyFormat::is_structured(key, *schema::parse_columns("k TEXT PRIMARY KEY")));
+    CHECK(KeyFormat::is_structured(key, *schema::parse_columns("id TEXT PRIMARY KEY")));
+    CHECK(KeyFormat::is_structured(key, *schema::parse_columns("k INT PRIMARY KEY")));
 }
 
 TEST_CASE("an embedded schema states units and scales") {
@@ -117,6 +125,7 @@ TEST_CASE("without a schema, no unit or scale is guessed") {
     CHECK(converted("INTERVAL", R"("P1Y-2M3DT4M6.5S")") ==
           R"("1 years -2 months 3 days 4 minutes 6.5 seconds")");
     CHECK(converted("JSONB", R"("{\"a\": [1]}")") == R"({"a": [1]})");
+    CHECK(converted("JSONB", R"(["1"])") == R"(["1"])");
     CHECK(converted("JSONB", R"("1,\"id\":2")").contains("one JSON document"));
 }
 
@@ -143,6 +152,8 @@ TEST_CASE("a table with Connect's keys unwraps rows that have an embedded schema
     const std::string wrapped = R"({"schema":{"type":"struct","fields":[{"field":"d",)" +
                                 named("Date") + R"(}]},"payload":{"d":1}})";
     for (int i = 0; i < 2; ++i) CHECK(reader.read(wrapped, false).row == R"({"d":"1970-01-02"})");
+    const std::string row = R"({"schema":{"type":"struct","fields":[]},"d":1})";
+    CHECK(reader.read(row, false).row == row);
     CHECK(reader.read(R"({"d":1,"op":"d"})", false).row == R"({"d":1,"op":"d"})");
 }
 
@@ -151,6 +162,7 @@ TEST_CASE("the reader reads what the writer writes") {
     const std::string row = R"({"id":1,"j":"x","b":["\\x00",null],"t":"2026-01-02 03:04:05+00"})";
     const EventWriter writer("t", *schema::parse_columns(columns));
     CHECK(writer.key(row, "1") == R"({"id":1})");
+    CHECK(writer.key(R"({"id":null})", "x") == R"({"id":null,"_key":"x"})");
     const std::string event = writer.value({.operation = Operation::kCreate, .after = row}, 5);
     CHECK(find_member(event, "after") ==
           R"({"id":1,"n":null,"j":"\"x\"","b":["AA==",null],"t":"2026-01-02T03:04:05.000000Z"})");

@@ -10,6 +10,7 @@
 #include "base/row_key.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "schema/column_type.h"
 
 namespace dlog::cdc {
 
@@ -85,9 +86,15 @@ std::string find_slot_fault(std::string_view value, const Encoding& encoding) {
 
 bool KeyFormat::is_structured(std::string_view key, std::span<const schema::Column> columns) {
     if (!key.starts_with('{')) return false;
-    return has_embedded_schema(key) || std::ranges::any_of(columns, [&](const auto& column) {
-               return column.is_key && !find_member(key, column.member()).empty();
-           });
+    const auto names_key_column = [&](const JsonChild& value) {
+        const auto column =
+            std::ranges::find(columns, string_in(value.key), &schema::Column::member);
+        return value.key.empty() || (column != columns.end() && column->is_key);
+    };
+    if (std::ranges::any_of(values_of_key(key), names_key_column)) return true;
+    // Any other key is valid in a text column.
+    const auto type = columns.size() == 1 ? schema::parse_type(columns[0].type) : std::nullopt;
+    return has_embedded_schema(key) && !(type && type->kind == schema::TypeKind::kText);
 }
 
 std::string KeyFormat::setting_for(std::string_view json, std::optional<std::int32_t> schema_id) {

@@ -13,9 +13,9 @@ Result<TableFormatPtr> TableFormat::of(const Settings& settings,
     const bool has_template = !settings.key_format.empty() && settings.key_format != "plain";
     if (!has_events && !has_template) return nullptr;
     if (!schema::has_key(columns)) {
-        if (!has_events || columns.empty()) return nullptr;
-        return std::unexpected(
-            "format=debezium needs a PRIMARY KEY in schema, to update and delete rows");
+        if (columns.empty()) return nullptr;
+        return std::unexpected(std::string(has_events ? "format=debezium" : kKeyFormatSetting) +
+                               " needs a PRIMARY KEY in schema, to update and delete rows");
     }
     TableFormat format{.columns = std::move(columns), .has_events = has_events};
     format.unwraps_values =
