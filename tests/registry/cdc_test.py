@@ -11,8 +11,11 @@ import psycopg
 import pytest
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
+from confluent_kafka.schema_registry.json_schema import JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from dlog_command import dlog
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format
 from node import Node, NodeCluster
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
@@ -113,13 +116,47 @@ def test_a_primary_key_over_existing_keys_adopts_their_format(node, sql):
 
 def test_a_table_with_plain_keys_rejects_those_of_connect(node, sql):
     sql("CREATE TABLE seeded (id INT PRIMARY KEY, v TEXT); INSERT INTO seeded VALUES (1, 'sql')")
-    assert "has plain keys" in rejection(node, "seeded", '{"id":1}|{"v":"connect"}')
+    assert "has records but no key.format" in rejection(node, "seeded", '{"id":1}|{"v":"connect"}')
     sql("DROP TABLE seeded; CREATE TABLE seeded (id INT PRIMARY KEY, v TEXT)")
     assert not produce(node, "seeded", ({"id": 1}, {"v": "connect"}))
     sql("""CREATE TABLE declared (id INT PRIMARY KEY) WITH (key.format = '{"id":0}');
         INSERT INTO declared VALUES (1)""")
     assert not produce(node, "declared", ({"id": 1}, {}))
     assert sql("SELECT id FROM seeded UNION ALL SELECT id FROM declared") == [(1,), (1,)]
+
+
+@pytest.mark.full
+def test_a_row_of_an_open_transaction_prevents_the_adoption(node, sql):
+    sql("CREATE TABLE racing (id INT PRIMARY KEY)")
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "racing"})
+    producer.init_transactions(PATIENCE_S)
+    producer.begin_transaction()
+    producer.produce("racing", b"{}", b"1")
+    assert producer.flush(PATIENCE_S) == 0
+    assert "has records" in rejection(node, "racing", '{"id":2}|{}')
+    producer.commit_transaction(PATIENCE_S)
+    assert sql("SELECT id FROM racing") == [(1,)]
+
+
+@pytest.mark.full
+def test_a_producer_that_may_only_write_cannot_lock_others_out():
+    with Node() as own:
+        run(own, "CREATE TABLE t_plain (id INT PRIMARY KEY)")
+        run(own, "CREATE TABLE t_events (id INT PRIMARY KEY) WITH (format = 'debezium')")
+        dlog(own, "acl", "add", "--allow", "*", "--operation", "all", "--cluster", "--topic", "*")
+        for table in ("t_plain", "t_events"):
+            dlog(own, "acl", "add", "--deny", "ANONYMOUS", "--operation", "alter-configs", "--topic", table)
+        assert 'set key.format={"id":0}' in rejection(own, "t_plain", '{"id":1}|{}')
+        assert not produce(own, "t_plain", (b"1", {}))
+        assert not produce(own, "t_events", ({"id": 1}, event("c", {"id": 1})))
+
+
+def test_nothing_bypasses_a_key_format(node, sql):
+    sql("CREATE TABLE guarded (id INT PRIMARY KEY)")
+    with pytest.raises(psycopg.errors.FeatureNotSupported, match="key.format"):
+        sql("""ALTER TABLE guarded SET (key.format = '{"id":0}'); INSERT INTO guarded VALUES (1)""")
+    sql("""ALTER TABLE guarded SET (key.format = '{"id":0}')""")
+    assert "key.format" in dlog(node, "kv", "watch", "guarded", "1", code=1)
 
 
 def test_change_events_become_rows(node, sql):
@@ -177,6 +214,102 @@ def test_keys_and_events_may_be_avro(node, sql):
     assert found == 2 * [[]] + 4 * [[(decimal.Decimal("12.34"),)]]
 
 
+def protobuf_class(name: str, *messages: str):
+    pool = descriptor_pool.DescriptorPool()
+    text = 'name: "a.proto" syntax: "proto3" ' + " ".join(f"message_type {{ {message} }}" for message in messages)
+    pool.Add(text_format.Parse(text, descriptor_pb2.FileDescriptorProto()))
+    return message_factory.GetMessageClass(pool.FindMessageTypeByName(name))
+
+
+@pytest.mark.full
+def test_protobuf_and_json_schema_keys_have_one_spelling(node, sql):
+    registry = SchemaRegistryClient({"url": f"http://127.0.0.1:{node.http_port}"})
+    by_topic = {"subject.name.strategy.type": "TOPIC"}
+
+    def framed(topic: str, part: str, message) -> bytes:
+        return ProtobufSerializer(type(message), registry, by_topic)(message, SerializationContext(topic, part))
+
+    with_id = 'field { name: "id" number: 1 type: TYPE_INT32 }'
+    key = protobuf_class("Key", f'name: "Key" {with_id}')
+    envelope = protobuf_class(
+        "Envelope",
+        f"""name: "Envelope" field {{ name: "after" number: 1 type: TYPE_MESSAGE type_name: ".Envelope.Value" }}
+        field {{ name: "op" number: 2 type: TYPE_STRING }} nested_type {{ name: "Value" {with_id} }}""",
+    )
+    sql("CREATE TABLE proto (id INT PRIMARY KEY) WITH (format = 'debezium', partitions = 2)")
+    keys = [framed("proto", "key", key(id=i)) for i in range(3)]
+    created, deleted = (framed("proto", "value", envelope(op=op, after={})) for op in "cd")
+    assert not produce(node, "proto", *((one, created) for one in keys), (keys[1], deleted))
+    assert "INVALID_RECORD" in produce(node, "proto", (keys[2] + b"\x08\x02", None))
+    assert sql("SELECT id, _error FROM proto ORDER BY id") == [(0, None), (2, None)]
+
+    sql("CREATE TABLE second (id INT PRIMARY KEY)")
+    later = protobuf_class("Key", 'name: "First"', f'name: "Key" {with_id}')
+    assert "INVALID_RECORD" in produce(node, "second", (framed("second", "key", later(id=1)), {}))
+    assert not produce(node, "second", (b"1", {}))
+
+    sql("CREATE TABLE described (id TEXT PRIMARY KEY)")
+    schema = json.dumps({"title": "Key", "type": "object", "properties": {"id": {"type": "string"}}})
+    stored = JSONSerializer(schema, registry, conf=by_topic)({"id": "a"}, SerializationContext("described", "key"))
+    assert not produce(node, "described", (stored, {}))
+    assert "INVALID_RECORD" in produce(node, "described", (stored + b" ", None))
+    assert sql("SELECT id FROM described") == [("a",)]
+
+    dlog(node, "topic", "repartition", "described", "moved", "--partitions", "3")
+    for query in ("SELECT id FROM moved", "SELECT id FROM moved WHERE id = 'a'"):
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="subject moved-key"):
+            sql(query)
+    registry.register_schema("moved-key", registry.get_latest_version("described-key").schema)
+    assert sql("SELECT id FROM moved WHERE id = 'a'") == [("a",)]
+
+
+@pytest.mark.full
+def test_a_restored_table_keeps_its_keys_and_restarts_its_changefeed(node, sql, tmp_path):
+    sql("CREATE TABLE saved (id TEXT PRIMARY KEY) WITH (partitions = 1); INSERT INTO saved VALUES ('a')")
+    sql("""INSERT INTO saved VALUES ('{"id":"b"}')""")
+    sql("CREATE CONTINUOUS QUERY of_saved WITH (envelope = 'debezium') INTO saved_changes AS SELECT * FROM saved")
+    dlog(node, "backup", "create", tmp_path, "saved")
+    sql("INSERT INTO saved VALUES ('lost')")
+    assert len(events(node, "of_saved", "saved_changes")) == 3
+    dlog(node, "topic", "delete", "saved")
+    # Without history the changefeed stops, so the table grows back to its progress unseen.
+    dlog(node, "backup", "restore", tmp_path, "saved", "--config", "min.compaction.lag.ms=0")
+    sql("INSERT INTO saved VALUES ('new')")
+    dlog(node, "topic", "alter", "saved", "--config", "min.compaction.lag.ms=3600000")
+    truncated, *rows = changes(events(node, "of_saved", "saved_changes")[3:])
+    assert (truncated[0], sorted(row[2]["id"] for row in rows)) == ("t", ["a", "new", '{"id":"b"}'])
+
+
+@pytest.mark.full
+def test_a_changefeed_that_is_behind_compaction_stops():
+    with Node(settings={"log-cleaner-backoff-ms": "50"}) as own:
+        run(own, "CREATE TABLE hot (id INT PRIMARY KEY, n INT) WITH (segment.ms = 1, min.cleanable.dirty.ratio = 0)")
+        run(own, "CREATE CONTINUOUS QUERY feed WITH (envelope = 'debezium') INTO hot_changes AS SELECT * FROM hot")
+        # No event fits, so the changefeed cannot advance.
+        dlog(own, "topic", "alter", "hot_changes", "--config", "max.message.bytes=1")
+        run(own, "ALTER TABLE hot SET (min.compaction.lag.ms = 0)")
+
+        def first_offset() -> int:
+            assert not produce(own, "hot", (b"1", {"n": 1}))
+            return int(dlog(own, "consume", "hot", "--format", "%o\n").split()[0])
+
+        eventually(first_offset, "compaction removes the first record")
+        run(own, "ALTER TABLE hot SET (min.compaction.lag.ms = 3600000)")
+        dlog(own, "topic", "alter", "hot_changes", "--config", "max.message.bytes=100000")
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="further behind"):
+            events(own, "feed", "hot_changes")
+
+
+@pytest.mark.full
+def test_a_changefeed_restarts_only_if_existing_rows_get_other_keys(node, sql):
+    sql("CREATE TABLE renamed (id INT PRIMARY KEY)")
+    sql("CREATE CONTINUOUS QUERY of_renamed WITH (envelope = 'debezium') INTO rekeyed AS SELECT * FROM renamed")
+    assert not produce(node, "renamed", ({"id": 1}, {}))
+    assert changes(events(node, "of_renamed", "rekeyed")) == [("c", None, {"id": 1})]
+    sql("ALTER TABLE renamed RENAME id TO code")
+    assert changes(events(node, "of_renamed", "rekeyed")[1:]) == [("t", None, None), ("r", None, {"code": 1})]
+
+
 def test_a_changefeed_has_each_change_with_its_commit_timestamp(node, sql):
     sql("CREATE TABLE stock (id INT PRIMARY KEY, n INT) WITH (partitions = 2); INSERT INTO stock VALUES (1, 1)")
     sql("CREATE CONTINUOUS QUERY feed WITH (envelope = 'debezium') INTO stock_changes AS SELECT * FROM stock")
@@ -214,7 +347,9 @@ def test_a_changefeed_has_each_change_with_its_commit_timestamp(node, sql):
 def test_a_changefeed_needs_all_of_a_table_with_history(node, sql):
     sql("CREATE TABLE brief (id INT PRIMARY KEY) WITH (min.compaction.lag.ms = 0); CREATE TABLE unkeyed (id INT)")
     create = "CREATE CONTINUOUS QUERY bad WITH (envelope = 'debezium') INTO bad_changes AS SELECT "
+    sql("CREATE TABLE shadowing (id INT PRIMARY KEY, _offset TEXT)")
     for query, reason in [
+        ("* FROM shadowing", "shadows"),
         ("* FROM brief", "history"),
         ("* FROM unkeyed", "PRIMARY KEY"),
         ("* FROM brief WHERE id > 1", "SELECT"),
@@ -223,8 +358,12 @@ def test_a_changefeed_needs_all_of_a_table_with_history(node, sql):
             sql(create + query)
     sql("INSERT INTO unkeyed VALUES (1)")
     sql("CREATE MATERIALIZED VIEW totals AS SELECT id, count(*) AS n FROM unkeyed GROUP BY id")
-    sql("""CREATE CONTINUOUS QUERY of_view WITH (envelope = 'debezium', snapshot = 'never')
-        INTO total_changes AS SELECT * FROM totals""")
+    create = """CREATE CONTINUOUS QUERY of_view WITH (envelope = 'debezium', snapshot = 'never')
+        INTO total_changes AS SELECT * FROM totals"""
+    for late_start in (" WITH NO DATA", "; INSERT INTO unkeyed VALUES (1)"):
+        with pytest.raises(psycopg.errors.FeatureNotSupported, match="would miss"):
+            sql(create + late_start)
+    sql(create)
     sql("INSERT INTO unkeyed VALUES (1)")
     assert changes(events(node, "of_view", "total_changes")) == [("u", {"id": 1, "n": 1}, {"id": 1, "n": 2})]
 

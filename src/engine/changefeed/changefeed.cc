@@ -10,9 +10,11 @@
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "cdc/event_writer.h"
+#include "cdc/table_format.h"
 #include "changefeed/commit_clock.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
+#include "live/resume_token.h"
 #include "schema/sql_parts.h"
 #include "tables/keyed_rows.h"
 #include "tables/scan_plan.h"
@@ -25,8 +27,41 @@ namespace {
 constexpr std::int64_t kFeedOffsetsMax = 200'000;
 /// With less history, an election could stop the changefeed for good.
 constexpr std::int64_t kFeedHistoryMinMs = 60'000;
-/// The `Progress::shape` of every changefeed, whose progress does not depend on the columns.
-constexpr std::int64_t kFeedShape = 1;
+
+/// Returns a positive `Progress::shape`. It changes if the rows get other keys, or if their records
+/// are read differently, because no event would tell of that.
+std::int64_t feed_shape(const contract::Topic& table) {
+    std::string text;
+    for (const contract::Field& field : table.fields)
+        if (field.is_key) text += field.name + '\n';
+    if (const auto& format = table.cdc) {
+        text += format->key_format + (format->has_events ? "\nevents\n" : "\n") +
+                std::to_string(format->assumptions.time_scale.value_or(0)) +
+                std::to_string(std::to_underlying(format->assumptions.decimals));
+    }
+    return static_cast<std::int64_t>(live::fingerprint_of(text) >> 16) + 1;
+}
+
+/// Whether the log has replaced records that the changefeed has read. A restored table, or one that
+/// has lost records in an unclean recovery, may already have grown beyond the progress again.
+bool has_feed_diverged(contract::Log& log, const contract::TopicPtr& table,
+                       const PinnedLog::Ranges& cuts, const live::Progress& progress,
+                       const std::string& feed_id) {
+    // A copy of the changefeed has been copied together with its table.
+    if (progress.epochs.empty() || !progress.epochs.begin()->first.starts_with(feed_id + '.'))
+        return false;
+    const auto& [ids, epochs] = *progress.epochs.begin();
+    if (ids != feed_id + '.' + table->id || epochs.size() != cuts.size()) return true;
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
+        const contract::ReadMark read{.end = progress.inputs.at(table->first_id())[i].end,
+                                      .epoch = static_cast<std::int32_t>(epochs[i])};
+        if (read.epoch != contract::kNoEpoch && read.epoch != cuts[i].epoch &&
+            read.end > cuts[i].first &&
+            !value_or_raise(log.still_has(table, static_cast<std::int32_t>(i), read)))
+            return true;
+    }
+    return false;
+}
 
 std::vector<schema::Column> event_columns(const contract::Topic& table) {
     std::vector<schema::Column> columns;
@@ -205,6 +240,11 @@ void check_changefeed(std::string_view query, const contract::Topic* table) {
     if (table->strategy.is_ranked())
         reject("a changefeed needs compaction.strategy=offset, which " + name + " does not have",
                "Create a materialized view of the table, and a changefeed of that.");
+    for (const char* const column : {"_key", "_partition", "_offset"})
+        if (table->find_field(column) != nullptr)
+            reject("the column " + std::string(column) + " of " + name +
+                       " shadows a system column that a changefeed needs",
+                   "Rename the column.");
     if (table->history_ms < kFeedHistoryMinMs)
         raise(sqlstate::kObjectNotInPrerequisiteState,
               "a changefeed needs the earlier rows of " + name + ", which keeps too little history",
@@ -218,15 +258,23 @@ ChangefeedStep advance_changefeed(LiveSession& session, const contract::TopicPtr
     PinnedLog::Ranges stable;
     for (const OffsetRange& cut : cuts) stable.push_back(cut.stable());
     FeedRefresh refresh(session, table, stable, target);
-    const bool has_run = std::exchange(progress.shape, kFeedShape) != 0;
+    const std::int64_t shape = std::exchange(progress.shape, feed_shape(*table));
+    const bool has_run = shape != 0;
     std::erase_if(progress.inputs,
                   [&](const auto& input) { return input.first != table->first_id(); });
     PinnedLog::Ranges& covered = progress.inputs[table->first_id()];
-    // The table may have been replaced, or have lost records in an unclean recovery.
-    const auto continues = [](const OffsetRange& earlier, const OffsetRange& later) {
-        return earlier.first == later.first && earlier.end <= later.end;
+    const auto continues = [&](const OffsetRange& earlier, const OffsetRange& later) {
+        // An empty table may adopt a key.format.
+        return earlier.first == later.first && earlier.end <= later.end &&
+               (shape == progress.shape || earlier.first == earlier.end);
     };
-    if (!std::ranges::equal(covered, cuts, continues)) {
+    const bool is_continued =
+        std::ranges::equal(covered, cuts, continues) &&
+        !has_feed_diverged(session.log(), table, cuts, progress, target.feed_id);
+    progress.epochs.clear();
+    for (const OffsetRange& cut : cuts)
+        progress.epochs[target.feed_id + '.' + table->id].push_back(cut.epoch);
+    if (!is_continued) {
         if (has_run) refresh.write_truncation();
         if (has_run || !skips_snapshot) refresh.write_snapshot();
         covered = stable;

@@ -2,8 +2,8 @@
 ///
 /// 1. Cut each partition at its stable end. The progress is then one offset per partition, and the
 ///    changes of a key are in offset order, in which they also take effect.
-/// 2. If the progress describes no earlier state of this table, write its rows as a snapshot. A
-///    truncate event first removes the rows of earlier events.
+/// 2. If the progress describes no earlier state of this log under this format, write its rows as a
+///    snapshot. A truncate event first removes the rows of earlier events.
 /// 3. Read the new records in pieces. Look up the rows of a piece's keys as of its first offset:
 ///    they are the `before` of each key's first change, and its `after` is that of the next one.
 /// 4. Check that compaction has removed none of the records that should have been read.
@@ -28,6 +28,8 @@ const std::vector<contract::Field>& change_event_fields();
 void check_changefeed(std::string_view query, const contract::Topic* table);
 
 struct ChangefeedTarget {
+    /// The id of the changefeed's own topic.
+    std::string feed_id;
     std::int32_t partition_count = 1;
     /// Takes records whose `topic` is unset.
     std::function<void(std::vector<contract::NewRecord>)> put;

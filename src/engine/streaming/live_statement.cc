@@ -231,7 +231,7 @@ class CreateStatement final : public contract::Statement {
     Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
         const bool is_alone = session_.transaction() == contract::TransactionState::kNone;
         DLOG_TRY(run_ddl(session_, {.tag = tag()},
-                         [&](ddl::Database& database) { return create(database); }));
+                         [&](ddl::Database& database) { return create(database, is_alone); }));
         if (is_filled_ && !is_alone)
             notice(session_, ddl::quoted(name_) + " is filled after COMMIT");
         if (!is_filled_ || !is_alone) return std::make_unique<NoRows>(0);
@@ -333,7 +333,7 @@ class CreateStatement final : public contract::Statement {
         raise(sqlstate::kInvalidObjectDefinition, ddl::quoted(name_) + " would read its own rows");
     }
 
-    ddl::Done create(ddl::Database& database) {
+    ddl::Done create(ddl::Database& database, bool is_alone) {
         is_filled_ = false;
         SqlReader reader(text_);
         const bool is_optional = reader.take({"if", "not", "exists"});
@@ -361,6 +361,9 @@ class CreateStatement final : public contract::Statement {
             read_definition(database, reader, *replaced, settings.contains("envelope")));
         DLOG_TRY_ASSIGN(has_live_options_, session_.state().log->has_live_options());
         DLOG_TRY_ASSIGN(definition.options, read_options(database, settings));
+        if (definition.options.skips_snapshot && !(is_alone && is_filled_))
+            return ddl::reject("a changefeed with snapshot = 'never' would miss its first changes",
+                               "Create it outside of a transaction, and without WITH NO DATA.");
         // Use the transaction's log, because the transaction may have created the inputs.
         contract::Log& log = log_of(session_.context());
         LiveSession session(

@@ -89,6 +89,7 @@ bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exc
             progress.inputs[name].push_back({.first = numbers[i], .end = numbers[i + 1]});
         return true;
     }
+    if (words[0] == "p") return progress.epochs.emplace(name, numbers).second;
     if (words[0] != "t" || numbers.size() % 4 != 0) return false;
     if (name == "keys" && !numbers.empty()) {
         progress.key_check = {.revision = numbers[0], .time = numbers[1]};
@@ -140,6 +141,10 @@ std::string progress_text(const Progress& progress) {
         for (const TimeIndex& index : partitions)
             append(text, {index.used().offset, index.used().newest, index.last().offset,
                           index.last().newest});
+    }
+    for (const auto& [ids, epochs] : progress.epochs) {
+        text += ";p " + ids;
+        for (const std::int64_t epoch : epochs) append(text, {epoch});
     }
     if (progress.errors > 0) text += ";e " + std::to_string(progress.errors);
     append_counts(text, "counts", progress.counts);

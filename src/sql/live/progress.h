@@ -68,6 +68,10 @@ struct Progress {
     /// could not be recomputed. The old rows of later changes must not be subtracted from them.
     std::int64_t frozen = kNoTime;
 
+    /// Of a changefeed: a leader epoch (`ReadMark`) for each partition of its input. The only key
+    /// has the ids of the changefeed and the input, because a copy has other epochs.
+    std::map<std::string, std::vector<std::int64_t>> epochs = {};
+
     /// Copies `TimeIndex::active_at`, which is not stored, for the partitions that have had no
     /// records since `earlier`.
     void keep_activity_of(const Progress& earlier);
@@ -80,7 +84,7 @@ struct Progress {
 ///
 /// Open transactions add `;x ID partition first producer` and `;w partition first watermark`.
 /// Earlier versions reject these parts, but cuts exclude nothing below feature level 14. Failed
-/// records add `;e count`, and occur only from level 16 on.
+/// records add `;e count`, and occur only from level 16 on. A changefeed adds `;p IDS epoch ...`.
 [[nodiscard]] std::string progress_text(const Progress& progress);
 /// Returns `nullopt` for malformed input or an unknown version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);

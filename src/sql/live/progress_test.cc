@@ -33,8 +33,10 @@ TEST_CASE("progress comes back from its text, and no other text is taken") {
     index.add({1000, 50});
     index.add({2000, 70});
     CHECK(index.first_offset(60) == 1000);
+    progress.epochs["f1.a1"] = {3, -1};
     auto read = parse_progress(progress_text(progress));
     REQUIRE(read);
+    CHECK(read->epochs == progress.epochs);
     CHECK(progress_text(*read) == progress_text(progress));
     CHECK(read->times["a1.0"].at(0).first_offset(60) == 1000);
     for (const char* text :
