@@ -191,7 +191,8 @@ def test_update_keeps_what_it_does_not_assign_or_fails(node, sql):
     registry(node).register_schema("visits-value", Schema(record(ID, NAME, seen), "AVRO"))
     sql("UPDATE visits SET name = 'b' WHERE id = 0")
     sql("BEGIN; UPDATE visits SET name = 'b' WHERE id < 2; UPDATE visits SET id = 5 WHERE id = 1; COMMIT")
-    latest = {each["key"]: each["value"] for each in map(json.loads, dlog(node, "consume", "visits", "--json").splitlines())}
+    printed = dlog(node, "consume", "visits", "--json").splitlines()
+    latest = {each["key"]: each["value"] for each in map(json.loads, printed)}
     assert all("00:00:01.000000001" in str(latest[key]) for key in ("0", "5"))
     with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="would lose data.*field tier"):
         sql("UPDATE visits SET name = 'b'")
