@@ -1,5 +1,6 @@
 """Connect's keys, `format=debezium` and changefeeds, on records that are written by hand."""
 
+import concurrent.futures
 import datetime
 import decimal
 import itertools
@@ -157,6 +158,16 @@ def test_nothing_bypasses_a_key_format(node, sql):
         sql("""ALTER TABLE guarded SET (key.format = '{"id":0}'); INSERT INTO guarded VALUES (1)""")
     sql("""ALTER TABLE guarded SET (key.format = '{"id":0}')""")
     assert "key.format" in dlog(node, "kv", "watch", "guarded", "1", code=1)
+
+
+@pytest.mark.full
+def test_a_watch_ends_when_its_table_gets_a_key_format():
+    with concurrent.futures.ThreadPoolExecutor() as pool, Node() as own:
+        run(own, "CREATE TABLE watched (id INT PRIMARY KEY)")
+        watch = pool.submit(dlog, own, "kv", "watch", "watched", "1", code=1)
+        eventually(lambda: own.metric('dlog_requests_total{api="Fetch"}'), "the watch has started", ignoring=TypeError)
+        assert not produce(own, "watched", ({"id": 1}, {}))
+        assert "key.format" in watch.result(PATIENCE_S)
 
 
 def test_change_events_become_rows(node, sql):

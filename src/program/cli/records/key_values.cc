@@ -179,6 +179,9 @@ class KeyWatch {
                 if (fetched.error) exit_code = tell(*fetched.error);
                 for (const ByteView batch : fetched.batches) self->print(batch, fetched.from);
             }
+            if (const auto checked = co_await self->check_again(); !checked) {
+                exit_code = tell(checked.error());
+            }
         }
         self->session_.stop = nullptr;
         co_await self->fetcher_.close();
@@ -209,6 +212,17 @@ class KeyWatch {
         DLOG_CO_TRY_ASSIGN(const auto now, co_await reader.get(plan_.keys, {}, deadline));
         if (!now.empty()) tell_of(now.front());
         co_return {};
+    }
+
+    /// An empty table may still get a `key.format`, after which no record would have our key.
+    port::Task<client::Result<void>> check_again() {
+        constexpr Duration kInterval = seconds(5);
+        const Instant deadline = session_.deadline();
+        if (seen_ != kNoOffset || left_ == 0 || deadline < last_deadline_ + kInterval) co_return {};
+        last_deadline_ = deadline;
+        auto checked = co_await client::check_watch(session_.cluster, plan_.topic, deadline);
+        if (!checked && checked.error().kind != client::ErrorKind::kBadRequest) co_return {};
+        co_return checked;
     }
 
     void print(ByteView batch, Offset from) {
@@ -249,6 +263,7 @@ class KeyWatch {
     client::Fetcher fetcher_;
     record::ReaderScratch scratch_;
     Offset seen_ = kNoOffset;
+    Instant last_deadline_ = session_.deadline();
 };
 
 using KeyLookup = port::Task<int> (*)(Session&, KeyPlan);
