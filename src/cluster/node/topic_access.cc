@@ -65,12 +65,27 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
            std::ranges::all_of(schema::parse_inputs(inputs), is_readable);
 }
 
+/// A webhook's URL and a function's environment may hold credentials. DescribeCatalog also returns
+/// the earlier definitions.
+bool has_pipeline_secrets(const metadata::TopicState& topic) {
+    const auto has_any = [](const metadata::ConfigMap& configs) {
+        const auto found = configs.find(schema::kPipelineSetting);
+        if (found == configs.end()) return false;
+        const auto pipeline = schema::parse_pipeline(found->second);
+        return !pipeline || !pipeline->webhook.empty() || !pipeline->environment.empty();
+    };
+    return has_any(topic.configs) ||
+           std::ranges::any_of(topic.catalog.history,
+                               [&](const auto& version) { return has_any(version.configs); });
+}
+
 bool may_use_pipeline(const metadata::State& state, const access::Policy& policy,
                       const access::Caller& caller, Operation operation, std::string_view name) {
     const bool is_change = operation == Operation::kWrite || operation == Operation::kDelete ||
                            operation == Operation::kAlter || operation == Operation::kAlterConfigs;
-    if ((!is_change && operation != Operation::kRead) || !schema::is_pipeline_name(name))
-        return true;
+    const bool is_limited =
+        is_change || operation == Operation::kRead || operation == Operation::kDescribeConfigs;
+    if (!is_limited || !schema::is_pipeline_name(name)) return true;
     const metadata::TopicPtr topic = state.topic(name);
     if (topic == nullptr || !topic->configs.contains(schema::kPipelineSetting) ||
         metadata::owns_pipeline(topic->configs, caller.principal) ||
@@ -78,6 +93,7 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
         return true;
     }
     if (is_change) return false;
+    if (operation == Operation::kDescribeConfigs) return !has_pipeline_secrets(*topic);
     // The log and the status quote input records.
     const auto pipeline = schema::parse_pipeline(setting_text(*topic, schema::kPipelineSetting));
     if (!pipeline) return false;

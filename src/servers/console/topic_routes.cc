@@ -26,6 +26,7 @@
 #include "metadata/topic_name.h"
 #include "port/clock.h"
 #include "sasl/json.h"
+#include "schema/pipeline.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -71,8 +72,11 @@ Task<Response> topic_from_history(const Request* request, std::string name) {
     described.topic = std::make_shared<const client::TopicInfo>(std::move(info));
     if (may_do(Operation::kDescribeConfigs)) {
         described.settings.emplace();
-        for (const auto& [key, value] : *topic.settings)
+        for (const auto& [key, value] : *topic.settings) {
+            // It may hold the credentials of an owner whom the present ACLs do not name.
+            if (key == schema::kPipelineSetting) continue;
             described.settings->push_back({key, value, client::ConfigOrigin::kTopic});
+        }
     }
     co_return web::json_response(client::topic_json(described));
 }

@@ -476,6 +476,23 @@ TEST_CASE("reading a pipeline's log needs the privilege to read its input") {
     CHECK(site.as(kBob, read_log));
 }
 
+TEST_CASE("only its owner and administrators can describe a definition that may hold credentials") {
+    Site site;
+    site.create("ann_out");
+    for (const access::Caller& user : {kAnn, kBob}) site.allow(user, "ann");
+    const auto describe = [](auto& cluster) {
+        return deployments::find_deployment(cluster, "ann.function");
+    };
+    schema::Pipeline function{.outputs = {"ann_out"}};
+    REQUIRE(site.deploy(kAnn, "ann", function, "ok") == "");
+    CHECK(site.as(kBob, describe));
+    function.environment.emplace_back("KEY", "secret");
+    REQUIRE(site.deploy(kAnn, "ann", function, "ok") == "");
+    CHECK(!site.as(kBob, describe));
+    CHECK(site.as(kAnn, describe));
+    CHECK(site.as(kRoot, describe));
+}
+
 TEST_CASE("a deleted pipeline cannot commit, whoever owns it") {
     Site site;
     for (const char* const topic : {"in", "out"}) site.create(topic);
