@@ -183,16 +183,8 @@ port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, st
 
 }  // namespace
 
-bool KeyChecks::are_needed(const node::TopicView& topic, ByteView batch,
-                           record::ReaderScratch& scratch) {
-    if (topic.cdc == nullptr) {
-        if (topic.undecided_key.empty()) return false;
-        // This keeps the fast validation for tables with plain keys.
-        const auto header = record::read_batch_header(batch);
-        if (header && !header->is_compressed() &&
-            !may_be_foreign(first_key_of(batch, scratch), topic.undecided_key, false))
-            return false;
-    }
+bool KeyChecks::are_needed(const node::TopicView& topic) {
+    if (topic.cdc == nullptr && topic.undecided_key.empty()) return false;
     // dlog topic repartition copies invalid records too.
     const auto writer = topic.topic->configs.find(metadata::kMirrorWriterSetting);
     return writer == topic.topic->configs.end() || writer->second.empty();
@@ -208,7 +200,7 @@ std::optional<std::string> KeyChecks::check(const record::Record& stored,
     }
     const std::string_view key = as_text(*stored.key);
     if (table == nullptr || !table->keys) {
-        if (std::exchange(may_adopt_, false) && !topic_.undecided_key.empty() &&
+        if (may_adopt_ && foreign_key_.empty() && !topic_.undecided_key.empty() &&
             may_be_foreign(key, topic_.undecided_key, table != nullptr))
             foreign_key_ = key;
         return std::nullopt;

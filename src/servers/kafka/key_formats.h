@@ -1,8 +1,8 @@
 /// Gives a table the `key.format` of its producer (cdc/key_format.h), and holds all producers to
 /// it.
 ///
-/// 1. A table without the setting has canonical keys. Its leaders watch for a batch that starts
-///    with a *foreign* key: one of Kafka Connect, or one in the registry's wire format.
+/// 1. A table without the setting has canonical keys. Its leaders watch for a batch that has
+///    a *foreign* key: one of Kafka Connect, or one in the registry's wire format.
 /// 2. Such a batch waits in its producer's queue. It is rejected if the table has records, whose
 ///    keys would change their meaning, or if its producer may not lock the other producers out.
 /// 3. The node prepares the setting as a new definition. From the barrier on, the leaders append no
@@ -17,7 +17,6 @@
 #include <string_view>
 
 #include "access/principal.h"
-#include "base/bytes.h"
 #include "metadata/alter_configs.h"
 #include "node/metadata_snapshot.h"
 #include "port/task.h"
@@ -35,14 +34,12 @@ class KeyChecks {
     /// `topic` must outlive this object. `may_adopt` is false after step 4.
     KeyChecks(const node::TopicView& topic, bool may_adopt)
         : topic_(topic), may_adopt_(may_adopt) {}
-    /// `batch` need not be validated.
-    [[nodiscard]] static bool are_needed(const node::TopicView& topic, ByteView batch,
-                                         record::ReaderScratch& scratch);
+    [[nodiscard]] static bool are_needed(const node::TopicView& topic);
 
     /// Returns the reason to reject the record. Only framed keys need to be decoded.
     [[nodiscard]] std::optional<std::string> check(const record::Record& stored,
                                                    const record::Record& decoded);
-    /// The key of the first record if it is foreign, for `adopt_key_format`. Otherwise empty.
+    /// The first foreign key, for `adopt_key_format`. Empty if there is none.
     [[nodiscard]] const std::string& foreign_key() const { return foreign_key_; }
 
   private:

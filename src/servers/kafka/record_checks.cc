@@ -55,8 +55,8 @@ void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
 }
 
 bool RecordChecks::are_costly() const {
-    return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ ||
-           (key_checks_ && topic_.cdc) || have_keys() ||
+    return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ || key_checks_ ||
+           have_keys() ||
            topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue ||
            topic_.config.compaction_strategy.rule != nullptr;
 }

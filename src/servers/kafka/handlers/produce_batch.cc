@@ -122,8 +122,7 @@ std::size_t decoding_work_max(const ProducePart& part, std::size_t budget) {
 
 /// Enables the checks that depend on the batch's origin or budget. Returns false if the topic's
 /// schemas need the compute pool.
-bool enable_checks(RecordChecks& checks, const ProducePart& part, std::size_t budget,
-                   record::ReaderScratch& scratch) {
+bool enable_checks(RecordChecks& checks, const ProducePart& part, std::size_t budget) {
     const node::TopicView& topic = *part.topic;
     const bool is_from_sql = part.definition.is_checked();
     if (subjects::checks_schemas(topic) && (part.schemas.are_possible || topic.cdc))
@@ -133,7 +132,7 @@ bool enable_checks(RecordChecks& checks, const ProducePart& part, std::size_t bu
         checks.check_rules_with(rule_steps_max(part, budget), is_from_sql,
                                 part.schemas.schemas.get());
     }
-    if (!is_from_sql && KeyChecks::are_needed(topic, part.batch.view(), scratch))
+    if (!is_from_sql && KeyChecks::are_needed(topic))
         checks.check_keys(/*may_adopt=*/part.foreign_key.empty());
     return true;
 }
@@ -169,8 +168,7 @@ std::expected<record::CheckedBatch, BatchStage> check_records(ProducePart& part,
         validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
     std::size_t& budget = validation.budget;
     const std::uint64_t rule_steps = rule_steps_max(part, budget);
-    if (!enable_checks(checks, part, budget, validation.scratch))
-        return std::unexpected(BatchStage::kValidate);
+    if (!enable_checks(checks, part, budget)) return std::unexpected(BatchStage::kValidate);
     const bool is_observed = checks.are_needed();
     const std::size_t weight = checks.are_costly() ? kRecordCheckWeight : 1;
     const std::size_t affordable = budget / weight;
