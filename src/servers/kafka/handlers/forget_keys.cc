@@ -94,6 +94,8 @@ bool add_stored_keys(const node::TopicView& topic, const decoding::TopicSchemasP
         if (topic.cdc && topic.cdc->keys) {
             if (auto stored = decoding::stored_key(*topic.cdc->keys, schemas.get(), key))
                 keys.push_back(*std::move(stored));
+            const auto id = topic.cdc->keys->schema_id();
+            is_complete &= !id || (schemas && schemas->key.find(*id) != nullptr);
         } else if (schemas) {
             decoding::TopicSchemas one(topic.topic->name);
             for (const decoding::SchemaVersion& version : schemas->key.versions) {
@@ -127,8 +129,22 @@ port::Task<ErrorCode> write_deletions(node::Core* core, const node::TopicView* t
     co_return ErrorCode::kNone;
 }
 
+/// Sets `obstacle` if a key may be stored with other bytes than those that are forgotten.
 port::Task<ForgetKeysResponse> forget(node::Core* core, const node::TopicView* topic,
-                                      std::vector<std::string> keys, Instant deadline) {
+                                      std::vector<std::string> keys, Instant deadline,
+                                      std::string* obstacle) {
+    const std::string stem(subjects::subject_stem(*topic));
+    const auto found =
+        co_await core->part<subjects::TopicSubjects>().find(stem, subjects::Freshness::kLocal);
+    const decoding::TopicSchemasPtr schemas = found.value_or(nullptr);
+    if (!add_stored_keys(*topic, schemas, keys)) {
+        *obstacle = "Keys that were serialized with a schema of subject " + stem +
+                    "-key may keep their values. Give the bytes that `dlog consume --raw` prints.";
+    }
+    if (!found)
+        *obstacle = "Keys with a schema may keep their values: " + found.error().message + '.';
+    // Duplicate keys would only waste memory.
+    sort_unique(keys);
     keyrings::ForgetReply reply =
         co_await node::on(core, &core->other(node::kControllerCore), [&](node::Core& home) {
             return home.part<keyrings::Keyrings>().store().forget(topic->topic->id, keys, deadline);
@@ -138,6 +154,14 @@ port::Task<ForgetKeysResponse> forget(node::Core* core, const node::TopicView* t
     if (!reply.message.empty()) response.error_message = std::move(reply.message);
     for (const NodeId node : reply.pending) response.pending_nodes.push_back(node.value);
     if (reply.code != ErrorCode::kNone || !topic->config.cleanup_compact) co_return response;
+    if (topic->cdc && topic->cdc->keys) {
+        // The table rejects a batch that has a key with another spelling.
+        std::erase_if(keys, [&](const std::string& key) {
+            return decoding::canonical_key(*topic->cdc->keys, schemas.get(), key)
+                .starts_with(decoding::kMisfitKeyMark);
+        });
+        if (keys.empty()) co_return response;
+    }
     response.error_code = co_await write_deletions(core, topic, std::move(keys), deadline);
     if (response.error_code != ErrorCode::kNone) {
         response.error_message =
@@ -172,22 +196,11 @@ port::Task<Response> handle_forget_keys(Request request) {
     }
     std::vector<std::string> keys;
     for (const auto& one : body->keys) keys.emplace_back(as_text(one.key));
-    const auto schemas = co_await core.part<subjects::TopicSubjects>().find(
-        std::string(subjects::subject_stem(*topics.front())), subjects::Freshness::kLocal);
-    if (!schemas || !add_stored_keys(*topics.front(), *schemas, keys)) {
-        erasure.obstacle =
-            schemas
-                ? "Keys that were serialized with a schema of subject " + body->topic +
-                      "-key may keep their values. Give the bytes that `dlog consume --raw` prints."
-                : "Keys with a schema may keep their values: " + schemas.error().message + '.';
-    }
-    // Duplicate keys would only waste memory.
-    sort_unique(keys);
     const Duration patience =
         std::min(milliseconds(std::max(body->timeout_ms, 0)), kRequestTimeoutMax);
     const Instant deadline = core.ports.clock.now() + patience;
     for (const node::TopicView* const topic : topics) {
-        ForgetKeysResponse one = co_await forget(&core, topic, keys, deadline);
+        ForgetKeysResponse one = co_await forget(&core, topic, keys, deadline, &erasure.obstacle);
         response.pending_nodes.insert(response.pending_nodes.end(), one.pending_nodes.begin(),
                                       one.pending_nodes.end());
         // A dropped topic may have expired meanwhile, together with its keys.
