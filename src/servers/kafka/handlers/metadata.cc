@@ -10,6 +10,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
+#include "metadata/internal_topics.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "protocol/messages/metadata.h"
@@ -127,7 +128,8 @@ port::Task<std::map<std::string, ErrorCode>> create_missing(node::Core& core,
 bool may_create(const Request& request, const std::string& name) {
     using access::Operation;
     using access::ResourceType;
-    return may(request, Operation::kCreate, ResourceType::kCluster, access::kClusterName) ||
+    return (name != metadata::kSchemasTopicName &&
+            may(request, Operation::kCreate, ResourceType::kCluster, access::kClusterName)) ||
            may(request, Operation::kCreate, ResourceType::kTopic, name);
 }
 
