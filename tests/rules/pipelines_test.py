@@ -2,13 +2,14 @@
 
 import http.server
 import json
+import subprocess
 import threading
 import urllib.request
 
 import confluent_kafka
 import pytest
 import wasm
-from dlog_command import dlog, dlog_at
+from dlog_command import BINARY, dlog, dlog_at
 from node import Node, NodeCluster
 from waiting import PATIENCE_S, eventually
 
@@ -158,6 +159,28 @@ def test_an_input_that_is_restored_alone_stops_its_trigger_although_it_has_grown
         dlog_at(socket_of(node), "backup", "restore", tmp_path / "backup", "in")
         dlog(node, "produce", "in", text="3\n4\n")
         assert "do not fit" in dlog(node, "trigger", "resume", "copy", code=1)
+
+
+def notes_of(*words: object) -> str:
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, check=True).stderr
+
+
+@pytest.mark.full
+def test_a_copy_that_separates_a_trigger_from_its_output_warns(tmp_path):
+    with Node(settings={"cores": "1"}) as node, Node(settings={"cores": "1"}) as second:
+        create(node, "in", "out")
+        dlog(node, "trigger", "create", "copy", "--from", "in", "--to", "out")
+        dlog(node, "trigger", "pause", "copy")
+        dlog_at(socket_of(node), "backup", "create", tmp_path / "backup")
+        words = ("backup", "restore", tmp_path / "backup", "--trust-view-owners", "--bootstrap", socket_of(node))
+        dlog(node, "topic", "delete", "out")
+        assert "out is restored without copy.trigger" in notes_of(*words, "out")
+        dlog(node, "trigger", "delete", "copy")
+        assert "copy.trigger is restored without out, in" in notes_of(*words, "copy.trigger")
+        dlog(node, "topic", "delete", "in", "out", "copy.trigger")
+        assert "restored without" not in notes_of(*words, "in", "out", "copy.trigger")
+        sites = ("--from", socket_of(node), "--to", socket_of(second), "--trust-view-owners")
+        assert "copy.trigger is copied without snapshots" in notes_of("mirror", *sites, "--once", "--no-snapshots")
 
 
 @pytest.mark.full

@@ -18,10 +18,12 @@
 #include "client/admin/access.h"
 #include "port/clock.h"
 #include "schema/live.h"
+#include "schema/pipeline.h"
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
 #include "transfer/referenced_topics.h"
+#include "transfer/requests.h"
 
 namespace dlog::backup {
 
@@ -136,6 +138,8 @@ class Restorer {
     void note_surprises(const Plan& plan);
     void note_inexact_endings(const Plan& plan);
     void note_record_time();
+    void note_missing_schemas();
+    Task<void> note_divided_pipelines();
     void note(const transfer::Notes& notes);
     [[nodiscard]] std::vector<Part> parts_of(bool (*is_wanted)(const Plan&));
     [[nodiscard]] bool wants_all_state() const;
@@ -184,7 +188,58 @@ Task<Result<Restored>> Restorer::run() {
         restored_.topics.push_back(std::move(topic));
     }
     note_record_time();
+    note_missing_schemas();
+    co_await note_divided_pipelines();
     co_return std::move(restored_);
+}
+
+/// A pipeline's progress agrees with its input and outputs only at one commit timestamp.
+Task<void> Restorer::note_divided_pipelines() {
+    std::set<std::string> restored;
+    for (const RestoredTopic& topic : restored_.topics) restored.insert(topic.name);
+    const auto pipeline_of = [](const TopicDefinition& topic) {
+        return schema::parse_pipeline(transfer::value_in(topic.settings, schema::kPipelineSetting))
+            .value_or(schema::Pipeline());
+    };
+    std::vector<TopicDefinition> topics;
+    for (const Plan& plan : plans_) {
+        if (plan.stage != Stage::kSkipped && plan.copy.definition.is_pipeline())
+            topics.push_back(plan.copy.definition);
+    }
+    const auto present = co_await transfer::list_topics(cluster_, cluster_.default_deadline());
+    for (const std::string& name : present.value_or(std::vector<std::string>())) {
+        if (!schema::is_pipeline_name(name) || restored.contains(name)) continue;
+        // One at a time, because the user may lack the privilege to describe some.
+        const auto read = co_await transfer::read_definitions(cluster_, std::vector(1, name),
+                                                              cluster_.default_deadline());
+        if (read && !read->empty()) topics.push_back(read->front());
+    }
+    for (const TopicDefinition& topic : topics) {
+        const schema::Pipeline pipeline = pipeline_of(topic);
+        if (pipeline.input.empty()) continue;
+        std::vector<std::string> others = pipeline.outputs;
+        for (const TopicDefinition& function : topics) {
+            if (function.name == schema::function_topic_of(pipeline.function))
+                others = pipeline_of(function).outputs;
+        }
+        // A pipeline whose input is restored without it stops by itself.
+        const bool is_restored = restored.contains(topic.name);
+        if (is_restored) others.push_back(pipeline.input);
+        std::erase_if(others,
+                      [&](const auto& name) { return restored.contains(name) == is_restored; });
+        const std::string list = joined(others, ", ");
+        if (!others.empty() && !is_restored) {
+            at_.observer.noted(list + " is restored without " + topic.name +
+                               ", which will not write the records since the backup again");
+        } else if (!others.empty()) {
+            at_.observer.noted(topic.name + " is restored without " + list +
+                               ", so it may repeat or skip records when it is resumed");
+        } else if (is_restored && options_.uses_record_time) {
+            at_.observer.noted(topic.name +
+                               " is restored by record time, so it may repeat or "
+                               "skip records when it is resumed");
+        }
+    }
 }
 
 Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
@@ -665,6 +720,18 @@ void Restorer::note_record_time() {
     if (names.empty()) return;
     at_.observer.noted("the backup has no commit timestamps of that time for " + joined(names) +
                        ", so each partition ends before its first record with a later timestamp");
+}
+
+/// The original topic may be gone, and with it the only way to look up its subjects.
+void Restorer::note_missing_schemas() {
+    const std::string registry(transfer::kSchemasTopicName);
+    if (manifest_.find(registry) == nullptr && !manifest_.unselected.contains(registry)) return;
+    if (std::ranges::count(restored_.topics, registry, &RestoredTopic::name) > 0) return;
+    const std::string name = options_.new_name.empty() ? "TOPIC" : options_.new_name;
+    at_.observer.noted(
+        "the topic _schemas is not restored; a record with a schema id can be decoded only if this "
+        "cluster has its schema with the same id under the subject " +
+        name + "-key or " + name + "-value");
 }
 
 void Restorer::note(const transfer::Notes& notes) {

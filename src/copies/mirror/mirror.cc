@@ -16,6 +16,7 @@
 #include "transfer/catalog.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
+#include "transfer/requests.h"
 
 namespace dlog::mirror {
 
@@ -24,6 +25,22 @@ namespace {
 constexpr Duration kRetryPause = milliseconds(200);
 /// Users are polled rarely, because the source's audit log records every read of their credentials.
 constexpr Duration kUsersInterval = seconds(60);
+
+constexpr const char* kMissingSchemasText =
+    "copied topics need their schemas in the topic _schemas, which is not copied; select it too, "
+    "as a user who may read it";
+
+/// Returns false at the first error, because the next check follows soon.
+port::Task<bool> have_subjects(client::Cluster* cluster, std::vector<std::string> topics,
+                               const port::StopSignal* stopping) {
+    for (const std::string& name : topics) {
+        if (stopping->is_raised()) break;
+        const auto ids =
+            co_await transfer::read_schema_ids(*cluster, name, cluster->default_deadline());
+        if (!ids || !ids->empty()) co_return ids.has_value();
+    }
+    co_return false;
+}
 /// Rounds wait this many attempts for a new table. Some errors only look transient, such as that of
 /// a target that has no space for more topics.
 constexpr std::int64_t kSetupAttemptsMax = 3;
@@ -42,6 +59,12 @@ bool is_to_copy(Relation relation) {
 bool is_transient_setup_error(const Error& error) {
     return error.is_retriable() || error.code == protocol::ErrorCode::kTopicAlreadyExists ||
            error.code == protocol::ErrorCode::kPolicyViolation;
+}
+
+/// The snapshots of another mirror's target are not states of the original.
+bool gets_snapshots(const TopicPair& pair, bool uses_snapshots) {
+    const std::optional<Origin> origin = pair.source.origin();
+    return uses_snapshots && !(origin && origin->stage == Origin::Stage::kFollows);
 }
 
 }  // namespace
@@ -305,6 +328,11 @@ port::Task<Result<void>> Mirror::set_up_copy(Topic* topic, transfer::TopicDefini
         if (config_.topics.has_topic(needed)) continue;
         say_once(pair.name + " needs the topic " + needed + ", which is not selected");
     }
+    if (definition.is_pipeline() && !gets_snapshots(pair, config_.uses_snapshots)) {
+        say_once(pair.name +
+                 " is copied without snapshots, so it may repeat or skip records when "
+                 "it is resumed after a forced failover");
+    }
     if (options.creates_hidden) {
         topic->is_hidden = true;
         topic->copy_id = created.hidden_id;
@@ -353,11 +381,7 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
 }
 
 bool Mirror::needs_rounds(const Topic& topic) const {
-    // The snapshots of another mirror's target are not states of the original.
-    const std::optional<Origin> origin = topic.pair.source.origin();
-    if (!config_.uses_snapshots || (origin && origin->stage == Origin::Stage::kFollows)) {
-        return false;
-    }
+    if (!gets_snapshots(topic.pair, config_.uses_snapshots)) return false;
     const std::string& name = topic.pair.name;
     return topic.pair.needs_ddl || tables_.contains(name) ||
            (topic.applied && tables_among({*topic.applied}).contains(name)) ||
@@ -438,9 +462,22 @@ port::Task<Result<void>> Mirror::update_groups() {
     return groups_.update(std::move(ends));
 }
 
+/// Also looks for missing schemas at the same interval: a topic can get a subject at any time.
 port::Task<Result<void>> Mirror::update_users() {
     const Instant now = sites_.ports().clock.now();
-    if (!config_.copies_users || source_cluster_.empty() || now < users_due_) {
+    if (source_cluster_.empty() || now < users_due_) co_return Result<void>();
+    if (!topics_.contains(std::string(transfer::kSchemasTopicName)) &&
+        !said_.contains(kMissingSchemasText)) {
+        std::vector<std::string> names;
+        for (const auto& [name, topic] : topics_) {
+            if (is_to_copy(topic.pair.relation)) names.push_back(name);
+        }
+        const bool is_missing =
+            co_await have_subjects(&sites_.source, std::move(names), &stopping_);
+        if (is_missing) say_once(kMissingSchemasText);
+    }
+    if (!config_.copies_users) {
+        users_due_ = now + kUsersInterval;
         co_return Result<void>();
     }
     // After a failover, the target's users are newer than the source's.

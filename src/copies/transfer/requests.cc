@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "client/admin/admin.h"
+#include "protocol/messages/describe_schemas.h"
 #include "protocol/messages/metadata.h"
 
 namespace dlog::transfer {
@@ -31,6 +32,25 @@ Task<Result<std::vector<Offset>>> read_high_watermarks(client::Cluster& cluster,
     std::vector<Offset> ends;
     for (const client::ListedOffset& one : listed) ends.push_back(one.offset);
     co_return ends;
+}
+
+Task<Result<SchemaIds>> read_schema_ids(client::Cluster& cluster, std::string topic,
+                                        Instant deadline) {
+    protocol::DescribeSchemasRequest request;
+    request.topic = topic;
+    const auto called = co_await cluster.call_any(std::move(request), deadline);
+    SchemaIds ids;
+    if (!called && called.error().kind == client::ErrorKind::kUnsupported) co_return ids;
+    if (!called) co_return unexpected(called.error());
+    const auto& response = *called;
+    if (response->error_code != protocol::ErrorCode::kNone) {
+        const std::string& reason = response->error_message;
+        co_return unexpected(client::broker_error(
+            response->error_code,
+            "the schemas of " + topic + (reason.empty() ? "" : ": " + reason)));
+    }
+    for (const auto& one : response->schemas) ids.emplace(one.is_key ? "-key" : "-value", one.id);
+    co_return ids;
 }
 
 }  // namespace dlog::transfer

@@ -2,13 +2,17 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <set>
 #include <string>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
+#include "metadata/internal_topics.h"
 #include "port/task.h"
 #include "transfer/results.h"
 
@@ -34,5 +38,14 @@ template <class Attempt>
 /// Returns the high watermarks of the partitions 0 to `partition_count` - 1, in that order.
 [[nodiscard]] port::Task<Result<std::vector<Offset>>> read_high_watermarks(
     client::Cluster& cluster, std::string topic, std::size_t partition_count, Instant deadline);
+
+using metadata::kSchemasTopicName;
+/// Each is the ending of a subject, "-key" or "-value", and the schema id of one of its versions.
+using SchemaIds = std::set<std::pair<std::string, std::int32_t>>;
+
+/// Returns the versions of the topic's subjects. Unlike a read of `kSchemasTopicName`, it needs
+/// only the privilege to describe the topic. It returns none for a broker without a registry.
+[[nodiscard]] port::Task<Result<SchemaIds>> read_schema_ids(client::Cluster& cluster,
+                                                            std::string topic, Instant deadline);
 
 }  // namespace dlog::transfer

@@ -129,8 +129,8 @@ std::string risk_text(const std::vector<mirror::CopyAtRisk>& copies) {
            "  Records after these offsets will be missing, even if the source acknowledged them.\n"
            "  Topics with a snapshot get the state that the source had then. In the others, a "
            "committed\n  transaction may be incomplete, sequences may repeat values, and "
-           "continuous queries may repeat or\n  miss rows. Groups may reprocess some records. If "
-           "the source is reachable, omit --force to lose nothing.";
+           "continuous queries, functions and triggers\n  may repeat or miss rows. Groups may "
+           "reprocess some records.\n  If the source is reachable, omit --force to lose nothing.";
 }
 
 bool is_confirmed() {
