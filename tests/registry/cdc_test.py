@@ -126,6 +126,30 @@ def test_a_table_with_plain_keys_rejects_those_of_connect(node, sql):
     assert sql("SELECT id FROM seeded UNION ALL SELECT id FROM declared") == [(1,), (1,)]
 
 
+def test_a_key_of_connect_is_found_behind_a_plain_one(node, sql):
+    sql("CREATE TABLE behind (id TEXT PRIMARY KEY) WITH (partitions = 1); INSERT INTO behind VALUES ('a')")
+    # Only the flush sends the batch.
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "linger.ms": 200_000})
+    producer.list_topics("behind", PATIENCE_S)
+    for key in (b"b", b'{"id":"a"}'):
+        producer.produce("behind", b"{}", key, partition=0)
+    assert producer.flush(PATIENCE_S) == 0
+    assert sql("SELECT id FROM behind WHERE id <> 'b'") == [("a",)]
+
+
+@pytest.mark.full
+def test_forget_spells_a_key_for_each_table_that_has_had_the_name(node, sql):
+    sql("CREATE TABLE secret (id INT PRIMARY KEY, v TEXT) WITH (encryption = 'per-key')")
+    assert not produce(node, "secret", *(({"id": i}, {"v": "x"}) for i in range(3)))
+    dlog(node, "forget", "secret", "--key", 0)
+    sql("DROP TABLE secret")
+    sql("CREATE TABLE secret (id INT PRIMARY KEY, v TEXT) WITH (encryption = 'per-key')")
+    dlog(node, "forget", "secret", "--key", 1)
+    sql("ALTER TABLE secret RENAME TO later_secret")
+    sql("UNDROP TABLE secret")
+    assert sql("SELECT id FROM secret WHERE v = 'x'") == [(2,)]
+
+
 @pytest.mark.full
 def test_a_row_of_an_open_transaction_prevents_the_adoption(node, sql):
     sql("CREATE TABLE racing (id INT PRIMARY KEY)")
@@ -233,7 +257,7 @@ def protobuf_class(name: str, *messages: str):
 
 
 @pytest.mark.full
-def test_protobuf_and_json_schema_keys_have_one_spelling(node, sql):
+def test_protobuf_and_json_schema_keys_have_one_spelling(node, sql, tmp_path):
     registry = SchemaRegistryClient({"url": f"http://127.0.0.1:{node.http_port}"})
     by_topic = {"subject.name.strategy.type": "TOPIC"}
 
@@ -266,11 +290,15 @@ def test_protobuf_and_json_schema_keys_have_one_spelling(node, sql):
     assert "INVALID_RECORD" in produce(node, "described", (stored + b" ", None))
     assert sql("SELECT id FROM described") == [("a",)]
 
-    dlog(node, "topic", "repartition", "described", "moved", "--partitions", "3")
-    for query in ("SELECT id FROM moved", "SELECT id FROM moved WHERE id = 'a'"):
-        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="subject moved-key"):
+    dlog(node, "backup", "create", tmp_path, "described")
+    dlog(node, "backup", "restore", tmp_path, "described", "--as", "restored")
+    for query in ("SELECT id FROM restored", "SELECT id FROM restored WHERE id = 'a'"):
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="subject restored-key"):
             sql(query)
+    repartition = ("topic", "repartition", "described", "moved", "--partitions", "3")
+    assert "subject moved-key" in dlog(node, *repartition, code=1)
     registry.register_schema("moved-key", registry.get_latest_version("described-key").schema)
+    dlog(node, *repartition)
     assert sql("SELECT id FROM moved WHERE id = 'a'") == [("a",)]
 
 

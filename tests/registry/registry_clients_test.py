@@ -17,7 +17,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from dlog_command import dlog, dlog_at
 from drivers import built_with_go
-from node import Node, NodeCluster, children_of, free_port
+from node import BINARY, Node, NodeCluster, children_of, free_port
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from waiting import PATIENCE_S, eventually
 
@@ -182,6 +182,39 @@ def test_franz_go_uses_three_nodes_in_turn(tmp_path):
     with NodeCluster(tmp_path) as cluster:
         urls = map(url_of, cluster.nodes.values())
         subprocess.run([program, cluster.nodes[1].bootstrap, *urls], check=True, timeout=PATIENCE_S)
+
+
+@pytest.mark.full
+def test_a_copy_that_lacks_its_schemas_says_so(tmp_path):
+    def notes(*words: object) -> str:
+        ran = subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, check=True, timeout=PATIENCE_S)
+        return ran.stdout + ran.stderr
+
+    with Node() as source, Node() as target:
+        backup = lambda *words: notes("backup", *words, "--bootstrap", source.bootstrap)
+        for topic in ("plain", "typed"):
+            dlog(source, "topic", "create", topic, "--partitions", 1)
+        registry_of(source).register_schema("typed-value", avro("a"))
+        assert "_schemas" not in backup("create", tmp_path / "plain", "plain")
+        assert "typed needs its schemas" in backup("create", tmp_path / "typed", "typed")
+        assert "other-value" in backup("restore", tmp_path / "typed", "typed", "--as", "other")
+        # The exception hides the topic _schemas.
+        dlog(source, "acl", "add", "--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*")
+        dlog(source, "acl", "add", "--deny", "ANONYMOUS", "--operation", "read", "--topic", "unrelated")
+        assert "typed needs its schemas" in backup("create", tmp_path / "all")
+        assert "need their schemas" in notes("mirror", "--from", source.bootstrap, "--to", target.bootstrap, "--once")
+
+
+@pytest.mark.full
+def test_a_privilege_on_the_cluster_does_not_allow_creating_the_registry_topic():
+    with Node() as node:
+        dlog(node, "acl", "add", "--allow", "*", "--operation", "all", "--cluster", "--topic", "*")
+        dlog(node, "acl", "add", "--deny", "ANONYMOUS", "--operation", "alter", "--cluster")
+        dlog(node, "topic", "create", "_schemas", "--partitions", 1, code=1)
+        assert "denied" in dlog(node, "sql", "-c", "CREATE TABLE _schemas (id INT PRIMARY KEY)", code=1)
+        Producer({"bootstrap.servers": node.bootstrap}).list_topics("_schemas", PATIENCE_S)
+        assert "_schemas" not in dlog(node, "topic", "list")
+        assert registry_of(node).register_schema("a", avro("a")) == 1
 
 
 @pytest.mark.full

@@ -131,6 +131,24 @@ Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
     co_return Topics{std::move(source), id, fence_for(id), !fenced.empty()};
 }
 
+/// A topic's records are decoded with the subjects of its name.
+Task<Result<void>> check_subjects(client::Cluster* cluster, const Plan* plan) {
+    const Instant deadline = cluster->default_deadline();
+    const auto read_old = [&] { return transfer::read_schema_ids(*cluster, plan->from, deadline); };
+    const auto read_new = [&] { return transfer::read_schema_ids(*cluster, plan->to, deadline); };
+    DLOG_CO_TRY_ASSIGN(const auto needed, co_await transfer::retry(*cluster, deadline, read_old));
+    if (needed.empty()) co_return {};
+    DLOG_CO_TRY_ASSIGN(const auto present, co_await transfer::retry(*cluster, deadline, read_new));
+    for (const auto& version : needed) {
+        if (present.contains(version)) continue;
+        co_return refused(plan->to + " lacks the schema with id " + std::to_string(version.second) +
+                          " of subject " + plan->from + version.first +
+                          "\n  register every version of that subject under the subject " +
+                          plan->to + version.first + ", and run this again");
+    }
+    co_return {};
+}
+
 client::ProducerConfig producer_config(const Plan& plan, const transfer::TopicDefinition& source) {
     client::ProducerConfig config{.compression = codec::Compression::kLz4,
                                   .may_create_topics = false,
@@ -194,6 +212,7 @@ class Copier final : client::DeliveryListener {
     /// The old topic may have been altered since the new one was created.
     Task<Result<void>> follow_settings() {
         if (topics_.is_fenced) co_return {};
+        DLOG_CO_TRY(co_await check_subjects(&cluster_, &plan_));
         DLOG_CO_TRY_ASSIGN(auto source, co_await read_source(&cluster_, &plan_));
         if (source.id != topics_.source.id ||
             source.partition_count != topics_.source.partition_count) {
