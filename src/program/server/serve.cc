@@ -417,10 +417,9 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
         running->server->cancel_start();
         running->reactor.request_stop();
     };
-    running->server =
-        std::make_unique<Server>(std::move(cores), std::move(node_config), std::move(security),
-                                 std::move(sql), *config, running->log_tap,
-                                 subprocess_launcher(running->reactor));
+    running->server = std::make_unique<Server>(
+        std::move(cores), std::move(node_config), std::move(security), std::move(sql), *config,
+        running->log_tap, subprocess_launcher(running->reactor));
     if (running->is_to_stop) running->server->cancel_start();
     // A cluster node may wait indefinitely for its peers, which must not block system boot.
     if (config->is_set("cluster.nodes")) {
