@@ -50,6 +50,8 @@ TEST_CASE("a topic made on any node is served by its leader, and the others name
     Nodes nodes(3);
     nodes.wait_for_all();
     nodes.run(2, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    // As in Kafka, the other nodes may learn of a topic after its creation is acknowledged.
+    nodes.world.run_for(seconds(1));
     const std::int32_t leader = leader_of(nodes, 1, "t");
     REQUIRE(leader > 0);
     CHECK(leader_of(nodes, 2, "t") == leader);

@@ -306,7 +306,7 @@ port::Task<void> find_nonempty(node::Core* core, std::optional<std::string>* sho
 std::ptrdiff_t count_unserializable_snapshots(std::int16_t feature_level) {
     std::ptrdiff_t count = 0;
     int validated = 0;
-    for (std::int64_t round = 0; round < 16; ++round) {
+    for (std::int64_t round = 0; round < 48; ++round) {
         CAPTURE(round);
         // With one coordinator, it is on another node in most rounds.
         CommitterCluster cluster(static_cast<std::uint64_t>(round + 1),
@@ -325,7 +325,7 @@ std::ptrdiff_t count_unserializable_snapshots(std::int16_t feature_level) {
         const node::TopicView& y = *core.view->find(std::string_view("y"));
         const auto log = core.other(y.owner(0)).shard.find(y.topic->id, PartitionId(0));
         REQUIRE(world.run_until([&] { return log->log_end_offset() > Offset(0); }, seconds(5)));
-        world.run_for(milliseconds(1) * round);
+        world.run_for(milliseconds(1) * (round % 16));
         const RowCommit& second = cluster.start("b", {{"x", 0}});
         std::deque<std::optional<std::string>> snapshots;
         while (first.outcome.empty() || second.outcome.empty()) {
