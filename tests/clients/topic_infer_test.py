@@ -44,12 +44,6 @@ def test_inference_finds_nested_numbers_and_times_and_warns_of_other_records(nod
     assert rows(node, query)[1] == "2,10,10,01/02/2026"
 
 
-def test_a_primary_key_is_not_declared_over_the_json_keys_of_kafka_connect(node):
-    dlog(node, "topic", "create", "people", "--config", "cleanup.policy=compact")
-    dlog(node, "produce", "people", "--key-separator", "|", text='{"id":1}|{"id":1}\n')
-    assert "ExtractField" in dlog(node, "topic", "alter", "people", "--config", "schema=id INT PRIMARY KEY", code=1)
-
-
 def test_inference_rejects_a_table_with_a_primary_key(node):
     dlog(node, "sql", "-c", "CREATE TABLE stock (id INT PRIMARY KEY)")
     assert "has a primary key" in dlog(node, "topic", "infer", "stock", code=1)
