@@ -130,6 +130,13 @@ def test_bytes_of_files_count_against_the_quota_for_fetching(node):
         connection.execute(question)
         dlog(node, "quota", "set", "--client-id", "dlog-sql", "consumer_byte_rate=1")
         connection.execute("SET statement_timeout = 300")
-        with pytest.raises(psycopg.errors.QueryCanceled):
-            connection.execute(question)
+
+        def is_throttled() -> bool:
+            try:
+                connection.execute(question)
+            except psycopg.errors.QueryCanceled:
+                return True
+            return False
+
+        eventually(is_throttled, "the engine has learned of the quota")
         assert node.metric("dlog_sql_engines_lost_total") == 0
