@@ -76,7 +76,8 @@ def test_a_transform_of_redpandas_sdk_runs(request, language):
     with Node(settings={"cores": "2"}) as node:
         for topic in ("orders", "public", "deletions"):
             dlog(node, "topic", "create", topic, "--partitions", "1")
-        deploy = ("function", "deploy", module, "--from", "orders", "--to", "public", "--to", "deletions")
+        deploy = ("function", "deploy", module, "--from", "orders", "--to", "public", "--to", "deletions",
+                  "--timeout-ms", PATIENCE_S * 1000)  # Go's module compiles for seconds, at a low priority.
         assert "set DELETIONS" in dlog(node, *deploy, code=1)
         dlog(node, *deploy, "--env", "DELETIONS=deletions")
         now = int(time.time() * 1000)
