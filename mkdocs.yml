@@ -38,6 +38,7 @@ nav:
           - cluster.md
           - kubernetes.md
           - security.md
+          - tunnel.md
           - backup.md
           - mirror.md
           - move-from-kafka.md
@@ -116,6 +117,7 @@ nav:
           - formats/resume-token.md
           - formats/serde.md
           - formats/pipelines.md
+          - formats/tunnel.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
           - decisions/0002-loop.md
@@ -174,4 +176,5 @@ nav:
           - decisions/0055-acl-conditions.md
           - decisions/0056-webassembly.md
           - decisions/0057-pipelines.md
+          - decisions/0060-wireguard-tunnel.md
   - FAQ: faq.md

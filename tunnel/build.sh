@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# build.sh DIRECTORY: writes dlog-tunnel there, and `copyright` with the licences of everything that it links.
+# GOOS and GOARCH select another platform.
+set -euo pipefail
+mkdir -p "${1:?usage: build.sh DIRECTORY}"
+output=$(realpath "$1")
+cd "$(dirname "${BASH_SOURCE[0]}")"
+export CGO_ENABLED=0
+go build -buildvcs=false -ldflags='-s -w' -o "$output/dlog-tunnel$(go env GOEXE)" .
+
+shopt -s nullglob nocaseglob
+{
+    echo "DLog .."
+    echo "Go $(go env GOROOT)"
+    go list -deps -f '{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' . |
+        sort -u
+} | while read -r name directory; do
+    texts=("$directory"/{licen[cs]e,copying,notice}*)
+    ((${#texts[@]})) || { echo "build.sh: $name has no licence file in $directory" >&2; exit 1; }
+    printf '\n==== %s\n\n' "$name"
+    cat "${texts[@]}"
+done >"$output/copyright"

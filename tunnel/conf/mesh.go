@@ -1,0 +1,81 @@
+package conf
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A site's name becomes a network interface's, which Linux limits to 15 bytes.
+var sitePattern = regexp.MustCompile(`^[a-zA-Z0-9][\w-]{0,14}$`)
+
+// Site is a member of a mesh: a node, or a router with the networks behind it.
+type Site struct {
+	Name, Endpoint string
+	Routes         []netip.Prefix
+}
+
+// ParseSite reads NAME=HOST:PORT[,NETWORK...].
+func ParseSite(text string) (Site, error) {
+	name, rest, _ := strings.Cut(text, "=")
+	if !sitePattern.MatchString(name) || rest == "" {
+		return Site{}, fmt.Errorf("invalid member %q: expected NAME=HOST:PORT[,NETWORK...], with a name of at most "+
+			"15 letters, digits, '-' and '_'", text)
+	}
+	parts := strings.Split(rest, ",")
+	site := Site{Name: name, Endpoint: parts[0]}
+	for _, part := range parts[1:] {
+		route, err := ParsePrefix(part)
+		if err != nil {
+			return Site{}, err
+		}
+		site.Routes = append(site.Routes, route.Masked())
+	}
+	_, _, err := SplitEndpoint(site.Endpoint)
+	return site, err
+}
+
+// Mesh returns a configuration for each site, in which all others are peers. The sites get the network's addresses in
+// order, and each pair gets its own pre-shared key.
+func Mesh(sites []Site, network netip.Prefix, isHybrid bool, newKey func() Key) ([]Config, error) {
+	if len(sites) < 2 {
+		return nil, errors.New("a mesh needs at least two members")
+	}
+	configs, peers := make([]Config, len(sites)), make([]Peer, len(sites))
+	address, taken := network.Masked().Addr(), []netip.Prefix{network}
+	for i, site := range sites {
+		if address = address.Next(); !network.Contains(address.Next()) {
+			return nil, fmt.Errorf("the network %v is too small for %d members", network, len(sites))
+		}
+		if slices.ContainsFunc(sites[:i], func(other Site) bool { return other.Name == site.Name }) {
+			return nil, fmt.Errorf("two members have the name %s", site.Name)
+		}
+		for _, route := range site.Routes {
+			if slices.ContainsFunc(taken, route.Overlaps) {
+				return nil, fmt.Errorf("the network %v of %s overlaps another network", route, site.Name)
+			}
+			taken = append(taken, route)
+		}
+		_, port, _ := SplitEndpoint(site.Endpoint)
+		own := netip.PrefixFrom(address, 32)
+		configs[i].Interface = Interface{PrivateKey: newKey(), Address: own, ListenPort: port, MTU: DefaultMTU}
+		peers[i] = Peer{Name: site.Name, PublicKey: configs[i].PrivateKey.Public(), Endpoint: site.Endpoint,
+			AllowedIPs: append([]netip.Prefix{own}, site.Routes...)}
+	}
+	for i := range sites {
+		for j := range i {
+			earlier, later, shared := peers[j], peers[i], newKey()
+			earlier.PresharedKey, later.PresharedKey = shared, shared
+			// Only one end sends keepalives, because handshakes that cross each other cost a retry.
+			earlier.Keepalive = KeepaliveSeconds
+			if isHybrid {
+				earlier.Exchange, later.Exchange = Initiator, Responder
+			}
+			configs[i].Peers, configs[j].Peers = append(configs[i].Peers, earlier), append(configs[j].Peers, later)
+		}
+	}
+	return configs, nil
+}

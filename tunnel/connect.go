@@ -1,0 +1,207 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"dlog/tunnel/advertise"
+	"dlog/tunnel/conf"
+	"dlog/tunnel/forward"
+	"dlog/tunnel/link"
+)
+
+const (
+	localHost = "127.0.0.1"
+	// unreachableHost never resolves (RFC 6761). A broker's own address could lead to another cluster from here.
+	unreachableHost = "not-in-the-tunnel.invalid"
+	// tlsHandshake starts a TLS connection. As the start of a Kafka request, it would be a size of 369 MB.
+	tlsHandshake = 0x16
+)
+
+type client struct {
+	stack    *link.Stack
+	link     *link.Link
+	timeout  time.Duration
+	brokers  map[string]int32 // the local port for each Kafka address in the tunnel
+	reported sync.Map
+}
+
+type localPort struct {
+	conf.Service
+	net.Listener
+}
+
+func usesMLKEM(config conf.Config) bool {
+	return slices.ContainsFunc(config.Peers, func(peer conf.Peer) bool { return peer.Exchange.IsMLKEM() })
+}
+
+func defineConnect(flags *flag.FlagSet) action {
+	c, firstPorts := &client{brokers: map[string]int32{}}, map[conf.Protocol]*uint{}
+	for protocol, port := range conf.DefaultPorts {
+		firstPorts[protocol] = flags.Uint(string(protocol)+"-port", uint(port),
+			"the local `PORT` for the first node; the other nodes follow it, and 0 selects free ports")
+	}
+	flags.DurationVar(&c.timeout, "timeout", 15*time.Second, "the `DURATION` to wait for a gateway")
+	return func(ctx context.Context, operands []string) error {
+		config, err := readConfig(operands[0])
+		if err != nil {
+			return err
+		}
+		ports, err := c.listen(config, firstPorts)
+		if err != nil {
+			return err
+		}
+		if c.stack, err = link.NewStack(config.Address.Addr(), config.MTU, nil); err != nil {
+			return err
+		}
+		if c.link, err = link.Open(config.Interface, c.stack, usesMLKEM(config)); err != nil {
+			return err
+		}
+		defer c.link.Close()
+		if err := c.link.SetPeers(config.Peers); err != nil {
+			return err
+		}
+		if err := c.awaitGateway(ctx, config.Peers); err != nil || ctx.Err() != nil {
+			return err
+		}
+		for _, port := range ports {
+			fmt.Printf("%-8s  %v -> %v\n", port.Protocol, port.Addr(), port.Address)
+			go c.serve(port)
+		}
+		fmt.Println("connected; press Ctrl-C to disconnect")
+		<-ctx.Done()
+		return nil
+	}
+}
+
+func (c *client) listen(config conf.Config, next map[conf.Protocol]*uint) (ports []localPort, err error) {
+	for _, peer := range config.Peers {
+		isElsewhere := func(service conf.Service) bool { return service.Address.Addr() != peer.Address() }
+		if peer.Endpoint == "" || len(peer.Services) == 0 || slices.ContainsFunc(peer.Services, isElsewhere) {
+			return nil, fmt.Errorf("the [Peer] %v needs an Endpoint, and lines such as `# DLog-Service = kafka %[1]v:9092` "+
+				"with its address, as `dlog-tunnel add` writes them", peer.Address())
+		}
+		for _, service := range peer.Services {
+			port := next[service.Protocol]
+			listener, err := net.Listen("tcp", fmt.Sprint(localHost, ":", *port))
+			if err != nil {
+				return nil, fmt.Errorf("%w; choose another port with --%s-port", err, service.Protocol)
+			}
+			if *port != 0 {
+				*port++
+			}
+			if ports = append(ports, localPort{service, listener}); service.Protocol == conf.Kafka {
+				c.brokers[service.Address.String()] = int32(listener.Addr().(*net.TCPAddr).Port)
+			}
+		}
+	}
+	return ports, nil
+}
+
+// awaitGateway returns when one gateway works, or with the diagnoses of all. Later failures become warnings.
+func (c *client) awaitGateway(ctx context.Context, gateways []conf.Peer) error {
+	results := make(chan error, len(gateways))
+	for _, gateway := range gateways {
+		go func() { results <- c.link.Check(ctx, c.stack, gateway.Address(), c.timeout) }()
+	}
+	var failures []error
+	for len(failures) < len(gateways) {
+		err := <-results
+		if ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			failures = append(failures, err)
+			continue
+		}
+		for _, failure := range failures {
+			results <- failure
+		}
+		go func() {
+			for range len(gateways) - 1 {
+				if err := <-results; err != nil && ctx.Err() == nil {
+					log.Print("warning: ", err)
+				}
+			}
+		}()
+		return nil
+	}
+	return errors.Join(failures...)
+}
+
+func (c *client) serve(port localPort) {
+	for {
+		local, err := port.Accept()
+		if err != nil { // The usual cause is a lack of file descriptors, which passes.
+			log.Print("warning: ", err)
+			time.Sleep(time.Second)
+			continue
+		}
+		go func() {
+			defer local.Close()
+			if err := c.forward(local.(*net.TCPConn), port.Service); err != nil {
+				log.Printf("warning: %s at %v: %v", port.Protocol, port.Address, err)
+			}
+		}()
+	}
+}
+
+func (c *client) forward(local forward.Stream, service conf.Service) error {
+	session := c.link.Session(service.Address.Addr())
+	if session == nil {
+		return errors.New("the tunnel is closed until the key exchange succeeds")
+	}
+	dialing, cancel := context.WithTimeout(session, c.timeout)
+	defer cancel()
+	remote, err := c.stack.Dial(dialing, service.Address)
+	if err != nil {
+		return fmt.Errorf("%w; check that the gateway runs and forwards this port, and that the peer was not removed", err)
+	}
+	requests, responses := forward.Copier(forward.Copy), forward.Copier(forward.Copy)
+	if service.Protocol == conf.Kafka {
+		rewriter := &advertise.Rewriter{Map: c.localBroker}
+		requests, responses = c.unlessTLS(rewriter.Requests), rewriter.Responses
+	}
+	if err := forward.Splice(session, local, remote, requests, responses); errors.As(err, new(advertise.FormatError)) {
+		return err
+	}
+	return nil
+}
+
+// unlessTLS rejects Kafka over TLS, whose client would connect to the brokers' addresses outside the tunnel.
+func (c *client) unlessTLS(copier forward.Copier) forward.Copier {
+	return func(to io.Writer, from io.Reader) error {
+		buffered := bufio.NewReaderSize(from, 32<<10)
+		if first, _ := buffered.Peek(1); len(first) == 1 && first[0] == tlsHandshake {
+			c.warnOnce("a Kafka client uses TLS, which hides the brokers' addresses from `connect`; use SASL without " +
+				"TLS, or a WireGuard interface")
+			return errors.ErrUnsupported
+		}
+		return copier(to, buffered)
+	}
+}
+
+func (c *client) localBroker(host string, port int32) (string, int32) {
+	advertised := net.JoinHostPort(host, strconv.Itoa(int(port)))
+	if local, found := c.brokers[advertised]; found {
+		return localHost, local
+	}
+	c.warnOnce("a node advertises " + advertised + ", which is not in this configuration; its listener must advertise " +
+		"a gateway's address in the tunnel, and a newer gateway needs a new configuration")
+	return unreachableHost, port
+}
+
+func (c *client) warnOnce(text string) {
+	if _, isReported := c.reported.LoadOrStore(text, true); !isReported {
+		log.Print("warning: ", text)
+	}
+}

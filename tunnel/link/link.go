@@ -1,0 +1,206 @@
+// Package link runs wireguard-go for a changing set of peers, and renews their pre-shared keys.
+//
+// A peer with a key exchange is configured in the data device only while it has a fresh key. No session without such a
+// key can therefore exist, and removing the peer from the device closes its tunnel. ML-KEM runs in a second device on
+// the next UDP port, which carries nothing else. Decision 0060 gives the reasons.
+package link
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log"
+	"net"
+	"net/netip"
+	"reflect"
+	"strings"
+	"sync"
+	"time"
+
+	"dlog/tunnel/conf"
+	"golang.zx2c4.com/wireguard/conn"
+	"golang.zx2c4.com/wireguard/device"
+	"golang.zx2c4.com/wireguard/tun"
+)
+
+// resetGrace lets the resets of closed connections leave before the keys are erased.
+const resetGrace = 100 * time.Millisecond
+
+// Link is safe for concurrent use.
+type Link struct {
+	self          conf.Interface
+	data, control *device.Device
+	controlStack  *Stack
+	badResponses  sync.Map // The keys are the endpoints whose handshake responses were invalid.
+
+	mutex sync.Mutex
+	peers map[netip.Addr]*peer
+}
+
+type peer struct {
+	conf.Peer
+	endpoint netip.AddrPort
+	life     context.Context // It ends when the peer is removed.
+	remove   context.CancelFunc
+	session  context.Context // It is nil while the peer is not in the data device.
+	end      context.CancelFunc
+	expiry   *time.Timer
+	// exchanging serializes a responder's exchanges, and so bounds the work that one peer can cause.
+	exchanging sync.Mutex
+}
+
+func (p *peer) String() string { return cmp.Or(p.Name, p.Address().String()) }
+
+// Open binds the UDP port on all interfaces, and with hasMLKEM also the next one. The link owns the packet device.
+func Open(self conf.Interface, packets tun.Device, hasMLKEM bool) (l *Link, err error) {
+	l = &Link{self: self, peers: map[netip.Addr]*peer{}}
+	if l.data, err = l.newDevice(packets, self.ListenPort); err != nil || !hasMLKEM {
+		return l, err
+	}
+	port := self.ListenPort
+	if port != 0 {
+		port++
+	}
+	// The smallest MTU keeps a wrong setting from being reported as a failed key exchange.
+	if l.controlStack, err = NewStack(self.Address.Addr(), conf.MTUMin, l.acceptExchange); err == nil {
+		l.control, err = l.newDevice(l.controlStack, port)
+	}
+	if err != nil {
+		l.data.Close()
+	}
+	return l, err
+}
+
+func (l *Link) newDevice(packets tun.Device, port uint16) (*device.Device, error) {
+	logger := &device.Logger{Verbosef: l.observe, Errorf: func(format string, arguments ...any) {
+		// A gateway cannot start a handshake with a peer that it has not heard from, which is normal.
+		if text := fmt.Sprintf(format, arguments...); !strings.HasSuffix(text, "no known endpoint for peer") {
+			log.Print("WireGuard: ", text)
+		}
+	}}
+	created := device.NewDevice(packets, conn.NewDefaultBind(), logger)
+	err := created.IpcSet(fmt.Sprintf("private_key=%x\nlisten_port=%d\n", l.self.PrivateKey[:], port))
+	if err == nil {
+		err = created.Up()
+	}
+	if err != nil {
+		created.Close()
+		return nil, fmt.Errorf("cannot listen on UDP port %d: %w", port, err)
+	}
+	return created, nil
+}
+
+// Close ends all sessions, and releases the ports.
+func (l *Link) Close() {
+	l.SetPeers(nil)
+	l.data.Close()
+	if l.control != nil {
+		l.control.Close()
+	}
+}
+
+// Failed is closed if the packet device fails, for example because it was deleted.
+func (l *Link) Failed() <-chan struct{} { return l.data.Wait() }
+
+// Session returns a context that ends when the tunnel to this address closes, or nil if it is closed now. WireGuard
+// drops packets with another peer's source address, so the address identifies the peer.
+func (l *Link) Session(address netip.Addr) context.Context {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if p := l.peers[address]; p != nil {
+		return p.session
+	}
+	return nil
+}
+
+// SetPeers replaces the peers, which must have distinct keys and addresses. Unchanged peers keep their sessions.
+func (l *Link) SetPeers(peers []conf.Peer) error {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	wanted := map[netip.Addr]conf.Peer{}
+	for _, each := range peers {
+		wanted[each.Address()] = each
+	}
+	var removed []*peer
+	for address, p := range l.peers {
+		if !reflect.DeepEqual(wanted[address], p.Peer) {
+			p.remove()
+			delete(l.peers, address)
+			removed = append(removed, p)
+		}
+	}
+	if len(removed) > 0 {
+		time.Sleep(resetGrace)
+	}
+	for _, p := range removed {
+		if l.closeTunnel(p); p.Exchange.IsMLKEM() {
+			l.control.RemovePeer(device.NoisePublicKey(p.PublicKey))
+		}
+	}
+	for _, each := range peers {
+		if l.peers[each.Address()] == nil {
+			if err := l.add(&peer{Peer: each}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (l *Link) add(p *peer) error {
+	if p.Endpoint != "" {
+		resolved, err := net.ResolveUDPAddr("udp", p.Endpoint)
+		if err != nil {
+			return fmt.Errorf("cannot resolve the Endpoint %s: %w", p.Endpoint, err)
+		}
+		p.endpoint = netip.AddrPortFrom(resolved.AddrPort().Addr().Unmap(), uint16(resolved.Port))
+	}
+	p.life, p.remove = context.WithCancel(context.Background())
+	l.peers[p.Address()] = p
+	switch p.Exchange {
+	case "":
+		return l.openTunnel(p, p.PresharedKey)
+	case conf.Rosenpass:
+		go l.followKeyFile(p)
+		return nil
+	}
+	control := conf.Peer{PublicKey: p.PublicKey, AllowedIPs: p.AllowedIPs[:1]}
+	err := l.control.IpcSet(settings(control, p.controlEndpoint(), p.PresharedKey))
+	if err == nil && p.Exchange == conf.Initiator {
+		go l.initiate(p)
+	}
+	return err
+}
+
+func (p *peer) controlEndpoint() netip.AddrPort {
+	return netip.AddrPortFrom(p.endpoint.Addr(), p.endpoint.Port()+1)
+}
+
+// settings returns a request in WireGuard's cross-platform configuration protocol. The pre-shared key comes before the
+// addresses, because the device applies each line at once and must not route packets without it.
+func settings(p conf.Peer, endpoint netip.AddrPort, key conf.Key) string {
+	text := fmt.Sprintf("public_key=%x\npreshared_key=%x\n", p.PublicKey[:], key[:])
+	if endpoint.IsValid() {
+		text += fmt.Sprintf("endpoint=%v\npersistent_keepalive_interval=%d\n", endpoint, p.Keepalive)
+	}
+	for _, prefix := range p.AllowedIPs {
+		text += fmt.Sprintf("allowed_ip=%v\n", prefix)
+	}
+	return text
+}
+
+func (l *Link) openTunnel(p *peer, key conf.Key) error {
+	if p.session != nil { // The endpoint is left alone, because the peer may have roamed.
+		return l.data.IpcSet(settings(conf.Peer{PublicKey: p.PublicKey}, netip.AddrPort{}, key))
+	}
+	p.session, p.end = context.WithCancel(p.life)
+	return l.data.IpcSet(settings(p.Peer, p.endpoint, key))
+}
+
+func (l *Link) closeTunnel(p *peer) {
+	if p.session != nil {
+		p.end()
+		p.session = nil
+		l.data.RemovePeer(device.NoisePublicKey(p.PublicKey))
+	}
+}

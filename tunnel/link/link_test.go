@@ -1,0 +1,89 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"dlog/tunnel/conf"
+	"golang.zx2c4.com/wireguard/device"
+)
+
+const patience = 4 * time.Minute
+
+func setting(from *device.Device, name string) string {
+	state, _ := from.IpcGet()
+	if match := regexp.MustCompile(name + `=(\w+)`).FindStringSubmatch(state); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+func eventually(t *testing.T, what string, holds func() bool) {
+	for end := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("timed out: ", what)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	if t.Helper(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
+	var selves [2]conf.Interface
+	var stacks [2]*Stack
+	var links [2]*Link
+	for i := range links {
+		// Only the initiator's lifetime sets the interval, so the responder's cannot expire on a busy machine.
+		address := netip.MustParsePrefix(fmt.Sprintf("10.0.0.%d/32", i+1))
+		selves[i] = conf.Interface{PrivateKey: conf.NewKey(), Address: address,
+			MTU: conf.DefaultMTU, KeyLifetime: []time.Duration{30 * time.Second, time.Hour}[i]}
+		var err error
+		stacks[i], err = NewStack(selves[i].Address.Addr(), conf.DefaultMTU, func(netip.AddrPort, uint16) func(*Conn) {
+			return func(c *Conn) { io.Copy(c, c) }
+		})
+		must(t, err)
+		links[i], err = Open(selves[i], stacks[i], true)
+		must(t, err)
+		defer links[i].Close()
+	}
+	port, _ := strconv.Atoi(setting(links[1].control, "listen_port"))
+	must(t, links[1].data.IpcSet(fmt.Sprintf("listen_port=%d\n", port-1)))
+	peer := func(i int, exchange conf.Exchange, endpoint string) []conf.Peer {
+		return []conf.Peer{{PublicKey: selves[i].PrivateKey.Public(), AllowedIPs: []netip.Prefix{selves[i].Address},
+			Exchange: exchange, Endpoint: endpoint}}
+	}
+	must(t, links[1].SetPeers(peer(0, conf.Responder, "")))
+	if setting(links[1].data, "public_key") != "" || links[1].Session(selves[0].Address.Addr()) != nil {
+		t.Fatal("the data device has the peer before the first exchange")
+	}
+	must(t, links[0].SetPeers(peer(1, conf.Initiator, fmt.Sprint("127.0.0.1:", port-1))))
+	must(t, links[0].Check(context.Background(), stacks[0], selves[1].Address.Addr(), patience))
+	stream, err := stacks[0].Dial(context.Background(), netip.AddrPortFrom(selves[1].Address.Addr(), 7))
+	must(t, err)
+
+	first, handshake := setting(links[0].data, "preshared_key"), setting(links[0].data, "last_handshake_time_nsec")
+	if first == fmt.Sprintf("%064x", 0) {
+		t.Fatal("the tunnel has no pre-shared key")
+	}
+	eventually(t, "both ends have a new key", func() bool {
+		key := setting(links[0].data, "preshared_key")
+		return key != first && key == setting(links[1].data, "preshared_key")
+	})
+	links[0].data.LookupPeer(device.NoisePublicKey(selves[1].PrivateKey.Public())).ExpireCurrentKeypairs()
+	stream.SetDeadline(time.Now().Add(patience))
+	stream.Write([]byte{1})
+	_, err = stream.Read(make([]byte, 1))
+	if must(t, err); setting(links[0].data, "last_handshake_time_nsec") == handshake {
+		t.Fatal("there was no new handshake")
+	}
+}
