@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import random
 import re
 import socket
 import subprocess
@@ -62,7 +63,7 @@ def sql_session(client: Connected):
 
 
 def test_clients_reach_a_node_through_connect_until_their_peer_is_removed(node):
-    with Gateway(node, *node.owner, *node.targets), Connected(add(node, "laptop")) as laptop:
+    with Gateway(node, *node.owner, *node.targets) as gateway, Connected(add(node, "laptop")) as laptop:
         records = "".join(f"{os.urandom(500).hex()}\n" for _ in range(3000))
         dlog(node, "topic", "create", "fruit", "--partitions", 1)
         laptop.kcat("-P", "-t", "fruit", text=records)
@@ -73,12 +74,13 @@ def test_clients_reach_a_node_through_connect_until_their_peer_is_removed(node):
         assert laptop.get("/v1/whoami").startswith(b"HTTP/1.1 401")
         # An ACL for the host 127.0.0.1 must not match a peer.
         caller = run(node.program, "whoami", "--json", "--bootstrap", f"127.0.0.1:{laptop.ports('kafka')[0]}",
-                     *SASL)
+                     *SASL[:-2])
         assert json.loads(caller)["host"].startswith("127.77.1.")
 
         with Connected(add(node, "phone")) as phone, sql_session(laptop) as ending, sql_session(phone) as staying:
             tunnel("remove", "laptop", *node.owner)
             assert ending.wait(PATIENCE_S) != 0 and "connection" in ending.stderr.read()
+            gateway.wait_for_log("peers: 1", count=2)
             assert "no handshake" in diagnosis(node.folder / "laptop.conf")
             assert phone.get("/healthz").startswith(b"HTTP/1.1 200") and staying.poll() is None
         assert re.findall(r"^  (\S+)", tunnel("list", *node.owner), re.MULTILINE)[1:] == ["gateway-10.77.0.1", "phone"]
@@ -186,7 +188,7 @@ def test_only_super_users_can_write_the_peers(tmp_path):
         assert "dlog-tunnel init" in tunnel("list", *node.owner, code=1)
         dlog(node, "topic", "create", TOPIC)
         assert "may be forged" in tunnel("init", *node.owner, code=1)
-        dlog(node, "topic", "delete", TOPIC, "--yes")
+        dlog(node, "topic", "delete", TOPIC)
         for _ in range(2):
             tunnel("init", *node.admin)
         forged = run("kcat", "-P", "-b", f"127.0.0.1:{node.admin_port}", *SASL, "-t", TOPIC, text="x\n", code=1)
@@ -215,7 +217,7 @@ def test_a_gateway_without_the_list_of_peers_disconnects_them_until_it_has_it_ag
         file = add(node, "laptop")
         gateway.wait_for_log("peers: 1")
         node.stop()
-        gateway.wait_for_log("disconnecting all peers")
+        gateway.wait_for_log("peers: 0", count=2)
         assert "no handshake" in diagnosis(file)
         node.start()
         with Connected(file) as laptop:
@@ -307,3 +309,17 @@ def test_a_scanner_reads_the_configuration_from_the_qr_code(node):
         text = zxingcpp.read_barcode(numpy.array(rows, numpy.uint8).repeat(4, 0).repeat(4, 1)).text
         with Connected(write_secret(node.folder / "phone.conf", text)) as phone:
             assert phone.get("/healthz").startswith(b"HTTP/1.1 200")
+
+
+def test_clients_recover_from_a_restart_of_the_gateway_and_from_packet_loss(node):
+    outer, inner = free_port(beside=(1,)), free_port(beside=(1,))
+    options = [*node.owner, *node.targets, "--hybrid", f"--listen-port={inner}"]
+    with Relay(outer, inner) as data, Relay(outer + 1, inner + 1), contextlib.ExitStack() as stack:
+        with Gateway(node, *options, port=outer):
+            laptop = stack.enter_context(Connected(add(node, "laptop", "--hybrid")))
+        with Gateway(node, *options, port=outer):
+            select = [*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT repeat('ab', 200000)"]
+            eventually(lambda: run(*select), ignoring=(AssertionError, subprocess.TimeoutExpired))
+            data.passes = lambda _datagram: random.random() > 0.02
+            with ThreadPoolExecutor(20) as pool:
+                assert set(pool.map(lambda _: run(*select), range(20))) == {"ab" * 200_000 + "\n"}

@@ -153,7 +153,7 @@ class Connected(Running):
 
 
 class Relay:
-    """Forwards the datagrams of one client from `port` to `target`, if `passes` accepts them, and records its own."""
+    """Relays the datagrams that `passes` accepts between one client and `target`. `sent` has those of the client."""
 
     def __init__(self, port: int, target: int):
         self.passes, self.sent, self.is_closed = lambda _datagram: True, [], False
@@ -168,12 +168,14 @@ class Relay:
         while not self.is_closed:
             for ready in select.select([self.outer, self.inner], [], [], 0.1)[0]:
                 datagram, sender = ready.recvfrom(65536)
+                if not self.passes(datagram):
+                    continue
                 if ready is self.outer:
                     client = sender
+                    self.inner.sendto(datagram, self.target)
                     self.sent.append(datagram)
-                if self.passes(datagram):
-                    other, to = (self.inner, self.target) if ready is self.outer else (self.outer, client)
-                    other.sendto(datagram, to)
+                else:
+                    self.outer.sendto(datagram, client)
 
     def __enter__(self):
         return self

@@ -2,6 +2,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -71,6 +72,11 @@ func Open(ctx context.Context, config Config) (*Store, error) {
 	return s, nil
 }
 
+// failure describes a request that has failed, or whose response lacks the requested item.
+func failure(action string, err error) error {
+	return fmt.Errorf("%s: %w", action, cmp.Or(err, errors.New("the response is incomplete")))
+}
+
 func (s *Store) Close() { s.client.Close() }
 
 func (s *Store) checkCaller(ctx context.Context) error {
@@ -138,7 +144,7 @@ func (s *Store) locate(ctx context.Context) (topic kmsg.MetadataResponseTopic, e
 	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(Topic)}}}
 	response, err := request.RequestWith(ctx, s.client)
 	if err != nil || len(response.Topics) != 1 {
-		return topic, errors.Join(errors.New("cannot get the cluster's metadata"), err)
+		return topic, failure("cannot get the cluster's metadata", err)
 	}
 	if topic = response.Topics[0]; topic.ErrorCode == kerr.UnknownTopicOrPartition.Code {
 		return topic, errMissing
@@ -167,7 +173,7 @@ func (s *Store) Init(ctx context.Context) error {
 	}
 	acls, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{guard}}).RequestWith(ctx, s.client)
 	if err != nil || len(acls.Results) != 1 {
-		return errors.Join(errors.New("cannot create the ACL"), err)
+		return failure("cannot create the ACL", err)
 	} else if err := kerr.ErrorForCode(acls.Results[0].ErrorCode); err != nil {
 		return fmt.Errorf("cannot create the ACL: %w", err)
 	}
@@ -176,7 +182,7 @@ func (s *Store) Init(ctx context.Context) error {
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")}}}}}
 	topics, err := request.RequestWith(ctx, s.client)
 	if err != nil || len(topics.Topics) != 1 {
-		return errors.Join(errors.New("cannot create the topic"), err)
+		return failure("cannot create the topic", err)
 	}
 	if err := kerr.ErrorForCode(topics.Topics[0].ErrorCode); err != nil {
 		// Another client may have created and written the topic just before the ACL took effect.
@@ -230,12 +236,13 @@ func (s *Store) read(ctx context.Context, known Snapshot, wait time.Duration) (S
 	if topic.TopicID == known.TopicID {
 		if part, err := s.fetch(ctx, topic, known.End, wait); err != nil {
 			return Snapshot{}, err
-		} else if part.ErrorCode == 0 && part.HighWatermark == known.End {
+		} else if part.ErrorCode != 0 {
+			return Snapshot{}, failure("cannot read the topic "+Topic, kerr.ErrorForCode(part.ErrorCode))
+		} else if part.HighWatermark == known.End {
 			return known, nil
 		} else if part.HighWatermark < known.End {
 			// A new leader's high watermark can lag, and an older table could bring back a removed peer.
-			return Snapshot{}, errors.Join(fmt.Errorf("the leader of the topic %s has not reached offset %d", Topic,
-				known.End), kerr.ErrorForCode(part.ErrorCode))
+			return Snapshot{}, fmt.Errorf("the leader of the topic %s has not reached offset %d", Topic, known.End)
 		}
 	}
 	var records []members.Record
@@ -277,7 +284,7 @@ func (s *Store) fetch(ctx context.Context, topic kmsg.MetadataResponseTopic, off
 		Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	response, err := request.RequestWith(ctx, s.client.Broker(int(topic.Partitions[0].Leader)))
 	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return nil, errors.Join(fmt.Errorf("cannot fetch from the leader of the topic %s", Topic), err)
+		return nil, failure("cannot fetch from the leader of the topic "+Topic, err)
 	}
 	return &response.Topics[0].Partitions[0], nil
 }
