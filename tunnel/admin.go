@@ -23,13 +23,14 @@ func defineInit(flags *flag.FlagSet) action {
 			return err
 		}
 		fmt.Printf("the topic %s exists, and only super users can access it\n", store.Topic)
+		fmt.Println("its deny ACL applies to all users, so ACLs for all topics no longer cover _schemas and __mirror.*; " +
+			"grant those by name to the users of backups and mirrors")
 		return nil
 	})
 }
 
 func defineAdd(flags *flag.FlagSet) action {
 	var peer members.Member
-	flags.StringVar(&peer.User, "user", "", "the `USER` who owns the peer; clients still authenticate to the node")
 	flags.BoolVar(&peer.Hybrid, "hybrid", false, "require ML-KEM-1024, which stock WireGuard does not support")
 	flags.Func("public-key", "the peer's own public `KEY`, so that its private key stays with it",
 		func(text string) error { return peer.PublicKey.UnmarshalText([]byte(text)) })
@@ -107,10 +108,10 @@ func defineList(flags *flag.FlagSet) action {
 			return json.NewEncoder(os.Stdout).Encode(append([]members.Member{}, current.Members...))
 		}
 		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "  name\taddress\tuser\thybrid\tendpoint\tpublic key")
+		fmt.Fprintln(table, "  name\taddress\thybrid\tendpoint\tpublic key")
 		for _, each := range current.Members {
-			fmt.Fprintf(table, "  %s\t%v\t%s\t%v\t%s\t%v\n", each.Name, each.Address, cmp.Or(each.User, "-"),
-				each.Hybrid, cmp.Or(each.Endpoint, "-"), each.PublicKey)
+			fmt.Fprintf(table, "  %s\t%v\t%v\t%s\t%v\n", each.Name, each.Address, each.Hybrid,
+				cmp.Or(each.Endpoint, "-"), each.PublicKey)
 		}
 		return table.Flush()
 	})

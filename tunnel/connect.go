@@ -108,34 +108,24 @@ func (c *client) listen(config conf.Config, next map[conf.Protocol]*uint) (ports
 	return ports, nil
 }
 
-// awaitGateway returns when one gateway works, or with the diagnoses of all. Later failures become warnings.
+// awaitGateway returns when one gateway works, or none does. It logs a diagnosis for each one that fails.
 func (c *client) awaitGateway(ctx context.Context, gateways []conf.Peer) error {
-	results := make(chan error, len(gateways))
+	works := make(chan bool, len(gateways))
 	for _, gateway := range gateways {
-		go func() { results <- c.link.Check(ctx, c.stack, gateway.Address(), c.timeout) }()
-	}
-	var failures []error
-	for len(failures) < len(gateways) {
-		err := <-results
-		if ctx.Err() != nil {
-			return nil
-		} else if err != nil {
-			failures = append(failures, err)
-			continue
-		}
-		for _, failure := range failures {
-			results <- failure
-		}
 		go func() {
-			for range len(gateways) - 1 {
-				if err := <-results; err != nil && ctx.Err() == nil {
-					log.Print("warning: ", err)
-				}
+			err := c.link.Check(ctx, c.stack, gateway.Address(), c.timeout)
+			if err != nil && ctx.Err() == nil {
+				log.Print("warning: ", err)
 			}
+			works <- err == nil
 		}()
-		return nil
 	}
-	return errors.Join(failures...)
+	for range gateways {
+		if <-works || ctx.Err() != nil {
+			return nil
+		}
+	}
+	return errors.New("cannot connect to any gateway")
 }
 
 func (c *client) serve(port localPort) {

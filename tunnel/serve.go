@@ -10,7 +10,6 @@ import (
 	"log"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"dlog/tunnel/conf"
@@ -18,13 +17,11 @@ import (
 	"dlog/tunnel/link"
 	"dlog/tunnel/members"
 	"dlog/tunnel/store"
+	"golang.org/x/time/rate"
 )
 
-const (
-	connectionsPerPeerMax, connectionsMax = 256, 8192
-	// checkInterval is the longest time between two checks of the topic's ACL. New records arrive at once.
-	checkInterval = 2 * time.Second
-)
+// checkInterval is the longest time between two checks of the topic's ACL. New records arrive at once.
+const checkInterval = 2 * time.Second
 
 type gateway struct {
 	self       members.Member
@@ -32,16 +29,11 @@ type gateway struct {
 	targets    []forward.Target
 	staleAfter time.Duration
 	link       *link.Link
-
-	mutex       sync.Mutex
-	peers       map[netip.Addr]members.Member
-	connections map[netip.Addr]int
-	total       int
-	lastWarning time.Time
+	warnings   rate.Sometimes // Peers can cause warnings, so their rate is limited.
 }
 
 func defineServe(flags *flag.FlagSet) action {
-	g, cluster := &gateway{connections: map[netip.Addr]int{}}, defineCluster(flags)
+	g, cluster := &gateway{warnings: rate.Sometimes{Interval: time.Second}}, defineCluster(flags)
 	keyFile := flags.String("key-file", "", "the `FILE` with the gateway's private key, which is created if it is missing")
 	port := flags.Uint("listen-port", 0, "the UDP `PORT`, if it is not that of --endpoint")
 	flags.Lookup("listen-port").DefValue = ""
@@ -105,9 +97,11 @@ func (g *gateway) configure(keyFile string, port uint16) error {
 func (g *gateway) run(ctx context.Context, cluster *cluster) error {
 	for _, target := range g.targets {
 		// A node that is down must not keep the gateway from serving the others. Each connection is verified again.
-		if err := target.Verify(ctx, g.self.Address); errors.Is(err, forward.ErrUnsafe) {
+		if stream, err := target.Open(ctx, g.self.Address); err == nil {
+			stream.Close()
+		} else if errors.Is(err, forward.ErrUnsafe) {
 			return err
-		} else if err != nil {
+		} else {
 			log.Print("warning: ", err)
 		}
 	}
@@ -167,7 +161,7 @@ func (g *gateway) follow(ctx context.Context, topic *store.Store, applied store.
 			log.Printf("disconnecting all peers, because their list is older than %v: %v", g.staleAfter, err)
 			applied, err = store.Snapshot{}, g.apply(members.Table{})
 		case err != nil:
-			g.warn("cannot read the peers: %v", err)
+			g.warnings.Do(func() { log.Print("warning: cannot read the peers: ", err) })
 			time.Sleep(checkInterval / 4)
 			continue
 		case !next.Has(g.self):
@@ -185,14 +179,7 @@ func (g *gateway) apply(table members.Table) error {
 	for _, reason := range table.Ignored {
 		log.Print("warning: ", reason)
 	}
-	byAddress, peers := map[netip.Addr]members.Member{}, table.PeersOf(g.self)
-	for _, member := range table.Members {
-		byAddress[member.Address] = member
-	}
-	// The lock keeps accept from pairing one peer's session with another peer's identity.
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	g.peers = byAddress
+	peers := table.PeersOf(g.self)
 	if err := g.link.SetPeers(peers); err != nil {
 		return err
 	}
@@ -200,50 +187,16 @@ func (g *gateway) apply(table members.Table) error {
 	return nil
 }
 
-// warn logs at most one line a second, because peers can cause these warnings.
-func (g *gateway) warn(format string, arguments ...any) {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	if time.Since(g.lastWarning) >= time.Second {
-		g.lastWarning = time.Now()
-		log.Printf("warning: "+format, arguments...)
-	}
-}
-
-// count adds to a peer's connections, and reports whether they are within the limits.
-func (g *gateway) count(address netip.Addr, change int) bool {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	g.total += change
-	if g.connections[address] += change; g.connections[address] == 0 {
-		delete(g.connections, address)
-	}
-	return g.total <= connectionsMax && g.connections[address] <= connectionsPerPeerMax
-}
-
-func (g *gateway) accept(from netip.AddrPort, port uint16) func(*link.Conn) {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	peer, isKnown := g.peers[from.Addr()]
+func (g *gateway) accept(peer netip.Addr, port uint16) func(*link.Conn) {
+	session := g.link.Session(peer)
 	index := slices.IndexFunc(g.targets, func(each forward.Target) bool { return each.Port == port })
-	if !isKnown || index < 0 {
-		return nil
-	}
-	session := g.link.Session(from.Addr())
-	if session == nil {
+	if session == nil || index < 0 {
 		return nil
 	}
 	return func(client *link.Conn) {
-		defer g.count(from.Addr(), -1)
-		var server forward.Stream
-		var err error
-		if g.count(from.Addr(), +1) {
-			server, err = g.targets[index].Open(session, peer, from, netip.AddrPortFrom(g.self.Address, port))
-		} else {
-			err = fmt.Errorf("the limits are %d connections a peer, and %d in total", connectionsPerPeerMax, connectionsMax)
-		}
+		server, err := g.targets[index].Open(session, peer)
 		if err != nil {
-			g.warn("rejected a connection of %s: %v", peer.Name, err)
+			g.warnings.Do(func() { log.Printf("warning: rejected a connection from %v: %v", peer, err) })
 			client.Abort()
 			client.Close()
 			return

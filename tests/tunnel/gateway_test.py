@@ -141,7 +141,7 @@ def test_connect_reaches_three_nodes_and_survives_the_loss_of_one_with_its_gatew
 def test_a_listener_without_authentication_is_never_forwarded_to(node):
     serve = ["serve", *node.owner, "--key-file", node.folder / "gateway.key", "--endpoint", f"127.0.0.1:{free_port()}"]
     assert "not safe" in tunnel(*serve, f"--forward=kafka={node.bootstrap}", code=1)
-    assert "not safe" in tunnel(*serve, f"--forward=kafka=proxy:{node.data}/dlog.sock", code=1)
+    assert "expected PROTOCOL" in tunnel(*serve, f"--forward=kafka=unix:{node.data}/dlog.sock", code=2)
     with Gateway(node, *node.owner, *node.targets) as gateway, Connected(add(node, "laptop")) as laptop:
         assert laptop.get("/v1/whoami").startswith(b"HTTP/1.1 401")
         node.stop()
@@ -189,6 +189,11 @@ def test_only_super_users_can_write_the_peers(tmp_path):
         dlog(node, "topic", "create", TOPIC)
         assert "may be forged" in tunnel("init", *node.owner, code=1)
         dlog(node, "topic", "delete", TOPIC)
+        # If the creation fails, the ACL must not stay: it would vouch for a topic that a tenant has just created.
+        dlog(node, "topic", "create", colliding := TOPIC.replace("_t", ".t"))
+        assert "cannot create the topic" in tunnel("init", *node.owner, code=1)
+        assert TOPIC not in dlog(node, "acl", "list")
+        dlog(node, "topic", "delete", colliding)
         for _ in range(2):
             tunnel("init", *node.admin)
         forged = run("kcat", "-P", "-b", f"127.0.0.1:{node.admin_port}", *SASL, "-t", TOPIC, text="x\n", code=1)
@@ -196,6 +201,34 @@ def test_only_super_users_can_write_the_peers(tmp_path):
         with Gateway(node, *node.owner, *node.targets) as gateway:
             dlog_at(node.owner[1], "acl", "delete", "--deny", "*", "--topic", TOPIC)
             assert gateway.process.wait(PATIENCE_S) == 1 and "may be forged" in gateway.log
+
+
+def test_a_tenant_with_all_topics_cannot_reach_the_peers_through_sql(node):
+    dlog_at(node.owner[1], "acl", "delete", "--allow", "ann", "--cluster")
+    sql = [*psql("127.0.0.1", node.postgres_port), "-c"]
+    run(*sql, "CREATE TABLE own (n int); INSERT INTO own VALUES (1)")
+    attacks = [f"CREATE TABLE {TOPIC} (n int)", f"ALTER TABLE own RENAME TO {TOPIC}",
+               f"CREATE MATERIALIZED VIEW {TOPIC} AS SELECT count(*) AS n FROM own"]
+    for statement in [*attacks, f"SELECT * FROM {TOPIC}", f'SELECT * FROM "{TOPIC.upper()}"', f"TRUNCATE {TOPIC}",
+                      f"INSERT INTO {TOPIC} (_key, _value) VALUES ('a', 'b')", f"DROP TABLE {TOPIC}",
+                      f"ALTER TABLE {TOPIC} RENAME TO taken", f"GRANT ALL ON {TOPIC} TO ann"]:
+        run(*sql, statement, code=1)
+    assert json.loads(tunnel("list", "--json", *node.owner)) == []
+    dlog_at(node.owner[1], "topic", "delete", TOPIC)
+    for statement in attacks:
+        assert "permission denied" in run(*sql, statement, code=1)
+    assert "does not exist" in tunnel("list", *node.owner, code=1)
+
+
+def test_after_init_the_registrys_topic_needs_an_acl_that_names_it(tmp_path):
+    with TunnelNode(tmp_path) as node:
+        node.add_users()
+        dlog_at(node.owner[1], "topic", "create", "_schemas", "--partitions", 1, "--config", "cleanup.policy=compact")
+        assert "_schemas" in run("kcat", "-L", "-b", node.bootstrap)
+        assert "_schemas" in tunnel("init", *node.owner)
+        assert "_schemas" not in run("kcat", "-L", "-b", node.bootstrap)
+        dlog(node, "acl", "add", "--allow", "ANONYMOUS", "--operation", "read", "--topic", "_schemas")
+        assert "_schemas" in run("kcat", "-L", "-b", node.bootstrap)
 
 
 def test_concurrent_commands_give_no_name_or_address_twice(node):
@@ -266,37 +299,6 @@ def test_a_hybrid_peer_has_no_tunnel_before_the_exchange_or_after_it_stalls(node
             assert laptop.get("/healthz") == b""
             exchange.passes = lambda _datagram: True
             eventually(lambda: laptop.get("/healthz").startswith(b"HTTP/1.1 200"), "the tunnel opens again")
-
-
-def test_an_independent_parser_reads_the_user_from_the_proxy_header(node):
-    from proxyprotocol.v2 import ProxyProtocolV2
-
-    def probes_first(server: socket.socket):
-        """Each connection is opened before its probe, but gets its header only afterwards."""
-        for _ in range(2):
-            waiting = server.accept()[0]
-            server.accept()[0].close()
-        return waiting
-
-    with socket.socket(socket.AF_UNIX) as server, ThreadPoolExecutor(2) as pool:
-        server.bind(str(node.folder / "p"))
-        server.listen()
-        server.settimeout(PATIENCE_S)
-        accepted = pool.submit(probes_first, server)
-        with Gateway(node, *node.owner, f"--forward=http=proxy:{node.folder}/p") as gateway:
-            with Connected(add(node, "nobody")) as nobody:
-                assert nobody.get("/") == b""
-                gateway.wait_for_log("without --user")
-            with Connected(add(node, "laptop", "--user", "änn")) as laptop, laptop.open("http") as line:
-                line.sendall(b"PROXY TCP4 forged\n")
-                with accepted.result().makefile("rb") as stream:
-                    start = stream.read(16)
-                    result = ProxyProtocolV2().unpack(start + stream.read(int.from_bytes(start[14:], "big")))
-                    assert stream.readline() == b"PROXY TCP4 forged\n"
-    (peer,) = [each for each in json.loads(tunnel("list", "--json", *node.owner)) if each["name"] == "laptop"]
-    assert (str(result.source[0]), str(result.dest[0]), result.dest[1]) == (peer["address"], "10.77.0.1", 9644)
-    assert {kind: bytes(value) for kind, value in result.tlv.items()} == {
-        0xE0: "änn".encode(), 0xE1: base64.b64decode(peer["public_key"]), 0xE2: b"laptop"}
 
 
 def test_a_scanner_reads_the_configuration_from_the_qr_code(node):

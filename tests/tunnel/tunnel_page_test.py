@@ -13,14 +13,13 @@ pytestmark = pytest.mark.full
 # A command that starts with one of these words keeps running, and is ready when it has printed the text.
 SERVERS = {"dlog serve": "", "dlog-tunnel serve": "listens", "dlog-tunnel connect": "connected",
            "dlog-tunnel up": "is up"}
-USERS = ["dlog user add ann --password-file password", "dlog acl add --allow ann --operation all --topic '*'"]
 
 
 def test_the_commands_of_the_page_succeed(tmp_path):
     blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/tunnel.md").read_text(), re.MULTILINE | re.DOTALL)
     node, gateway, peers, client, mesh, site = (block.replace("\\\n", "").splitlines() for block in blocks)
     environment = ENVIRONMENT | {"PATH": f"{program().parent}:{BINARY.parent}:{ENVIRONMENT['PATH']}"}
-    write_secret(tmp_path / "password", PASSWORD)
+    write_secret(tmp_path / "ann.password", PASSWORD)
     with Networks() as networks, contextlib.ExitStack() as stack:
         values = {"a.example.org": networks.hosts[1], "b.example.org": networks.hosts[2], "...": f"'{PASSWORD}'",
                   "KEY": run("wg", "pubkey", text=run("wg", "genkey")).strip(), " &": "",
@@ -47,7 +46,7 @@ def test_the_commands_of_the_page_succeed(tmp_path):
 
         follow(1, *node)
         eventually(lambda: follow(1, "curl --fail 127.0.0.1:9644/readyz"), equals=None, ignoring=AssertionError)
-        follow(1, gateway[0], *USERS, *gateway[1:], *peers[:-1])
+        follow(1, *gateway, *peers[:-1])
         follow(2, *client)
         follow(1, peers[-1], *mesh)
         follow(1, site[0], "wg-quick down ./paris.conf", site[1], cwd=tmp_path / "mesh")

@@ -27,10 +27,15 @@ func ParseSite(text string) (Site, error) {
 	}
 	parts := strings.Split(rest, ",")
 	site := Site{Name: name, Endpoint: parts[0]}
+	endpoint, _ := netip.ParseAddrPort(site.Endpoint)
 	for _, part := range parts[1:] {
 		route, err := ParsePrefix(part)
 		if err != nil {
 			return Site{}, err
+		}
+		if route.Contains(endpoint.Addr()) {
+			return Site{}, fmt.Errorf("the network %v contains the endpoint of %s, so the tunnel's own packets would "+
+				"be routed into it", route, name)
 		}
 		site.Routes = append(site.Routes, route.Masked())
 	}

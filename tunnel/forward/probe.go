@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 
 	"dlog/tunnel/conf"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,17 +31,11 @@ func (t Target) probe(stream net.Conn) (err error) {
 			return fmt.Errorf("cannot start TLS: %w", err)
 		}
 	}
-	received := &io.LimitedReader{R: stream, N: responseBytesMax}
 	isDemanded, err := probers[t.Protocol](struct {
 		io.Reader
 		io.Writer
-	}{received, stream})
+	}{io.LimitReader(stream, responseBytesMax), stream})
 	switch {
-	case t.IsProxy && (received.N < responseBytesMax || errors.Is(err, os.ErrDeadlineExceeded)):
-		return fmt.Errorf("%w: it does not close a connection without a PROXY header, so it would not apply the "+
-			"peer's user", ErrUnsafe)
-	case t.IsProxy:
-		return nil
 	case err != nil:
 		return fmt.Errorf("cannot verify that it demands authentication: %w; check the protocol, and write tls:// "+
 			"before the address if it uses TLS", err)

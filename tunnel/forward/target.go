@@ -13,28 +13,21 @@ import (
 	"time"
 
 	"dlog/tunnel/conf"
-	"dlog/tunnel/members"
-	"github.com/pires/go-proxyproto"
 )
 
-const (
-	timeout = 10 * time.Second
-	// These TLV types are in the range that the PROXY protocol reserves for applications (docs/formats/tunnel.md).
-	userTLV, publicKeyTLV, nameTLV proxyproto.PP2Type = 0xE0, 0xE1, 0xE2
-)
+const timeout = 10 * time.Second
 
 // Target is a node's listener, and its port in the tunnel.
 type Target struct {
 	Protocol conf.Protocol
 	Port     uint16
-	// Address is HOST:PORT, or with IsProxy the path of a Unix socket that expects PROXY protocol 2.
-	Address        string
-	IsTLS, IsProxy bool
+	Address  string // HOST:PORT
+	IsTLS    bool
 }
 
 func (t Target) String() string { return fmt.Sprintf("the %s listener %s", t.Protocol, t.Address) }
 
-// ParseTarget reads PROTOCOL[:PORT]=[tls://]HOST:PORT or PROTOCOL[:PORT]=proxy:PATH.
+// ParseTarget reads PROTOCOL[:PORT]=[tls://]HOST:PORT.
 func ParseTarget(text string) (Target, error) {
 	inside, address, _ := strings.Cut(text, "=")
 	protocol, port, hasPort := strings.Cut(inside, ":")
@@ -44,13 +37,9 @@ func ParseTarget(text string) (Target, error) {
 		parsed, err := strconv.ParseUint(port, 10, 16)
 		target.Port, isValid = uint16(parsed), isValid && err == nil && parsed != 0
 	}
-	if target.Address, target.IsProxy = strings.CutPrefix(address, "proxy:"); !target.IsProxy {
-		target.Address, target.IsTLS = strings.CutPrefix(address, "tls://")
-		host, port, _ := net.SplitHostPort(target.Address)
-		_, err := strconv.ParseUint(port, 10, 16)
-		isValid = isValid && err == nil && host != "" && !strings.Contains(host, "/")
-	}
-	if !isValid || target.Address == "" {
+	target.Address, target.IsTLS = strings.CutPrefix(address, "tls://")
+	host, port, _ := net.SplitHostPort(target.Address)
+	if _, err := strconv.ParseUint(port, 10, 16); !isValid || err != nil || host == "" || strings.Contains(host, "/") {
 		return Target{}, errors.New("expected PROTOCOL[:PORT]=[tls://]HOST:PORT, where PROTOCOL is kafka, postgres or http")
 	}
 	return target, nil
@@ -69,42 +58,37 @@ func loopbackSource(peer netip.Addr) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 77, bytes[2], bytes[3]})
 }
 
-func dial(ctx context.Context, network, address string, peer netip.Addr) (Stream, error) {
-	var dialer net.Dialer
-	if network == "tcp" {
-		resolved, err := net.ResolveTCPAddr(network, address)
-		if err != nil {
-			return nil, err
-		}
-		if ip := resolved.IP; ip.IsUnspecified() || ip.IsLoopback() && ip.To4() == nil {
-			return nil, fmt.Errorf("%w: through %v, peers would match the ACLs of local clients; use 127.0.0.1",
-				ErrUnsafe, ip)
-		} else if ip.IsLoopback() {
-			dialer.LocalAddr = &net.TCPAddr{IP: loopbackSource(peer).AsSlice()}
-		}
-		address = resolved.String()
+func dial(ctx context.Context, address string, peer netip.Addr) (Stream, error) {
+	resolved, err := net.ResolveTCPAddr("tcp", address)
+	if err != nil {
+		return nil, err
 	}
-	connection, err := dialer.DialContext(ctx, network, address)
+	var dialer net.Dialer
+	if ip := resolved.IP; ip.IsUnspecified() || ip.IsLoopback() && ip.To4() == nil {
+		return nil, fmt.Errorf("%w: through %v, peers would match the ACLs of local clients; use 127.0.0.1", ErrUnsafe, ip)
+	} else if ip.IsLoopback() {
+		dialer.LocalAddr = &net.TCPAddr{IP: loopbackSource(peer).AsSlice()}
+	}
+	connection, err := dialer.DialContext(ctx, "tcp", resolved.String())
 	if err != nil {
 		return nil, err
 	}
 	return connection.(Stream), nil
 }
 
-// dialVerified connects first and probes afterwards. If the node restarts with other settings in between, the first
-// connection has died with it, so a connection that works always leads to a process that passed the probe.
-func (t Target) dialVerified(ctx context.Context, from netip.Addr) (Stream, error) {
+// Open returns a connection for the peer with this address in the tunnel. It fails with ErrUnsafe if the listener does
+// not demand authentication.
+//
+// It connects first and probes afterwards. If the node restarts with other settings in between, the first connection
+// has died with it, so a connection that works always leads to a process that passed the probe.
+func (t Target) Open(ctx context.Context, peer netip.Addr) (Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	network := "tcp"
-	if t.IsProxy {
-		network = "unix"
-	}
-	stream, err := dial(ctx, network, t.Address, from)
+	stream, err := dial(ctx, t.Address, peer)
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to %v: %w", t, err)
 	}
-	second, err := dial(ctx, network, stream.RemoteAddr().String(), from)
+	second, err := dial(ctx, stream.RemoteAddr().String(), peer)
 	if err == nil {
 		second.SetDeadline(time.Now().Add(timeout))
 		err = t.probe(second)
@@ -113,37 +97,6 @@ func (t Target) dialVerified(ctx context.Context, from netip.Addr) (Stream, erro
 	if err != nil {
 		stream.Close()
 		return nil, fmt.Errorf("%v: %w", t, err)
-	}
-	return stream, nil
-}
-
-// Verify checks that the listener demands authentication, or a PROXY header. It fails with ErrUnsafe if it does not.
-func (t Target) Verify(ctx context.Context, gateway netip.Addr) error {
-	stream, err := t.dialVerified(ctx, gateway)
-	if err == nil {
-		stream.Close()
-	}
-	return err
-}
-
-// Open verifies the listener, and returns a connection for the peer's bytes. The addresses are those in the tunnel.
-func (t Target) Open(ctx context.Context, peer members.Member, from, to netip.AddrPort) (Stream, error) {
-	if t.IsProxy && peer.User == "" {
-		return nil, fmt.Errorf("%v needs a user, but the peer was added without --user", t)
-	}
-	stream, err := t.dialVerified(ctx, from.Addr())
-	if err != nil || !t.IsProxy {
-		return stream, err
-	}
-	header := proxyproto.HeaderProxyFromAddrs(2, net.TCPAddrFromAddrPort(from), net.TCPAddrFromAddrPort(to))
-	err = header.SetTLVs([]proxyproto.TLV{{Type: userTLV, Value: []byte(peer.User)},
-		{Type: publicKeyTLV, Value: peer.PublicKey[:]}, {Type: nameTLV, Value: []byte(peer.Name)}})
-	if err == nil {
-		_, err = header.WriteTo(stream)
-	}
-	if err != nil {
-		stream.Close()
-		return nil, fmt.Errorf("cannot send the PROXY header to %v: %w", t, err)
 	}
 	return stream, nil
 }

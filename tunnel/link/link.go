@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"dlog/tunnel/conf"
+	"golang.org/x/time/rate"
 	"golang.zx2c4.com/wireguard/conn"
 	"golang.zx2c4.com/wireguard/device"
 	"golang.zx2c4.com/wireguard/tun"
@@ -31,6 +32,7 @@ type Link struct {
 	self          conf.Interface
 	data, control *device.Device
 	controlStack  *Stack
+	warnings      rate.Sometimes
 	badResponses  sync.Map // The keys are the endpoints whose handshake responses were invalid.
 
 	mutex sync.Mutex
@@ -45,7 +47,7 @@ type peer struct {
 	session  context.Context // It is nil while the peer is not in the data device.
 	end      context.CancelFunc
 	expiry   *time.Timer
-	// exchanging serializes a responder's exchanges, and so bounds the work that one peer can cause.
+	// exchanging serializes a responder's exchanges.
 	exchanging sync.Mutex
 }
 
@@ -53,7 +55,7 @@ func (p *peer) String() string { return cmp.Or(p.Name, p.Address().String()) }
 
 // Open binds the UDP port on all interfaces, and with hasMLKEM also the next one. The link owns the packet device.
 func Open(self conf.Interface, packets tun.Device, hasMLKEM bool) (l *Link, err error) {
-	l = &Link{self: self, peers: map[netip.Addr]*peer{}}
+	l = &Link{self: self, peers: map[netip.Addr]*peer{}, warnings: rate.Sometimes{Interval: time.Second}}
 	if l.data, err = l.newDevice(packets, self.ListenPort); err != nil || !hasMLKEM {
 		return l, err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dlog/tunnel/conf"
+	"dlog/tunnel/hybrid"
 	"golang.zx2c4.com/wireguard/device"
 )
 
@@ -48,7 +49,7 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 		selves[i] = conf.Interface{PrivateKey: conf.NewKey(), Address: address,
 			MTU: conf.DefaultMTU, KeyLifetime: []time.Duration{30 * time.Second, time.Hour}[i]}
 		var err error
-		stacks[i], err = NewStack(selves[i].Address.Addr(), conf.DefaultMTU, func(netip.AddrPort, uint16) func(*Conn) {
+		stacks[i], err = NewStack(selves[i].Address.Addr(), conf.DefaultMTU, func(netip.Addr, uint16) func(*Conn) {
 			return func(c *Conn) { io.Copy(c, c) }
 		})
 		must(t, err)
@@ -85,5 +86,21 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 	_, err = stream.Read(make([]byte, 1))
 	if must(t, err); setting(links[0].data, "last_handshake_time_nsec") == handshake {
 		t.Fatal("there was no new handshake")
+	}
+
+	// A slow machine can only lengthen this time.
+	start, exchanges := time.Now(), 0
+	eventually(t, "an initiator that never pauses has ten keys", func() bool {
+		stream, err := links[0].controlStack.Dial(t.Context(), netip.AddrPortFrom(selves[1].Address.Addr(), exchangePort))
+		if err == nil {
+			defer stream.Close()
+			if _, err := hybrid.Initiate(stream, hybrid.Ends{}); err == nil {
+				exchanges++
+			}
+		}
+		return exchanges == 10
+	})
+	if time.Since(start) < 9*exchangeGap {
+		t.Fatal("the responder does not limit the rate of exchanges")
 	}
 }

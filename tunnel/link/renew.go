@@ -16,7 +16,9 @@ import (
 const (
 	exchangePort    = 1
 	exchangeTimeout = 10 * time.Second
-	retryInterval   = 250 * time.Millisecond
+	// exchangeGap bounds the CPU time that one initiator can cause.
+	exchangeGap   = 100 * time.Millisecond
+	retryInterval = 250 * time.Millisecond
 	// Several exchanges can fail before a key expires, and a restarted responder gets a key soon.
 	exchangesPerLifetime = 6
 )
@@ -84,9 +86,9 @@ func (l *Link) initiate(p *peer) {
 	}
 }
 
-func (l *Link) acceptExchange(from netip.AddrPort, port uint16) func(*Conn) {
+func (l *Link) acceptExchange(from netip.Addr, port uint16) func(*Conn) {
 	l.mutex.Lock()
-	p := l.peers[from.Addr()]
+	p := l.peers[from]
 	l.mutex.Unlock()
 	if p == nil || p.Exchange != conf.Responder || port != exchangePort {
 		return nil
@@ -101,8 +103,9 @@ func (l *Link) acceptExchange(from netip.AddrPort, port uint16) func(*Conn) {
 		stream.SetDeadline(time.Now().Add(exchangeTimeout))
 		ends := hybrid.Ends{Initiator: p.PublicKey, Responder: l.self.PrivateKey.Public(), Preshared: p.PresharedKey}
 		if err := hybrid.Respond(stream, ends, func(key conf.Key) { l.install(p, key, l.self.KeyLifetime) }); err != nil {
-			log.Printf("the key exchange with %v failed: %v", p, err)
+			l.warnings.Do(func() { log.Printf("the key exchange with %v failed: %v", p, err) })
 		}
+		pause(p.life, exchangeGap)
 	}
 }
 

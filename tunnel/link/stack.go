@@ -3,11 +3,14 @@ package link
 import (
 	"context"
 	"errors"
+	"log"
 	"net"
 	"net/netip"
 	"os"
+	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
 	"golang.zx2c4.com/wireguard/tun"
 	"gvisor.dev/gvisor/pkg/buffer"
 	"gvisor.dev/gvisor/pkg/tcpip"
@@ -22,21 +25,30 @@ import (
 )
 
 const (
-	nic            = 1
-	queuedPackets  = 4096
-	batchPackets   = 32
-	pendingSYNsMax = 1024
+	nic           = 1
+	queuedPackets = 4096
+	batchPackets  = 32
+	// Each connection has one buffer of this size for each direction. That allows 10 MB/s at a round trip of 50 ms.
+	bufferBytes = 512 << 10
+	// These limits include connections that are half open or still closing, because those hold memory too.
+	connectionsPerPeerMax, connectionsMax = 256, 8192
 )
 
 // Stack is a TCP/IP stack in this process with one IPv4 address. It does not route. It replaces wireguard-go's
 // netstack package, which offers neither TCP keepalives nor resets: a vanished peer would keep its SQL session and its
 // locks for ever.
 type Stack struct {
-	stack   *stack.Stack
-	packets *channel.Endpoint
-	events  chan tun.Event
-	life    context.Context
-	stop    context.CancelFunc
+	stack    *stack.Stack
+	packets  *channel.Endpoint
+	events   chan tun.Event
+	life     context.Context
+	stop     context.CancelFunc
+	accept   Acceptor
+	warnings rate.Sometimes
+
+	mutex       sync.Mutex
+	connections map[netip.Addr]int
+	total       int
 }
 
 // Conn is a TCP connection in a Stack.
@@ -49,23 +61,28 @@ type Conn struct {
 func (c *Conn) Abort() { c.endpoint.Abort() }
 
 // Acceptor returns the handler for a new connection, or nil to refuse it. The handler must close the connection.
-type Acceptor func(from netip.AddrPort, port uint16) func(*Conn)
+type Acceptor func(peer netip.Addr, port uint16) func(*Conn)
 
 // NewStack returns a stack that refuses all connections if accept is nil.
 func NewStack(address netip.Addr, mtu int, accept Acceptor) (*Stack, error) {
-	s := &Stack{packets: channel.New(queuedPackets, uint32(mtu), ""), events: make(chan tun.Event)}
+	s := &Stack{packets: channel.New(queuedPackets, uint32(mtu), ""), events: make(chan tun.Event), accept: accept,
+		warnings: rate.Sometimes{Interval: time.Second}, connections: map[netip.Addr]int{}}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.stack = stack.New(stack.Options{
 		NetworkProtocols:   []stack.NetworkProtocolFactory{ipv4.NewProtocol},
 		TransportProtocols: []stack.TransportProtocolFactory{tcp.NewProtocol, icmp.NewProtocol4},
 	})
 	if accept != nil {
-		forwarder := tcp.NewForwarder(s.stack, 0, pendingSYNsMax, func(r *tcp.ForwarderRequest) { serve(r, accept) })
+		forwarder := tcp.NewForwarder(s.stack, bufferBytes, 2*connectionsMax, s.serve)
 		s.stack.SetTransportProtocolHandler(tcp.ProtocolNumber, forwarder.HandlePacket)
 	}
 	sack := tcpip.TCPSACKEnabled(true)
+	sending := tcpip.TCPSendBufferSizeRangeOption{Min: tcp.MinBufferSize, Default: bufferBytes, Max: bufferBytes}
+	receiving := tcpip.TCPReceiveBufferSizeRangeOption(sending)
 	own := tcpip.ProtocolAddress{Protocol: ipv4.ProtocolNumber, AddressWithPrefix: full(address, 0).Addr.WithPrefix()}
 	err := errors.Join(asError(s.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &sack)),
+		asError(s.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &sending)),
+		asError(s.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &receiving)),
 		asError(s.stack.CreateNIC(nic, s.packets)),
 		asError(s.stack.AddProtocolAddress(nic, own, stack.AddressProperties{})))
 	s.stack.AddRoute(tcpip.Route{Destination: header.IPv4EmptySubnet, NIC: nic})
@@ -83,17 +100,46 @@ func full(address netip.Addr, port uint16) tcpip.FullAddress {
 	return tcpip.FullAddress{NIC: nic, Addr: tcpip.AddrFrom4(address.As4()), Port: port}
 }
 
-func serve(request *tcp.ForwarderRequest, accept Acceptor) {
+// count adds to a peer's connections, and reports whether they are within the limits.
+func (s *Stack) count(peer netip.Addr, change int) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.total += change
+	if s.connections[peer] += change; s.connections[peer] == 0 {
+		delete(s.connections, peer)
+	}
+	return s.total <= connectionsMax && s.connections[peer] <= connectionsPerPeerMax
+}
+
+func (s *Stack) serve(request *tcp.ForwarderRequest) {
 	id := request.ID()
-	handle := accept(netip.AddrPortFrom(netip.AddrFrom4(id.RemoteAddress.As4()), id.RemotePort), id.LocalPort)
+	peer := netip.AddrFrom4(id.RemoteAddress.As4())
+	defer s.count(peer, -1)
+	var handle func(*Conn)
+	if s.count(peer, +1) {
+		handle = s.accept(peer, id.LocalPort)
+	} else {
+		s.warnings.Do(func() {
+			log.Printf("warning: rejected a connection from %v: the limits are %d connections a peer, and %d in total",
+				peer, connectionsPerPeerMax, connectionsMax)
+		})
+	}
 	if handle == nil {
 		request.Complete(true)
 		return
 	}
 	var queue waiter.Queue
 	endpoint, err := request.CreateEndpoint(&queue)
-	if request.Complete(err != nil); err == nil {
-		handle(newConn(&queue, endpoint))
+	if request.Complete(err != nil); err != nil {
+		return
+	}
+	handle(newConn(&queue, endpoint))
+	// A closed connection keeps its unsent data for as long as the peer acknowledges window probes.
+	for ; s.life.Err() == nil; pause(s.life, retryInterval) {
+		switch tcp.EndpointState(endpoint.State()) {
+		case tcp.StateTimeWait, tcp.StateClose, tcp.StateError:
+			return
+		}
 	}
 }
 

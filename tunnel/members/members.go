@@ -13,9 +13,6 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"dlog/tunnel/conf"
 )
@@ -36,7 +33,6 @@ type Member struct {
 	Address   netip.Addr `json:"address"`
 	// Hybrid means that a peer must use ML-KEM, or that a gateway offers it.
 	Hybrid   bool           `json:"hybrid,omitempty"`
-	User     string         `json:"user,omitempty"`
 	Endpoint string         `json:"endpoint,omitempty"`
 	Services []conf.Service `json:"services,omitempty"`
 }
@@ -61,9 +57,6 @@ func (m Member) Encode() []byte {
 func (m Member) Validate() error {
 	if !namePattern.MatchString(m.Name) {
 		return fmt.Errorf("invalid name %q: use up to 64 letters, digits, '.', '@', '-' and '_'", m.Name)
-	}
-	if len(m.User) > 255 || !utf8.ValidString(m.User) || strings.ContainsFunc(m.User, unicode.IsControl) {
-		return errors.New("invalid user: use up to 255 bytes of UTF-8 without control characters")
 	}
 	if !m.Address.Is4() || !m.Address.IsGlobalUnicast() || m.IsGateway() != (m.Address.As4()[2] == 0) ||
 		m.Address.As4()[3] == 0 || m.Address.As4()[3] > hostsPerBlock {

@@ -71,7 +71,6 @@ func TestAConflictingMemberIsRejected(t *testing.T) {
 		"this name":       {Name: "a", PublicKey: conf.NewKey()},
 		"this public key": {Name: "b", PublicKey: own.PublicKey},
 		"--hybrid":        {Name: "b", PublicKey: conf.NewKey(), Hybrid: true},
-		"invalid user":    {Name: "b", PublicKey: conf.NewKey(), User: "a\x00"},
 	} {
 		if _, err := table.Place(candidate); err == nil || !strings.Contains(err.Error(), reason) {
 			t.Error(reason, err)

@@ -177,21 +177,43 @@ func (s *Store) Init(ctx context.Context) error {
 	} else if err := kerr.ErrorForCode(acls.Results[0].ErrorCode); err != nil {
 		return fmt.Errorf("cannot create the ACL: %w", err)
 	}
-	request := kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: Topic, NumPartitions: 1, ReplicationFactor: -1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")}}}}}
-	topics, err := request.RequestWith(ctx, s.client)
-	if err != nil || len(topics.Topics) != 1 {
-		return failure("cannot create the topic", err)
-	}
-	if err := kerr.ErrorForCode(topics.Topics[0].ErrorCode); err != nil {
-		// Another client may have created and written the topic just before the ACL took effect.
-		return fmt.Errorf("cannot create the topic %s; if it exists now, delete it before you retry: %w", Topic, err)
+	if err := s.createTopic(ctx); err != nil {
+		// Another client may have created and written the topic just before the ACL took effect. With the ACL, all
+		// commands would trust that topic.
+		return errors.Join(err, s.deleteGuard(ctx))
 	}
 	return retry(ctx, func() error {
 		_, err := s.read(ctx, Snapshot{}, 0)
 		return err
 	}, nil)
+}
+
+func (s *Store) createTopic(ctx context.Context) error {
+	request := kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{
+		Topic: Topic, NumPartitions: 1, ReplicationFactor: -1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")}}}}}
+	response, err := request.RequestWith(ctx, s.client)
+	if err == nil && len(response.Topics) == 1 {
+		if err = kerr.ErrorForCode(response.Topics[0].ErrorCode); err == nil {
+			return nil
+		} else if message := response.Topics[0].ErrorMessage; message != nil {
+			err = errors.New(*message)
+		}
+	}
+	return failure("cannot create the topic "+Topic, err)
+}
+
+func (s *Store) deleteGuard(ctx context.Context) error {
+	request := kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: guard.ResourceType,
+		ResourceName: &guard.ResourceName, ResourcePatternType: guard.ResourcePatternType, Principal: &guard.Principal,
+		Host: &guard.Host, Operation: guard.Operation, PermissionType: guard.PermissionType}}}
+	response, err := request.RequestWith(ctx, s.client)
+	if err == nil && len(response.Results) == 1 {
+		if err = kerr.ErrorForCode(response.Results[0].ErrorCode); err == nil {
+			return nil
+		}
+	}
+	return failure("cannot delete its ACL again, so if the topic exists now, delete it before you retry", err)
 }
 
 // retry repeats an attempt until it succeeds, fails with one of the final errors, or the context ends.
