@@ -15,8 +15,7 @@ ROWS = 8
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with NodeCluster(tmp_path_factory.mktemp("ddl"), steady_leaders=False,
-                     settings={"failure-detection-ms": "1000"}) as running:
+    with NodeCluster(tmp_path_factory.mktemp("ddl")) as running:
         yield running
 
 
@@ -122,8 +121,10 @@ def kill_during_migrations(victim: Node, witness: Node, table: str, rounds: int)
 
 
 @pytest.mark.parametrize("rounds", [2, pytest.param(20, marks=pytest.mark.full)])
-def test_kill_during_migrations_leaves_all_or_nothing(cluster, rounds):
-    kill_during_migrations(cluster.nodes[1], cluster.nodes[2], f"killed_{rounds}", rounds)
+def test_kill_during_migrations_leaves_all_or_nothing(tmp_path, rounds):
+    # After a crash, commit timestamps run ahead of the clock for seconds, which would fail the tests of time travel.
+    with NodeCluster(tmp_path, steady_leaders=False, settings={"failure-detection-ms": "1000"}) as cluster:
+        kill_during_migrations(cluster.nodes[1], cluster.nodes[2], "killed", rounds)
 
 
 @pytest.mark.parametrize("rounds", [2, pytest.param(20, marks=pytest.mark.full)])
