@@ -16,7 +16,7 @@ import urllib.request
 import pytest
 from confluent_kafka import Producer
 from node import BINARY, Node, NodeCluster
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, eventually
 
 
 def run(*words) -> subprocess.CompletedProcess:
@@ -349,8 +349,12 @@ def test_all_replicas_have_the_same_tree_and_countersign_it(tmp_path):
 
         # One node may be away. Another whose records were changed does not take its place.
         nodes[2].stop()
-        done(*prove)
-        assert " with 2 witnesses" in done("verify", receipt, *keys)
+
+        def has_two_witnesses() -> bool:
+            done(*prove)
+            return " with 2 witnesses" in done("verify", receipt, *keys)
+
+        eventually(has_two_witnesses, "the cached checkpoint, which all three may have signed, expires")
         nodes[1].stop()
         segment = next(nodes[1].data.glob("topics/ledger/*/*.log"))
         forge(segment, b"pay 0007", b"pay 9007")
@@ -362,5 +366,4 @@ def test_all_replicas_have_the_same_tree_and_countersign_it(tmp_path):
         # The two that agree still prove, whichever led before.
         nodes[1].stop()
         nodes[2].start()
-        done(*prove)
-        assert " with 2 witnesses" in done("verify", receipt, *keys)
+        assert has_two_witnesses()
