@@ -1,16 +1,21 @@
 """WebAssembly on a real node: the sandboxed processes, SQL functions, and a node without the component."""
 
+import hashlib
 import json
 import os
 import pathlib
 import shutil
 import signal
 
+import psycopg
 import pytest
 import wasm
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, NewTopic
 from dlog_command import dlog
 from node import BINARY, Node, children_of
-from waiting import eventually
+from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 SIGNATURE = "(bigint) RETURNS bigint"
 
@@ -74,6 +79,34 @@ def test_a_module_that_loops_or_wants_10_gb_fails_with_the_reason(tmp_path):
 
         eventually(lambda: "memory is limited to 64 MiB" in errors(), "the memory limit is reported")
         eventually(lambda: "ran out of fuel" in errors(), "the loop is reported")
+        assert node.stop() == 0
+
+
+@pytest.mark.full
+def test_a_module_that_exhausts_the_compiler_fails_only_its_statement(tmp_path):
+    # Each call takes two bytes, and has a thousand arguments and results.
+    types = "i64 " * 1000
+    module = wasm.wat(f"""(module
+      (func $wide (param {types}) (result {types}) unreachable)
+      (func (export "bomb") (param i64) (result i64) {"local.get 0 " * 1000} {"call $wide " * 100_000} return))""")
+    digest = hashlib.sha256(module).hexdigest()
+    with Node(settings={"cores": "2"}) as node, connect(node) as caller, connect(node) as bystander:
+        caller.autocommit = bystander.autocommit = True
+        # A Kafka client bypasses the check of `deploy`.
+        definition = {"pipeline.definition": f"module={digest} {len(module)}\nsignature={SIGNATURE}\n"}
+        admin = AdminClient({"bootstrap.servers": node.bootstrap})
+        topic = NewTopic("bomb.function", 1, config={"cleanup.policy": "compact", **definition})
+        admin.create_topics([topic])["bomb.function"].result(PATIENCE_S)
+        producer = Producer({"bootstrap.servers": node.bootstrap})
+        producer.produce("bomb.function", module, f"module/{digest}/0")
+        assert producer.flush(PATIENCE_S) == 0
+        engines = node.engines()
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="function bomb: .*too much memory"):
+            caller.execute("SELECT bomb(1)")
+        deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE)
+        for session in (caller, bystander):
+            assert session.execute("SELECT f(7)").fetchall() == [(7,)]
+        assert node.engines() == engines
         assert node.stop() == 0
 
 

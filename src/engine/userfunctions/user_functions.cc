@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <condition_variable>
 #include <cstring>
 #include <future>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -20,6 +22,7 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "base/trim.h"
+#include "contract/node.h"
 #include "digest/hash.h"
 #include "duck/errors.h"
 #include "duck/memory_limit.h"
@@ -76,43 +79,84 @@ wasm::Result<wasm::Module> await_compilation(duckdb::ClientContext& context,
     return compilation.get();
 }
 
-/// The compiler cannot be interrupted, and a small module can occupy it for minutes. So it has a
-/// thread of its own, which a cancelled statement leaves behind, and runs for one module at a time.
+/// Unlike a mutex, it can be released by another thread.
+class CompilerLock {
+  public:
+    struct Release {
+        void operator()(CompilerLock* owner) const {
+            const std::lock_guard lock(owner->mutex_);
+            owner->is_taken_ = false;
+            owner->released_.notify_one();
+        }
+    };
+    using Turn = std::unique_ptr<CompilerLock, Release>;
+
+    /// Returns null if the lock stays taken for `kCompilationPoll`.
+    Turn try_take() {
+        std::unique_lock lock(mutex_);
+        if (!released_.wait_for(lock, kCompilationPoll, [this] { return !is_taken_; })) return {};
+        is_taken_ = true;
+        return Turn(this);
+    }
+
+  private:
+    std::mutex mutex_;
+    std::condition_variable released_;
+    bool is_taken_ = false;
+};
+
+void check_on_node(contract::Log& log, std::string_view bytecode, const std::string& name) {
+    contract::Node* const node = log.node();
+    if (node == nullptr) reject_user_function("a background task", name);
+    const contract::Result<void> checked = node->check_module(bytecode);
+    if (checked) return;
+    contract::Error error = checked.error();
+    if (error.sqlstate == sqlstate::kObjectNotInPrerequisiteState)
+        error.message = "function " + name + ": " + error.message;
+    raise(std::move(error));
+}
+
+/// The compiler aborts its process if it exhausts the memory, and cannot be interrupted. So:
+/// 1. The statement waits until no other module is being checked or compiled.
+/// 2. The node compiles the module in a process whose memory and time are limited. Whether `deploy`
+///    has done so is unknown, because any Kafka client can write a function's topic.
+/// 3. The engine compiles it again, because native code from that process cannot be trusted. This
+///    happens on a thread of its own, which a cancelled statement leaves behind.
 wasm::Module compiled_module(duckdb::ClientContext& context, contract::Log& log,
                              const contract::TopicPtr& topic, const schema::ModuleId& id,
                              const std::string& name) {
-    static std::mutex mutex;
+    static std::mutex cache_mutex;
     static Lru<Compilation> cache(kCachedModuleBytes);
-    static Compilation latest;
+    static CompilerLock compiler;
     // With the hash alone, a definition could name the module of a topic that its user cannot read.
     const std::string key = topic->id + '/' + id.sha256;
-    std::optional<std::string> bytes;
-    while (true) {
-        std::unique_lock lock(mutex);
-        if (const Compilation* const known = cache.find(key)) {
-            const Compilation own = *known;
-            lock.unlock();
-            return usable_or_raise(await_compilation(context, own), name);
-        }
-        const Compilation other = latest;
-        if (other.valid() && other.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
-            lock.unlock();
-            (void)await_compilation(context, other);
-        } else if (!bytes) {
-            lock.unlock();
-            bytes = usable_or_raise(read_wasm_module(log, topic, id), name);
-        } else {
-            std::packaged_task compile([code = *std::exchange(bytes, std::nullopt)] {
-                return wasm::Module::compile(as_bytes(code));
-            });
-            const Compilation own = compile.get_future();
-            std::thread(std::move(compile)).detach();
-            latest = own;
-            cache.put(key, own, std::max<std::size_t>(id.bytes, 64 << 10));
-            lock.unlock();
-            return usable_or_raise(await_compilation(context, own), name);
-        }
+    const auto find_cached = [&] {
+        const std::lock_guard lock(cache_mutex);
+        const Compilation* const known = cache.find(key);
+        return known == nullptr ? Compilation() : *known;
+    };
+    CompilerLock::Turn turn;
+    Compilation compilation = find_cached();
+    while (!compilation.valid() && turn == nullptr) {
+        if (context.interrupted) throw duckdb::InterruptException();
+        turn = compiler.try_take();
+        compilation = find_cached();
     }
+    if (!compilation.valid()) {
+        std::string bytes = usable_or_raise(read_wasm_module(log, topic, id), name);
+        check_on_node(log, bytes, name);
+        std::packaged_task compile(
+            [code = std::move(bytes)] { return wasm::Module::compile(as_bytes(code)); });
+        compilation = compile.get_future();
+        // A statement that gets the next turn must find this entry.
+        const std::lock_guard lock(cache_mutex);
+        std::thread([task = std::move(compile), held = std::move(turn)]() mutable {
+            task();
+        }).detach();
+        cache.put(key, compilation, std::max<std::size_t>(id.bytes, 64 << 10));
+    }
+    turn.reset();
+    return usable_or_raise(await_compilation(context, compilation), name);
 }
 
 struct UserFunction : duckdb::ScalarFunctionInfo {

@@ -2,8 +2,10 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/hex.h"
+#include "contract/node.h"
 #include "digest/hash.h"
 #include "instance/testing_session.h"
 #include "schema/pipeline.h"
@@ -11,6 +13,39 @@
 
 namespace dlog::contract {
 namespace {
+
+/// A log whose node only checks modules.
+struct CheckingLog final : TestingLog, Node {
+    Node* node() override { return this; }
+    Result<void> check_module(std::string_view /*bytecode*/) override {
+        ++check_count;
+        return verdict;
+    }
+
+    Result<bool> lock(const Lock&, bool, std::int64_t) override { return false; }
+    Result<bool> unlock(const Lock&) override { return false; }
+    Result<void> unlock_all(bool) override { return {}; }
+    Result<std::vector<SessionLock>> locks() override { return {}; }
+    void note_statement(std::string_view) override {}
+    void note_idle(SessionPhase, std::string_view) override {}
+    Result<std::vector<SessionInfo>> sessions() override { return {}; }
+    Result<SessionInfo> own_session() override { return {}; }
+    Result<bool> signal(std::int32_t, bool) override { return false; }
+    Result<void> prepare_to_notify() override { return {}; }
+    Result<void> set_listening(const std::string&, bool) override { return {}; }
+    bool is_listening(const std::string&) override { return false; }
+    std::vector<std::string> channels() override { return {}; }
+    Result<std::vector<Pause::Watched>> offsets_of(std::vector<std::string>) override { return {}; }
+    Result<std::string> refresh_views(std::vector<std::string>) override { return {}; }
+    Result<std::vector<Role>> roles() override { return std::vector{Role{.name = "u"}}; }
+    Result<std::vector<TablePrivileges>> grants() override { return {}; }
+    Result<UserPrivileges> privileges_of(const std::string&) override { return {}; }
+    Result<std::vector<Error>> stage_access(const AccessChange&) override { return {}; }
+    Result<void> commit_access(std::int32_t) override { return {}; }
+
+    Result<void> verdict;
+    int check_count = 0;
+};
 
 struct DeployedFunctions {
     void deploy(const std::string& name, const std::string& signature, bool has_module = true,
@@ -28,7 +63,7 @@ struct DeployedFunctions {
         if (has_module) log->append(topic.name, 0, {{.key = id.chunk_key(0), .value = bytes}});
     }
 
-    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
+    std::shared_ptr<CheckingLog> log = std::make_shared<CheckingLog>();
     TestingSession sql{log};
 };
 
@@ -46,6 +81,15 @@ TEST_CASE_FIXTURE(DeployedFunctions, "a WebAssembly function gets and returns ea
     CHECK(sql("WITH c AS NOT MATERIALIZED (SELECT plus(i, 1) AS n FROM range(5000) r(i)) "
               "SELECT sum(a.n) FROM c a JOIN c b USING (n)") == "12502500\n");
     CHECK(sql("SELECT plus('a'::text)").starts_with("42883"));
+}
+
+TEST_CASE_FIXTURE(DeployedFunctions, "an engine compiles only a module that the node has checked") {
+    deploy("truth", "(integer) RETURNS boolean");
+    log->verdict = fail("55000", "too complex");
+    CHECK(sql("SELECT truth(1)") == "55000 function truth: too complex");
+    log->verdict = {};
+    for (int i = 0; i < 2; ++i) CHECK(sql("SELECT truth(1)") == "true\n");
+    CHECK(log->check_count == 2);
 }
 
 TEST_CASE_FIXTURE(DeployedFunctions, "a WebAssembly function keeps no state between statements") {

@@ -18,6 +18,7 @@
 #include "server/executable.h"
 #include "server/telemetry_settings.h"
 #include "supervisor/engine_host.h"
+#include "wasm/limits.h"
 
 namespace dlog::server {
 
@@ -68,7 +69,8 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
                    .uses_builder = privileges.empty(),
                    .is_builder = is_builder},
         // DuckDB may use the same amount again for lists and strings.
-        .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes,
+        .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes +
+                         (is_builder ? 0 : wasm::kScalarCompilerBytes),
         .columns_cpu_percent = columns_cpu_percent(config),
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count)};

@@ -399,6 +399,7 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& 
     return {.start = start,
             .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
             .is_compiling = is_engine_compiling,
+            .launcher = subprocess_launcher(reactor),
             .engines_max = static_cast<std::size_t>(config.integer("sql.engines.max")),
             .has_columns = config.integer("sql.columns.bytes") > 0};
 }

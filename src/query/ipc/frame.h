@@ -34,7 +34,7 @@ using ToNode =
                  ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks, ListLocks, ListSessions,
                  SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
                  ListPrivileges, StageAccess, CommitAccess, ActivityList, CheckPrivilege,
-                 FindWatched, RefreshViews, FindSchemas, FindCommitTimes>;
+                 FindWatched, RefreshViews, FindSchemas, FindCommitTimes, CheckModule>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

@@ -176,6 +176,13 @@ Result<std::string> RemoteNode::refresh_views(std::vector<std::string> names) {
     return std::move(response->round);
 }
 
+Result<void> RemoteNode::check_module(std::string_view bytecode) {
+    ipc::CheckModule request;
+    request.bytecode = as_bytes(bytecode);
+    DLOG_TRY(pin_partition<ipc::Done>(request));
+    return {};
+}
+
 Result<std::vector<contract::Role>> RemoteNode::roles() {
     DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::RoleList>(ipc::ListRoles()));
     if (told.roles.empty()) return std::unexpected(unexpected_response());

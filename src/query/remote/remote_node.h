@@ -51,6 +51,7 @@ class RemoteNode final : public contract::Node {
     contract::Result<std::vector<contract::Pause::Watched>> offsets_of(
         std::vector<std::string> topics) override;
     contract::Result<std::string> refresh_views(std::vector<std::string> names) override;
+    contract::Result<void> check_module(std::string_view bytecode) override;
     contract::Result<std::vector<contract::Role>> roles() override;
     contract::Result<std::vector<contract::TablePrivileges>> grants() override;
     contract::Result<contract::UserPrivileges> privileges_of(const std::string& role) override;

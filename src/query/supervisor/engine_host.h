@@ -17,6 +17,7 @@
 #include "port/process.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "subprocess/subprocess.h"
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/engine_process.h"
@@ -41,6 +42,8 @@ struct EngineRunner {
     std::function<void(const std::optional<std::string>& privileges)> clean_up = [](const auto&) {};
     /// Returns true while the engine binary is still being built; see `Service::is_compiling`.
     std::function<bool()> is_compiling = [] { return false; };
+    /// Starts `dlog-functions`, without which SQL cannot call WebAssembly functions.
+    subprocess::Launcher launcher = {};
     /// The maximum number of concurrent engine processes.
     std::size_t engines_max = 1;
     /// An engine without sessions is stopped after this time.

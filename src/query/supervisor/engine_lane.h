@@ -132,6 +132,9 @@ class EngineLane {
     void add(std::int64_t number, std::shared_ptr<EngineSession> session);
     void forget(std::int64_t number);
 
+    /// Set while a session's `ipc::CheckModule` request runs.
+    bool is_checking_module = false;
+
   private:
     /// Kills the engine when encrypted values that it has read are erased.
     class SecretWatch final : public port::Timer {

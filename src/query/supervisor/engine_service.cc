@@ -54,6 +54,7 @@ EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess acce
            .cleaning = cleaning_dirs_,
            .have_columns = settings_.runner.has_columns}),
       views_(first(), settings_.access, *this) {
+    services_.launcher = settings_.runner.launcher;
     for (std::size_t i = 0; i <= settings_.runner.engines_max; ++i) {
         hosts_.push_back(std::make_unique<EngineHost>(settings_));
     }

@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "node/core.h"
 #include "port/task.h"
+#include "subprocess/subprocess.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/commits/transaction_names.h"
 #include "supervisor/internal_client.h"
@@ -48,6 +49,9 @@ class SharedServices {
     /// Thread-safe. Reserves a process id for an HTTP session until `give_back`.
     [[nodiscard]] std::int32_t take_process_number();
     void give_back(std::int32_t process);
+
+    /// Starts `dlog-functions`. It is set before the first session.
+    subprocess::Launcher launcher;
 
   private:
     [[nodiscard]] port::Task<void> end_lock_holder(std::int32_t process);

@@ -170,6 +170,10 @@ class Node {
     /// or 72000, the caller should try again.
     [[nodiscard]] virtual Result<std::string> refresh_views(std::vector<std::string> names) = 0;
 
+    /// Compiles a WebAssembly module in a separate process. Fails with 55000 if it is invalid, or
+    /// exceeds that process's memory or time. An engine may have only one such call at a time.
+    [[nodiscard]] virtual Result<void> check_module(std::string_view bytecode) = 0;
+
     /// Returns the roles that are visible to the user, starting with the session's own.
     [[nodiscard]] virtual Result<std::vector<Role>> roles() = 0;
     /// Returns the privileges that ACLs grant to the visible roles by name, or to "PUBLIC".

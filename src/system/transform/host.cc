@@ -282,6 +282,7 @@ Result<void> check_scalar(const Definition& definition) {
     DLOG_TRY_ASSIGN(wasm::Signature signature, wasm::parse_signature(definition.signature));
     DLOG_TRY(wasm::check_scalar_size(definition.module.size()));
     DLOG_TRY_ASSIGN(const wasm::Module module, wasm::Module::compile(definition.module.view()));
+    if (definition.is_trial()) return {};
     DLOG_TRY(wasm::Scalar::create(module, definition.name, std::move(signature),
                                   system_for(definition), definition.limits));
     return {};

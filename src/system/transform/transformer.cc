@@ -17,6 +17,8 @@ namespace {
 /// Fuel bounds a call to a few CPU-seconds. These deadlines are for what fuel does not count, and
 /// leave time for a process of low priority on a busy machine.
 constexpr Duration kLoadTimeout = seconds(300);
+/// The module of an SQL function is smaller, and the engine's other new modules wait for it.
+constexpr Duration kScalarLoadTimeout = seconds(120);
 constexpr Duration kTransformTimeout = seconds(60);
 /// A restart compiles the module again.
 constexpr Duration kIdleMax = seconds(600);
@@ -30,6 +32,12 @@ constexpr const char* kTooComplex =
     " while it loaded the module, which probably needs too much memory or time to compile: make "
     "its largest functions smaller";
 
+std::size_t process_bytes_for(const Definition& definition) {
+    if (!definition.signature.empty()) return wasm::kScalarCompilerBytes;
+    return kHostBytes + definition.limits.memory_bytes +
+           kCompilerBytesPerByte * definition.module.size();
+}
+
 class ProcessTransformer final : public Transformer {
   public:
     ProcessTransformer(port::Ports here, port::Ports first, subprocess::Launcher launcher,
@@ -39,16 +47,16 @@ class ProcessTransformer final : public Transformer {
           definition_(std::move(definition)),
           process_(first, std::move(launcher),
                    {.program = "dlog-functions",
-                    .memory_bytes = kHostBytes + definition_.limits.memory_bytes +
-                                    kCompilerBytesPerByte * definition_.module.size(),
+                    .memory_bytes = process_bytes_for(definition_),
                     .response_bytes_max = kResponseBytesMax,
                     .idle_max = kIdleMax}) {}
 
     port::Task<std::expected<void, std::string>> load() override {
         const port::Gate::Hold hold = calls_.enter();
         Buffer request = Buffer::copy_of(as_bytes(encode_load(definition_)));
+        const Duration timeout = definition_.signature.empty() ? kLoadTimeout : kScalarLoadTimeout;
         DLOG_CO_TRY_ASSIGN(const Buffer response,
-                           co_await call(std::move(request), kLoadTimeout, kTooComplex));
+                           co_await call(std::move(request), timeout, kTooComplex));
         Reader reader(response.view());
         const char kind = reader.kind();
         if (kind == kLoaded) co_return {};

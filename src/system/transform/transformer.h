@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/buffer.h"
@@ -28,7 +29,18 @@ struct Definition {
     /// If set, this is a scalar SQL function, and only `Transformer::load` may be called.
     std::string signature = {};
     wasm::Limits limits = {};
+
+    [[nodiscard]] bool is_trial() const { return name.empty() && !signature.empty(); }
 };
+
+/// Returns a definition for which `Transformer::load` only compiles the module, within the limits
+/// of an SQL function.
+[[nodiscard]] inline Definition trial_compilation(Buffer module) {
+    Definition definition;
+    definition.module = std::move(module);
+    definition.signature = "() RETURNS integer";
+    return definition;
+}
 
 /// The records of one call, copied.
 class Input {

@@ -11,11 +11,14 @@
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
 #include "port/spawn.h"
+#include "supervisor/detached.h"
 #include "supervisor/engine_lane.h"
+#include "supervisor/errors.h"
 #include "supervisor/idle_waits.h"
 #include "supervisor/session_list.h"
 #include "supervisor/shared_services.h"
 #include "supervisor/view_round.h"
+#include "transform/transformer.h"
 
 namespace dlog::supervisor {
 
@@ -31,7 +34,7 @@ constexpr bool kIsQuestion =
     kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks, ipc::ListLocks,
              ipc::ListSessions, ipc::SignalSession, ipc::PrepareToNotify, ipc::SetListening,
              ipc::ListRoles, ipc::ListGrants, ipc::ListPrivileges, ipc::StageAccess,
-             ipc::CommitAccess, ipc::FindWatched, ipc::RefreshViews>;
+             ipc::CommitAccess, ipc::FindWatched, ipc::RefreshViews, ipc::CheckModule>;
 
 ipc::Truth truth(bool is_true) {
     ipc::Truth message;
@@ -211,6 +214,26 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::RefreshViews request) {
     ipc::RefreshedViews response;
     response.round = live::round_text(*round);
     co_return response;
+}
+
+NodeCalls::ReplyTask NodeCalls::answer(ipc::CheckModule request) {
+    SharedServices& services = lane_.services();
+    // A compromised engine must not start a process for each of its sessions.
+    if (!services.launcher || std::exchange(lane_.is_checking_module, true)) {
+        co_return contract::fail(sqlstate::kInsufficientResources,
+                                 "the node cannot check another WebAssembly module now");
+    }
+    const auto trial = transform::make_transformer(
+        lane_.core().ports, services.first().ports, services.launcher,
+        transform::trial_compilation(Buffer::copy_of(request.bytecode)));
+    const auto compiled = co_await await_detached(&lane_.core(), trial->load(), [this] {
+        return log_.is_interrupted() || lane_.has_ended();
+    });
+    co_await trial->stop();
+    lane_.is_checking_module = false;
+    if (!compiled) co_return std::unexpected(statement_cancelled());
+    if (*compiled) co_return ipc::Done();
+    co_return contract::fail(sqlstate::kObjectNotInPrerequisiteState, compiled->error());
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ListRoles /*question*/) {

@@ -66,6 +66,7 @@ class NodeCalls {
     ReplyTask answer(ipc::SetListening question);
     ReplyTask answer(ipc::FindWatched request);
     ReplyTask answer(ipc::RefreshViews request);
+    ReplyTask answer(ipc::CheckModule request);
     ReplyTask answer(ipc::ListRoles question);
     ReplyTask answer(ipc::ListGrants question);
     ReplyTask answer(ipc::ListPrivileges question);
