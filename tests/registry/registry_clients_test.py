@@ -1,6 +1,8 @@
 """The schema registry with the unmodified clients and serializers of confluent-kafka and franz-go."""
 
 import concurrent.futures
+import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -202,7 +204,24 @@ def test_a_copy_that_lacks_its_schemas_says_so(tmp_path):
         dlog(source, "acl", "add", "--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*")
         dlog(source, "acl", "add", "--deny", "ANONYMOUS", "--operation", "read", "--topic", "unrelated")
         assert "typed needs its schemas" in backup("create", tmp_path / "all")
-        assert "need their schemas" in notes("mirror", "--from", source.bootstrap, "--to", target.bootstrap, "--once")
+        sites = ("--from", source.bootstrap, "--to", target.bootstrap)
+        assert "typed needs its schemas" in notes("mirror", *sites, "--once")
+
+
+@pytest.mark.full
+def test_a_mirror_that_is_stopped_right_after_the_first_typed_record_warns_about_its_schema():
+    with Node() as source, Node() as target:
+        dlog(source, "topic", "create", "late", "--partitions", 1)
+        words = [BINARY, "mirror", "--from", source.bootstrap, "--to", target.bootstrap, "--topics", "late"]
+        with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as mirror:
+            try:
+                eventually(lambda: "late" in dlog(target, "topic", "list"), "the mirror topic exists")
+                registry_of(source).register_schema("late-value", avro("a"))
+                dlog(source, "produce", "late", text="1\n")
+                eventually(lambda: dlog(target, "consume", "late"), "the record is copied")
+            finally:
+                mirror.terminate()
+            assert "late needs its schemas" in mirror.communicate(timeout=PATIENCE_S)[0]
 
 
 @pytest.mark.full
@@ -215,6 +234,28 @@ def test_a_privilege_on_the_cluster_does_not_allow_creating_the_registry_topic()
         Producer({"bootstrap.servers": node.bootstrap}).list_topics("_schemas", PATIENCE_S)
         assert "_schemas" not in dlog(node, "topic", "list")
         assert registry_of(node).register_schema("a", avro("a")) == 1
+
+
+@pytest.mark.full
+def test_unread_responses_take_a_bounded_amount_of_memory():
+    with Node() as node, contextlib.ExitStack() as stack:
+        def request(path: str) -> http.client.HTTPResponse:
+            connection = http.client.HTTPConnection(node.host, node.http_port, timeout=25 + PATIENCE_S)
+            stack.callback(connection.close)
+            connection.request("GET", path)
+            return connection.getresponse()
+
+        registry = registry_of(node)
+        for i in range(20):
+            registry.register_schema(f"s{i}", avro(f"s{i}", {"name": "a", "type": "int", "doc": "x" * 700_000}))
+        # Each response has 14 MB, and a user's share is 32 MiB.
+        unread = [request("/schemas") for _ in range(2)]
+        assert json.load(request("/schemas")).get("error_code") == 50001
+        assert len(json.load(request("/subjects"))) == 20
+        assert len(json.load(unread[0])) == 20
+        assert len(json.load(request("/schemas"))) == 20
+        assert len(dlog(node, "registry", "get", "s0")) > 700_000
+        assert node.stop() == 0
 
 
 @pytest.mark.full

@@ -27,6 +27,8 @@ struct Decision {
     std::vector<Record> records = {};
     /// If set, it returns the body, which is too large for an event loop. Any thread may call it.
     std::function<std::string()> make_body = {};
+    /// An estimate of the size of that body.
+    std::size_t made_bytes = 0;
 };
 
 [[nodiscard]] Result<Decision> decide(const State& state, const Request& request,

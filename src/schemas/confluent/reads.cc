@@ -223,9 +223,10 @@ Result<Decision> Handler::list_schemas() const {
     const auto text_of = [](const auto& one) {
         return to_text(version_json(one.first, one.second));
     };
-    return Decision{.body = {}, .make_body = [listed = std::move(listed), text_of] {
-                        return '[' + joined(listed, ",", text_of) + ']';
-                    }};
+    return Decision{.body = {},
+                    .make_body = [listed = std::move(listed),
+                                  text_of] { return '[' + joined(listed, ",", text_of) + ']'; },
+                    .made_bytes = size_bytes};
 }
 
 Result<Json> Handler::read() const {

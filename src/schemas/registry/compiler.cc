@@ -26,7 +26,7 @@ std::unexpected<confluent::Error> queue_timeout() {
 }  // namespace
 
 port::Task<confluent::Result<void>> UserTurns::take(std::string user, Instant deadline) {
-    while (!busy_.insert(user).second) {
+    while (busy_.size() >= users_max_ || !busy_.insert(user).second) {
         if (!co_await released_.wait_until(clock_, deadline)) co_return queue_timeout();
     }
     co_return {};

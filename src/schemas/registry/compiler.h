@@ -2,6 +2,8 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
+#include <cstdint>
 #include <set>
 #include <string>
 
@@ -14,10 +16,12 @@
 
 namespace dlog::registry {
 
-/// Lets each user do one thing at a time. Belongs to one core.
+/// Lets each user do one thing at a time, and at most `users_max` users at once. Belongs to one
+/// core.
 class UserTurns {
   public:
-    explicit UserTurns(port::Clock& clock) : clock_(clock) {}
+    explicit UserTurns(port::Clock& clock, std::size_t users_max = SIZE_MAX)
+        : clock_(clock), users_max_(users_max) {}
 
     /// Fails if the deadline passes first.
     [[nodiscard]] port::Task<confluent::Result<void>> take(std::string user, Instant deadline);
@@ -25,12 +29,14 @@ class UserTurns {
 
   private:
     port::Clock& clock_;
+    const std::size_t users_max_;
     std::set<std::string> busy_;
     port::Notifier released_;
 };
 
 /// Belongs to core 0. There are two processes, and a user occupies at most one, so one user with
-/// slow schemas delays nobody else. The second one starts only while the first is busy.
+/// slow schemas delays nobody else. The second one starts only while the first is busy. If both
+/// are occupied, the users take turns in FIFO order, one query each.
 class Compiler {
   public:
     explicit Compiler(const port::Ports& ports);

@@ -34,7 +34,11 @@ port::Task<LookupResult<CompiledSchemaPtr>> Lookup::schema(std::int32_t id) {
     auto found = co_await node::on(&core_, &core_.other(CoreId(0)),
                                    [&](node::Core& /*home*/) { return service_.schema(id); });
     if (!found) co_return lookup_error(found.error());
-    co_return *std::move(found);
+    if (*found != nullptr) co_return *std::move(found);
+    co_return std::unexpected(LookupError{
+        .is_retriable = true,
+        .message = "the node has too many compiled schemas in use: retry, or make them smaller",
+        .lacks_memory = true});
 }
 
 port::Task<LookupResult<void>> Lookup::catch_up() {
@@ -70,7 +74,9 @@ std::vector<SubjectVersion> Lookup::cached_versions(std::string_view subject) co
 }
 
 bool Lookup::is_loaded() const {
-    return service_.log().is_loaded();
+    const node::TopicView* const topic = core_.view->find(metadata::kSchemasTopicName);
+    return topic != nullptr &&
+           service_.log().loaded_version() >= topic->topic->catalog.current.version;
 }
 
 std::uint64_t Lookup::generation() const {

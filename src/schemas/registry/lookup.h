@@ -26,6 +26,8 @@ struct LookupError {
     /// unavailable.
     bool is_retriable = false;
     std::string message;
+    /// The node has too many compiled schemas in use. The caller should free those that it caches.
+    bool lacks_memory = false;
 };
 template <class T>
 using LookupResult = std::expected<T, LookupError>;
@@ -74,8 +76,9 @@ class Lookup final : public node::Part {
     /// it.
     [[nodiscard]] std::vector<SubjectVersion> cached_versions(std::string_view subject) const;
 
-    /// False while the copy is empty only because `_schemas` is new, or absent. A restore can
-    /// replace that topic at any time. Any thread may call it.
+    /// False while `_schemas` is absent or new, or while this core knows a fence
+    /// (`SchemaLog::propagate`) that the copy has not passed. A restore can replace that topic at
+    /// any time.
     [[nodiscard]] bool is_loaded() const;
 
     /// Increases when the node's copy changes. Any thread may call it.

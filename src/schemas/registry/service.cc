@@ -9,6 +9,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
+#include "port/spawn.h"
 #include "serde/codec.h"
 
 namespace dlog::registry {
@@ -22,8 +23,13 @@ namespace {
 /// Below the 30 seconds or more that clients wait, so that they get the reason.
 constexpr Duration kRequestTimeout = seconds(25);
 constexpr std::size_t kCodecCacheBytes = 64 << 20;
+/// One owner gets half of it, which holds the cache and the largest topic.
+constexpr std::size_t kCodecBytesMax = 512 << 20;
 /// Each version is compiled with all that it refers to, so this can far exceed a subject's size.
 constexpr std::size_t kRequestAnalysesBytesMax = 64 << 20;
+/// Only `kLargeRequestsMax` requests, of distinct users, may keep more analyses than this.
+constexpr std::size_t kSmallAnalysesBytes = 256 << 10;
+constexpr std::size_t kLargeRequestsMax = 4;
 
 bool is_enforced(const node::Core& core, std::string_view subject) {
     const std::string_view name = confluent::topic_of(subject);
@@ -50,46 +56,71 @@ Service::Service(node::Core& core, KafkaAccess access)
       log_(core, std::move(access), std::bind_front(announce_change, &core)),
       compiler_(core.ports),
       loads_(core.ports.clock),
-      codecs_(kCodecCacheBytes) {}
+      large_requests_(core.ports.clock, kLargeRequestsMax),
+      codecs_(kCodecCacheBytes, kCodecBytesMax) {}
 
 Instant Service::deadline() const {
     return core_.ports.clock.now() + kRequestTimeout;
+}
+
+Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request request,
+                                                             access::Caller caller) {
+    if (is_stopping_) co_return fail(Code::kStoreError, "The node is stopping.");
+    const port::Gate::Hold hold = core_.work.enter();
+    const std::string user = request.user = caller.principal.text();
+    Analyzed analyzed;
+    auto decision = co_await decide_and_write(std::move(request), std::move(caller), &analyzed);
+    analyzed.analyses = {};
+    if (analyzed.is_large) large_requests_.release(user);
+    co_return decision;
+}
+
+Task<confluent::Result<void>> Service::analyze_missing(Analyzed* analyzed, std::string user,
+                                                       Instant end) {
+    for (const confluent::Query& query : analyzed->analyses.take_missing()) {
+        if (core_.ports.clock.now() >= end || is_stopping_) break;
+        DLOG_CO_TRY_ASSIGN(auto analysis, co_await compiler_.analyze(query, user, end));
+        analyzed->size_bytes += analysis->size_bytes();
+        if (analyzed->size_bytes > kRequestAnalysesBytesMax) {
+            co_return fail(Code::kTooLarge,
+                           "The subject's versions are too large to compare them all.");
+        }
+        if (analyzed->size_bytes > kSmallAnalysesBytes && !analyzed->is_large) {
+            // A waiting request keeps nothing. The next pass gets the analyses from the cache.
+            analysis.reset();
+            *analyzed = {};
+            DLOG_CO_TRY(co_await large_requests_.take(user, end));
+            analyzed->is_large = true;
+            // The previous request's release resumes this one, so a queue would nest deeply.
+            co_await port::yield(core_.ports.spawn);
+            break;
+        }
+        analyzed->analyses.add(query, std::move(analysis));
+    }
+    co_return {};
 }
 
 // The state may change at each suspension, so every pass decides from the beginning:
 // 1. If the decision needs analyses, get them and start again.
 // 2. If it has no records, respond.
 // 3. Otherwise append them. If another write came first, start again.
-Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request request,
-                                                             access::Caller caller) {
-    if (is_stopping_) co_return fail(Code::kStoreError, "The node is stopping.");
-    const port::Gate::Hold hold = core_.work.enter();
+Task<confluent::Result<confluent::Decision>> Service::decide_and_write(confluent::Request request,
+                                                                       access::Caller caller,
+                                                                       Analyzed* analyzed) {
     const Instant end = deadline();
     DLOG_CO_TRY(co_await log_.catch_up(end));
     const confluent::Authorizer may = [&](auto operation, auto type, std::string_view name) {
         return core_.view->state().rules().may(core_.config.access, caller, operation, type, name);
     };
-    const auto is_in_time = [&] { return core_.ports.clock.now() < end && !is_stopping_; };
-    confluent::Analyses analyses;
-    std::size_t analyses_bytes = 0;
-    request.user = caller.principal.text();
-    while (is_in_time()) {
+    while (core_.ports.clock.now() < end && !is_stopping_) {
         request.is_enforced = is_enforced(core_, request.subject);
-        auto decision = decide(log_.state(), request, may, analyses);
+        auto decision = decide(log_.state(), request, may, analyzed->analyses);
         if (!decision && decision.error().code == Code::kPending) {
-            for (const confluent::Query& query : analyses.take_missing()) {
-                if (!is_in_time()) break;
-                DLOG_CO_TRY_ASSIGN(auto analysis,
-                                   co_await compiler_.analyze(query, request.user, end));
-                if ((analyses_bytes += analysis->size_bytes()) > kRequestAnalysesBytesMax)
-                    co_return fail(Code::kTooLarge,
-                                   "The subject's versions are too large to compare them all.");
-                analyses.add(query, std::move(analysis));
-            }
+            DLOG_CO_TRY(co_await analyze_missing(analyzed, request.user, end));
         } else if (!decision || decision->records.empty()) {
             // A serializer produces next, also if another one has just registered its schema.
             if (decision && request.action == confluent::Action::kRegister)
-                DLOG_CO_TRY(co_await log_.propagate(end));
+                DLOG_CO_TRY(co_await log_.propagate(request.subject, end));
             co_return decision;
         } else if (is_writing_) {
             while (is_writing_) co_await written_.wait();
@@ -101,7 +132,7 @@ Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request 
             if (!is_written) co_return unexpected(is_written.error());
             if (!*is_written) continue;
             ++change_count_;
-            DLOG_CO_TRY(co_await log_.propagate(end));
+            DLOG_CO_TRY(co_await log_.propagate(request.subject, end));
             co_return decision;
         }
     }
@@ -113,9 +144,7 @@ CompiledSchemaPtr Service::cached_schema(std::int32_t id) {
         const confluent::IdEntry* const entry = state.find_id(id);
         return entry == nullptr ? std::string() : codec_key(id, *entry->schema);
     });
-    const std::lock_guard lock(codecs_mutex_);
-    const CompiledSchemaPtr* const found = codecs_.find(key);
-    return found == nullptr ? nullptr : *found;
+    return codecs_.find(key);
 }
 
 Task<confluent::Result<CompiledSchemaPtr>> Service::schema(std::int32_t id) {
@@ -158,10 +187,7 @@ Task<confluent::Result<CompiledSchemaPtr>> Service::load(std::int32_t id, std::s
                        .bytes = result.compiled,
                        .codec = std::make_shared<const serde::Codec>(**std::move(codec)),
                        .has_write_rules = schema->has_write_rules()});
-    const std::lock_guard lock(codecs_mutex_);
-    codecs_.put(codec_key(id, *schema), compiled,
-                compiled->bytes.size() + compiled->codec->memory_bytes());
-    co_return compiled;
+    co_return codecs_.add(codec_key(id, *schema), owner, compiled) ? compiled : nullptr;
 }
 
 Task<void> Service::stop() {

@@ -2,14 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <mutex>
 #include <string>
 
 #include "access/principal.h"
-#include "base/lru.h"
 #include "confluent/decide.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "registry/codec_cache.h"
 #include "registry/compiler.h"
 #include "registry/lookup.h"
 #include "registry/schema_log.h"
@@ -27,6 +26,7 @@ class Service {
 
     // See `Lookup`.
     [[nodiscard]] CompiledSchemaPtr cached_schema(std::int32_t id);
+    /// The result is null if the node has no memory for the schema.
     [[nodiscard]] port::Task<confluent::Result<CompiledSchemaPtr>> schema(std::int32_t id);
 
     [[nodiscard]] SchemaLog& log() { return log_; }
@@ -36,6 +36,18 @@ class Service {
     void measure(node::MetricSums& sums) const;
 
   private:
+    /// A request's analyses, and whether it has a turn of `large_requests_`.
+    struct Analyzed {
+        confluent::Analyses analyses;
+        std::size_t size_bytes = 0;
+        bool is_large = false;
+    };
+
+    port::Task<confluent::Result<confluent::Decision>> decide_and_write(confluent::Request request,
+                                                                        access::Caller caller,
+                                                                        Analyzed* analyzed);
+    port::Task<confluent::Result<void>> analyze_missing(Analyzed* analyzed, std::string user,
+                                                        Instant end);
     port::Task<confluent::Result<CompiledSchemaPtr>> load(std::int32_t id, std::string owner);
 
     node::Core& core_;
@@ -47,8 +59,9 @@ class Service {
     /// The node's writes take turns, because concurrent ones would only conflict.
     bool is_writing_ = false;
     port::Notifier written_;
-    std::mutex codecs_mutex_;
-    Lru<CompiledSchemaPtr> codecs_;
+    /// Limits the requests that keep many analyses.
+    UserTurns large_requests_;
+    CodecCache codecs_;
     std::uint64_t change_count_ = 0;
     bool is_stopping_ = false;
 };

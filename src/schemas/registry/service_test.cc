@@ -149,6 +149,65 @@ TEST_CASE("a registration is acknowledged only when all cores of all live nodes 
     add_and_check("c", {leader, (leader + 1) % 3 + 1});
 }
 
+void set_isolated(Registries& nodes, std::int32_t node, bool is_isolated) {
+    for (sim::Host* const other : nodes.hosts) {
+        if (other == &nodes.host(node)) continue;
+        nodes.world.network().set_blocked(nodes.host(node).number(), other->number(), is_isolated);
+        nodes.world.network().set_blocked(other->number(), nodes.host(node).number(), is_isolated);
+    }
+}
+
+TEST_CASE("a node that misses a registration never has the current definition with an old copy") {
+    Registries nodes(3);
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 3); });
+    nodes.world.run_for(seconds(2));
+    const auto version_at = [&](std::int32_t node, std::size_t core) {
+        return nodes.core(node, core).view->find("t")->topic->catalog.current.version;
+    };
+    // The first round also creates `_schemas`.
+    for (const std::string subject : {"t-value", "t-key"}) {
+        set_isolated(nodes, 3, true);
+        nodes.world.run_for(seconds(3));
+        id_of(nodes.add(1, subject, "a"));
+        // Leaders reject the appends and cuts of an older version.
+        const std::int64_t version = version_at(1, 0);
+        CHECK(version_at(3, 0) < version);
+        id_of(nodes.add(1, subject, "a"));
+        CHECK(version_at(1, 0) == version);
+        set_isolated(nodes, 3, false);
+        const Lookup& lookup = nodes.core(3, 1).part<Lookup>();
+        REQUIRE(nodes.world.run_until(
+            [&] { return version_at(3, 1) == version && lookup.is_loaded(); }, seconds(60)));
+        CHECK(lookup.cached_versions(subject).size() == 1);
+        nodes.world.run_for(seconds(3));
+    }
+    const std::int64_t version = version_at(1, 0);
+    // With all nodes present, a change leaves the definition alone.
+    CHECK(nodes.finish(nodes.begin(1, "DELETE", "subjects/t-key")) == "[1]");
+    CHECK(version_at(1, 0) == version);
+}
+
+Task<void> create_on_node(Wire& wire, std::string name, std::int32_t node) {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({.name = name, .num_partitions = -1, .replication_factor = -1});
+    request.topics.back().assignments.push_back({.partition_index = 0, .broker_ids = {node}});
+    const auto reply = co_await broker::testing::call(wire, 7, std::move(request));
+    CHECK(reply.message.topics.at(0).error_code == protocol::ErrorCode::kNone);
+}
+
+TEST_CASE("a registration is not acknowledged while a missing node can write the topic alone") {
+    Registries nodes(3);
+    nodes.run(1, [](Wire& wire) { return create_on_node(wire, "t", 3); });
+    id_of(nodes.add(1, "s", "a"));
+    set_isolated(nodes, 3, true);
+    nodes.world.run_for(seconds(3));
+    for (int attempt = 0; attempt < 2; ++attempt)
+        CHECK(nodes.add(1, "t-value", "a").contains("a partition of the topic t has no leader"));
+    id_of(nodes.add(1, "other-value", "a"));
+    set_isolated(nodes, 3, false);
+    id_of(nodes.add(1, "t-value", "a"));
+}
+
 Task<void> recover_schemas_topic(Wire& wire, bool* is_done) {
     protocol::RescuePartitionsRequest request;
     request.partitions.emplace().push_back({.topic = "_schemas", .partition_index = 0});
@@ -254,6 +313,46 @@ TEST_CASE("one user's slow schemas delay no other user, and wait no longer than 
     REQUIRE(nodes.world.run_until([&] { return finished.size() == 4; }, seconds(60)));
     CHECK(finished[2] == "timeout");
     CHECK(finished[3] == "a2");
+}
+
+TEST_CASE("two users who occupy both compilers delay a third by one schema") {
+    Registries nodes(1);
+    const port::Ports& ports = nodes.core(1).ports;
+    Compiler& compiler = nodes.service(1).compiler();
+    const auto analyze = [](ByteView query) { return analyzer::analyze(as_text(query)); };
+    compiler.set_launcher(subprocess::in_process(ports, analyze, seconds(9)));
+    std::vector<std::string> finished;
+    const Instant deadline = ports.clock.now() + seconds(25);
+    for (const std::string text : {"a1", "b1", "a2", "b2", "a3", "b3", "c1"})
+        ports.spawn.spawn(analyze_for(&compiler, text.substr(0, 1), text, deadline, &finished));
+    REQUIRE(nodes.world.run_until([&] { return finished.size() == 4; }, seconds(60)));
+    CHECK(std::ranges::count(finished, "c1") == 1);
+    REQUIRE(nodes.world.run_until([&] { return finished.size() == 7; }, seconds(60)));
+}
+
+Task<void> take_turn(UserTurns* turns, std::string user, std::string* order) {
+    if (co_await turns->take(user, kNever)) *order += user;
+}
+
+TEST_CASE("a user's requests that keep large analyses take turns") {
+    Registries nodes(1);
+    id_of(nodes.add(1, "first", "a"));
+    const auto begin_large = [&](const std::string& subject) {
+        return nodes.begin(
+            1, "POST", "subjects/" + subject + "/versions",
+            R"({"schema":"{\"type\":\"fixed\",\"size\":1,\"name\":\"a\",\"doc\":\")" +
+                std::string(300'000, 'x') + R"(\"}"})");
+    };
+    for (const Outcome& outcome : {begin_large("a"), begin_large("b"), begin_large("c")})
+        id_of(nodes.finish(outcome));
+    UserTurns turns(nodes.core(1).ports.clock, 2);
+    std::string order;
+    for (const char* const user : {"a", "a", "b", "c"})
+        nodes.core(1).ports.spawn.spawn(take_turn(&turns, user, &order));
+    nodes.world.run_for(seconds(1));
+    CHECK(order == "ab");
+    for (const char* const user : {"b", "a"}) turns.release(user);
+    CHECK(order == "abca");
 }
 
 TEST_CASE("a topic that could lose or reorder schemas takes no changes") {

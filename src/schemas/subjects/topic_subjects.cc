@@ -10,6 +10,7 @@
 #include "metadata/internal_topics.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
+#include "node/cross_core.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
 #include "schema/sequence.h"
@@ -145,7 +146,7 @@ port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::fin
     for (decoding::Subject* const subject : {&schemas.key, &schemas.value}) {
         const std::vector<std::int32_t> ids = ids_of(subject->name);
         for (const std::int32_t id : ids) {
-            const auto schema = co_await core_.part<registry::Lookup>().schema(id);
+            const auto schema = co_await load(id);
             if (!schema) {
                 co_return std::unexpected(in_context(
                     schema.error(),
@@ -161,6 +162,22 @@ port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::fin
     co_return keep(topic, std::move(schemas), began);
 }
 
+port::Task<registry::LookupResult<registry::CompiledSchemaPtr>> TopicSubjects::load(
+    std::int32_t id) {
+    auto schema = co_await core_.part<registry::Lookup>().schema(id);
+    if (schema || !schema.error().lacks_memory) co_return schema;
+    for (node::Core* const core : core_.shared.cores) {
+        co_await node::on(&core_, core,
+                          [](node::Core& there) { there.part<TopicSubjects>().forget_all(); });
+    }
+    co_return co_await core_.part<registry::Lookup>().schema(id);
+}
+
+void TopicSubjects::forget_all() {
+    known_.clear();
+    known_bytes_ = 0;
+}
+
 decoding::TopicSchemasPtr TopicSubjects::keep(std::string_view topic,
                                               decoding::TopicSchemas schemas,
                                               std::uint64_t generation) {
@@ -172,10 +189,7 @@ decoding::TopicSchemasPtr TopicSubjects::keep(std::string_view topic,
     decoding::TopicSchemasPtr kept;
     if (!schemas.is_empty()) kept = std::make_shared<decoding::TopicSchemas>(std::move(schemas));
     if (generation < known_generation_) return kept;
-    if (generation > known_generation_ || known_bytes_ + size_bytes > kKnownBytesMax) {
-        known_.clear();
-        known_bytes_ = 0;
-    }
+    if (generation > known_generation_ || known_bytes_ + size_bytes > kKnownBytesMax) forget_all();
     known_generation_ = generation;
     known_bytes_ += size_bytes;
     known_.insert_or_assign(std::string(topic), kept);

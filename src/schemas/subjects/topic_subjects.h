@@ -17,8 +17,8 @@
 namespace dlog::subjects {
 
 enum class Freshness : std::uint8_t {
-    /// The node's copy of the registry. It has every acknowledged change, unless the node was cut
-    /// off from the cluster. Waits only for its first load.
+    /// The node's copy of the registry. It has every acknowledged change of a topic whose
+    /// current definition the node knows. Waits only for its first load, and after a fence.
     kLocal,
     /// Includes every acknowledged change, which costs a request to the leader of `_schemas`.
     kCurrent,
@@ -60,6 +60,9 @@ class TopicSubjects final : public node::Part {
     [[nodiscard]] std::uint64_t generation() const;
     /// Returns the distinct ids of the subject's versions, with that of the latest one last.
     [[nodiscard]] std::vector<std::int32_t> ids_of(const std::string& subject) const;
+    /// If the node lacks memory, this empties the caches of all cores and tries once more.
+    port::Task<registry::LookupResult<registry::CompiledSchemaPtr>> load(std::int32_t id);
+    void forget_all();
     decoding::TopicSchemasPtr keep(std::string_view topic, decoding::TopicSchemas schemas,
                                    std::uint64_t generation);
 

@@ -461,6 +461,7 @@ port::Task<void> ClientConnection::write_responses() {
             is_writing_ = true;
             auto written = co_await connection_->write(std::move(output));
             is_writing_ = false;
+            writing_.reset();
             ++moves_;
             if (!leaving_.empty()) finish_traces(written.has_value());
             if (!written) close();
@@ -488,6 +489,8 @@ std::vector<port::OutPart> ClientConnection::take_output() {
         if (taken == parts.size()) {
             if (slots_.front().trace != nullptr)
                 leaving_.push_back(std::move(slots_.front().trace));
+            if (slots_.front().response.memory)
+                writing_ = std::move(slots_.front().response.memory);
             slots_.pop_front();
             ++first_sequence_;
         } else {

@@ -181,6 +181,7 @@ class ClientConnection {
     /// The connection closes after the response that is being sent.
     bool is_ending_ = false;
     bool begins_sql_ = false;
+    std::shared_ptr<void> writing_;  ///< the `Response::memory` of the write in progress
     bool is_writing_ = false;
 
     /// Null if self-monitoring is off, and for internal clients.

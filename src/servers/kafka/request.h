@@ -74,6 +74,8 @@ struct Response {
     bool is_last = false;
     /// Switch the connection to SQL after writing this response.
     bool begins_sql = false;
+    /// If set, it is released on the connection's core once the response is written.
+    std::shared_ptr<void> memory = {};
 
     [[nodiscard]] std::size_t size_bytes() const;
 };
