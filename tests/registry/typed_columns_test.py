@@ -3,6 +3,8 @@
 import datetime
 import decimal
 import json
+import os
+import signal
 import struct
 import urllib.request
 import uuid
@@ -17,7 +19,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from dlog_command import dlog
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format
-from node import Node, NodeCluster
+from node import Node, NodeCluster, suspend
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
@@ -319,6 +321,28 @@ def test_an_unavailable_registry_fails_a_query_and_leaves_no_null_rows(tmp_path)
         second = record(ID, {"name": "name", "type": ["string", "null"], "default": "a"})
         eventually(lambda: registry(other).register_schema("t-value", Schema(second, "AVRO")), ignoring=Exception)
         assert rows(session, "SELECT * FROM t ORDER BY id") == [(1, "a"), (2, "b")]
+
+
+@pytest.mark.full
+def test_a_node_that_missed_a_registration_does_not_write_the_previous_format(tmp_path):
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
+        first, absent = cluster.nodes[1], cluster.nodes[3]
+        session = connect(absent)
+        rows(session, "CREATE TABLE t (id BIGINT) WITH (partitions = 1, replication_factor = 3)")
+        for number, schema in enumerate((record(ID), record(ID, TIER))):
+            eventually(first.known_broker_count, equals=3)
+            eventually(lambda: rows(session, "INSERT INTO t (id) VALUES (-1)") == [], ignoring=psycopg.Error)
+            suspend(absent.pid)
+            try:
+                schema_id = registry(first).register_schema("t-value", Schema(schema, "AVRO"))
+                # The statement is waiting when the node resumes.
+                session.pgconn.send_query(f"INSERT INTO t (id) VALUES ({number})".encode())
+            finally:
+                os.kill(absent.pid, signal.SIGCONT)
+            (result,) = iter(session.pgconn.get_result, None)
+            if result.status != psycopg.pq.ExecStatus.COMMAND_OK:
+                eventually(lambda: rows(session, "INSERT INTO t (id) VALUES (9)") == [], ignoring=psycopg.Error)
+            assert last_value(first, "t")[:5] == struct.pack(">bi", 0, schema_id)
 
 
 def test_a_value_that_only_looks_like_a_frame_needs_no_registry():

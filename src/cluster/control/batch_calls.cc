@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "control/caller_fields.h"
 #include "control/messages/batch_calls.h"
 #include "node/core.h"
 #include "peers/links.h"
@@ -25,11 +26,7 @@ constexpr Duration kBatchesCallTimeout = seconds(3);
 Buffer encode_batches_call(std::span<const node::InternalAppend> appends) {
     const node::InternalAppend& first = appends.front();
     BatchesCall call;
-    call.principal = first.caller.principal.text();
-    call.groups = first.caller.groups;
-    call.claims = first.caller.claims;
-    call.host = first.caller.host;
-    call.is_owner = first.caller.is_owner;
+    put_caller(call, first.caller);
     call.client_id = first.client_id;
     call.transactional_id = first.transactional_id;
     for (const node::InternalAppend& one : appends) {
@@ -112,11 +109,7 @@ port::Task<std::optional<Buffer>> serve_batches_call(node::Core* core, Buffer re
     };
     if (!principal || !std::ranges::all_of(call->batches, is_valid)) co_return std::nullopt;
     if (core->stopping.is_raised()) co_return std::nullopt;
-    const access::Caller caller{.principal = *std::move(principal),
-                                .groups = std::move(call->groups),
-                                .host = std::move(call->host),
-                                .is_owner = call->is_owner,
-                                .claims = std::move(call->claims)};
+    const access::Caller caller = take_caller(*call, *std::move(principal));
     BatchesReply reply;
     reply.results.resize(call->batches.size());
     std::vector<port::Task<void>> appends;

@@ -6,7 +6,9 @@
 
 #include "access/caller_text.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/internal_topics.h"
 #include "metadata/pipeline_settings.h"
+#include "metadata/topic_name.h"
 #include "schema/columns.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
@@ -129,6 +131,10 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
     return acts_as(state, caller, definition.owner) &&
            may_use_pipeline(state, policy, caller, operation, definition.name) &&
            rules.may(policy, caller, operation, ResourceType::kTopic, definition.name);
+}
+
+bool is_covered_by_cluster(std::string_view name) {
+    return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName;
 }
 
 std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,

@@ -27,6 +27,10 @@ namespace dlog::node {
                                  const access::Caller& caller, access::Operation operation,
                                  std::string_view name);
 
+/// Whether a privilege on the cluster suffices to create or delete the topic. It does not for the
+/// super users' topics, or for `_schemas`, on whose settings all users depend.
+[[nodiscard]] bool is_covered_by_cluster(std::string_view name);
+
 /// Returns the dropped topics that the caller may describe, most recently dropped first.
 [[nodiscard]] std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,
                                                                   const access::Policy& policy,

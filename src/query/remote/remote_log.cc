@@ -184,7 +184,7 @@ contract::Result<std::vector<contract::TopicPtr>> RemoteLog::topics() {
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, ipc::ListTopics()));
     is_metered_ = told.message.is_metered;
     bool is_lasting = true;
-    std::vector<contract::TopicPtr> topics = complete_topics(told.message, is_lasting);
+    std::vector<contract::TopicPtr> topics = complete_topics(told.message, &is_lasting);
     const auto is_plain = [](const contract::TopicPtr& topic) { return topic->secrecy.empty(); };
     const std::lock_guard lock(mutex_);
     listed_.reset();
@@ -210,7 +210,7 @@ contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
     if (told.message.topics.empty()) return nullptr;
     const ipc::TopicList::TopicData& found = told.message.topics.front();
     bool is_lasting = true;
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, complete_topic(found, is_lasting));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, complete_topic(found, &is_lasting));
     const std::lock_guard lock(mutex_);
     // Do not cache encrypted topics: their values can become unreadable without a version change.
     if (known_.size() >= kKnownMax || !topic->secrecy.empty()) known_.clear();
@@ -229,16 +229,14 @@ contract::Result<contract::TopicPtr> RemoteLog::find_at(std::string_view name,
     request.time = std::max<std::int64_t>(time_ns, 0);
     DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, request));
     if (response.message.topics.empty()) return nullptr;
-    bool is_lasting = true;
-    return complete_topic(response.message.topics.front(), is_lasting);
+    return complete_topic(response.message.topics.front());
 }
 
 contract::Result<std::vector<contract::TopicPtr>> RemoteLog::dropped_topics() {
     ipc::ListTopics request;
     request.is_dropped = true;
     DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, request));
-    bool is_lasting = true;
-    return complete_topics(response.message, is_lasting);
+    return complete_topics(response.message);
 }
 
 contract::Result<bool> RemoteLog::has_catalog() {
@@ -475,8 +473,7 @@ contract::Result<contract::TopicPtr> RemoteLog::create_hidden(contract::NewTopic
     DLOG_TRY_ASSIGN(const auto response, ask_create<ipc::TopicList>(link_, session_, topic, false));
     if (response.message.topics.empty())
         return std::unexpected(contract::outdated_definition(topic.name));
-    bool is_lasting = true;
-    return complete_topic(response.message.topics.front(), is_lasting);
+    return complete_topic(response.message.topics.front());
 }
 
 contract::Result<void> RemoteLog::check_change(const contract::CatalogChange& change) {

@@ -92,12 +92,13 @@ class RemoteLog final : public contract::Log {
     contract::Result<contract::Subjects> request_subjects(const std::string& topic_id,
                                                           const contract::Subjects& known,
                                                           bool is_current);
-    /// Converts a topic of a response, and adds its subjects. Clears `is_lasting` if the result can
-    /// change without a new metadata version.
+    /// Converts a topic of a response, and adds its subjects. Clears `*is_lasting`, if given, if
+    /// the result can change without a new metadata version.
     contract::Result<contract::TopicPtr> complete_topic(const ipc::TopicList::TopicData& message,
-                                                        bool& is_lasting);
+                                                        bool* is_lasting = nullptr);
     /// Like `complete_topic`, but a topic whose subjects cannot be read is listed as unreadable.
-    std::vector<contract::TopicPtr> complete_topics(const ipc::TopicList& list, bool& is_lasting);
+    std::vector<contract::TopicPtr> complete_topics(const ipc::TopicList& list,
+                                                    bool* is_lasting = nullptr);
     /// Returns the Protobuf message of one of the topic's records, or an empty string.
     contract::Result<std::string> peek_message(const contract::TopicPtr& topic,
                                                const decoding::TopicSchemas& schemas);

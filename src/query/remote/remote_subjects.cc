@@ -69,7 +69,7 @@ contract::Result<std::string> RemoteLog::peek_message(const contract::TopicPtr& 
 }
 
 contract::Result<contract::TopicPtr> RemoteLog::complete_topic(
-    const ipc::TopicList::TopicData& message, bool& is_lasting) {
+    const ipc::TopicList::TopicData& message, bool* is_lasting) {
     const contract::TopicPtr plain = ipc::topic_in(message);
     if (!message.has_subjects) return plain;
     contract::Subjects known;
@@ -83,7 +83,7 @@ contract::Result<contract::TopicPtr> RemoteLog::complete_topic(
         if (subjects.digest == known.digest) subjects.message = known.message;
         if (subjects.message.empty() && plain->is_readable) {
             DLOG_TRY_ASSIGN(subjects.message, peek_message(plain, *subjects.schemas));
-            if (subjects.message.empty()) is_lasting = false;
+            if (subjects.message.empty() && is_lasting != nullptr) *is_lasting = false;
         }
     }
     auto topic = std::make_shared<contract::Topic>(*plain);
@@ -95,7 +95,7 @@ contract::Result<contract::TopicPtr> RemoteLog::complete_topic(
 }
 
 std::vector<contract::TopicPtr> RemoteLog::complete_topics(const ipc::TopicList& list,
-                                                           bool& is_lasting) {
+                                                           bool* is_lasting) {
     std::vector<contract::TopicPtr> topics;
     for (const auto& message : list.topics) {
         auto topic = complete_topic(message, is_lasting);
@@ -104,7 +104,7 @@ std::vector<contract::TopicPtr> RemoteLog::complete_topics(const ipc::TopicList&
             auto unreadable = std::make_shared<contract::Topic>(*ipc::topic_in(message));
             unreadable->is_readable = false;
             topic = std::move(unreadable);
-            is_lasting = false;
+            if (is_lasting != nullptr) *is_lasting = false;
         }
         topics.push_back(*std::move(topic));
     }

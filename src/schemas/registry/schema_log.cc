@@ -9,7 +9,11 @@
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
 #include "client/consumer/record_cursor.h"
+#include "confluent/decide.h"
+#include "control/catalog_calls.h"
 #include "control/controller_calls.h"
+#include "coordinators/transaction_calls.h"
+#include "definitions/redefinition.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/features.h"
 #include "metadata/internal_topics.h"
@@ -48,18 +52,38 @@ Task<client::Result<void>> catch_up_node(client::Cluster* cluster, NodeId node) 
     co_return unexpected(client::broker_error(response->error_code, response->error_message));
 }
 
-Task<client::Result<void>> catch_up_nodes(client::Cluster* cluster, Instant deadline) {
+/// Returns the nodes that have caught up.
+Task<client::Result<std::vector<NodeId>>> catch_up_nodes(client::Cluster* cluster,
+                                                         Instant deadline) {
     // The metadata lists only the live nodes.
     const std::string topic(kSchemasTopicName);
     cluster->forget_topic(topic);
     DLOG_CO_TRY(co_await cluster->shape_of(topic, deadline));
-    for (const NodeId node : cluster->known_brokers()) {
+    const std::vector<NodeId> nodes = cluster->known_brokers();
+    for (const NodeId node : nodes) {
         auto done = co_await catch_up_node(cluster, node);
         if (done) continue;
         done.error().detail = "node " + std::to_string(node.value) + ": " + done.error().detail;
-        co_return done;
+        co_return unexpected(done.error());
     }
-    co_return {};
+    co_return nodes;
+}
+
+/// Raises the version of the topic's definition. Returns the reason for a failure, or an empty
+/// string.
+Task<std::string> raise_version(node::Core* core, metadata::TopicPtr topic) {
+    // Statements wait while the change is pending, so do not begin one that cannot finish.
+    std::vector<coordinators::LogPlace> places;
+    for (std::int32_t i = 0; i < std::ssize(topic->partitions); ++i)
+        places.push_back({topic->id, PartitionId(i)});
+    for (const auto& leader : co_await coordinators::find_leaders(core, places)) {
+        if (!leader) co_return "a partition of the topic " + topic->name + " has no leader";
+    }
+    metadata::TopicChange change{.id = topic->id,
+                                 .expected_version = topic->catalog.current.version};
+    const auto rejection = co_await definitions::commit_redefinition(core, std::move(change), {});
+    if (rejection.code == protocol::ErrorCode::kNone) co_return "";
+    co_return "the topic " + topic->name + " cannot be updated (" + rejection.message + ')';
 }
 
 Task<confluent::Result<Offset>> offset_at(client::Cluster* cluster, TopicId topic, Timestamp time,
@@ -112,6 +136,9 @@ void SchemaLog::find_topic() {
     const auto topic = found == nullptr ? std::nullopt : std::optional(found->topic->id);
     // After an unclean recovery, the copy may have records that the log has lost.
     const auto recovery = topic ? found->partition(0).rescue : consensus::raft::UncleanRecovery();
+    const std::int64_t version = topic ? found->topic->catalog.current.version : -1;
+    if (std::exchange(version_, version) != version && topic == topic_)
+        core_.ports.spawn.spawn(pass_fence(work_.enter()));
     if (topic == topic_ && recovery.id.value == recovery_id_) return;
     topic_ = topic;
     recovery_id_ = recovery.id.value;
@@ -120,7 +147,7 @@ void SchemaLog::find_topic() {
     ++epoch_;
     {
         const std::lock_guard lock(mutex_);
-        is_loaded_ = false;
+        loaded_version_ = -1;
         state_ = {};
         ++generation_;
     }
@@ -142,6 +169,12 @@ Task<void> SchemaLog::publish(port::Gate::Hold /*hold*/) {
     co_await port::yield(core_.ports.spawn);
     advanced_.notify_all();
     co_await announce_();
+}
+
+/// A lookup would also catch up, but `_schemas` may be unavailable by then.
+Task<void> SchemaLog::pass_fence(port::Gate::Hold /*hold*/) {
+    co_await port::yield(core_.ports.spawn);
+    if (topic_) static_cast<void>(co_await catch_up(core_.ports.clock.now() + kOutageMax));
 }
 
 Task<void> SchemaLog::follow(port::Gate::Hold /*hold*/) {
@@ -166,6 +199,7 @@ Task<void> SchemaLog::follow(port::Gate::Hold /*hold*/) {
 Task<confluent::Result<void>> SchemaLog::replay(client::Fetcher* fetcher) {
     const TopicId topic = *topic_;
     client::Cluster* const cluster = &client().cluster;
+    const std::int64_t version = version_;
     Replay replay{.epoch = epoch_};
     DLOG_CO_TRY_ASSIGN(replay.position, co_await offset_at(cluster, topic, client::kEarliestOffset,
                                                            cluster->default_deadline()));
@@ -177,7 +211,7 @@ Task<confluent::Result<void>> SchemaLog::replay(client::Fetcher* fetcher) {
             const std::lock_guard lock(mutex_);
             state_ = *std::exchange(replay.loading, std::nullopt);
             ++generation_;
-            is_loaded_ = true;
+            loaded_version_ = std::max(loaded_version_.load(), version);
             end_ = replay.position;
             core_.ports.spawn.spawn(publish(work_.enter()));
         }
@@ -234,12 +268,16 @@ Task<confluent::Result<void>> SchemaLog::catch_up(Instant deadline) {
     }
     while (topic_ && !work_.is_closed()) {
         const TopicId topic = *topic_;
+        const std::int64_t version = version_;
         const auto end =
             co_await offset_at(&client().cluster, topic, client::kLatestOffset, deadline);
         if (topic_ != topic) continue;
         if (!end) co_return unexpected(end.error());
         while (topic_ == topic && !work_.is_closed()) {
-            if (end_ >= *end) co_return {};
+            if (end_ >= *end) {
+                loaded_version_ = std::max(loaded_version_.load(), version);
+                co_return {};
+            }
             if (!co_await advanced_.wait_until(core_.ports.clock, deadline)) {
                 co_return fail(Code::kStoreError, "This node is still loading the topic _schemas.");
             }
@@ -249,25 +287,54 @@ Task<confluent::Result<void>> SchemaLog::catch_up(Instant deadline) {
     co_return {};
 }
 
-Task<confluent::Result<void>> SchemaLog::propagate(Instant deadline) {
+Task<confluent::Result<void>> SchemaLog::propagate(std::string subject, Instant deadline) {
     if (work_.is_closed()) co_return fail(Code::kUnknownOutcome, "The node is stopping.");
-    const std::uint64_t generation = generation_;
-    if (!topic_ || propagated_ == generation ||
+    const std::uint64_t progress = generation_ + append_count_;
+    if (!topic_ || propagated_ == progress ||
         core_.view->state().feature_level() < metadata::kRulesLevel)
         co_return {};
     const port::Gate::Hold hold = core_.work.enter();
     if (peers_ == nullptr) peers_ = std::make_unique<Client>(core_.ports, access_);
     client::Cluster* const cluster = &peers_->cluster;
     for (client::Backoff backoff(cluster->config(), cluster->random());;) {
-        const auto done = co_await catch_up_nodes(cluster, deadline);
-        if (done) break;
+        const std::string failure = co_await try_propagate(subject, progress, deadline);
+        if (failure.empty()) co_return {};
         if (co_await cluster->wait(backoff.next(), deadline)) continue;
         co_return fail(Code::kUnknownOutcome,
-                       "The change has been made, but has not reached all nodes: " +
-                           done.error().text() + ". Retry the request.");
+                       "The change has been made, but has not reached all nodes: " + failure +
+                           ". Retry the request.");
     }
-    propagated_ = generation;
-    co_return {};
+}
+
+Task<std::string> SchemaLog::try_propagate(std::string subject, std::uint64_t progress,
+                                           Instant deadline) {
+    const auto reached = co_await catch_up_nodes(&peers_->cluster, deadline);
+    if (!reached) co_return reached.error().text();
+    const auto is_reached = [&](const auto& node) {
+        return std::ranges::count(*reached, node.first) > 0;
+    };
+    if (std::ranges::all_of(core_.view->state().nodes(), is_reached)) {
+        propagated_ = progress;
+        co_return "";
+    }
+    const std::string topic(confluent::topic_of(subject));
+    // Other subjects define no columns, and a read-only registry acknowledges no change.
+    if (topic == subject || !check_writable()) co_return "";
+    std::erase_if(fenced_, [&](const auto& one) { return one.second < progress; });
+    const std::vector names = {std::string(kSchemasTopicName), topic};
+    for (const std::string& name : names) {
+        if (fenced_.contains(name) && fenced_.at(name) >= progress) continue;
+        // A topic that gets this name later is defined after the fence of `_schemas`.
+        if (name == topic && core_.view->find(name) == nullptr) continue;
+        if (!co_await control::catch_up_with_controller(&core_, deadline))
+            co_return "a node is down, and the controller is not available";
+        const node::TopicView* const found = core_.view->find(name);
+        if (found == nullptr) continue;
+        const std::string failure = co_await raise_version(&core_, found->topic);
+        if (!failure.empty()) co_return "a node is down, and " + failure;
+        fenced_[name] = progress;
+    }
+    co_return "";
 }
 
 confluent::Result<void> SchemaLog::check_writable() const {
@@ -328,7 +395,7 @@ Task<confluent::Result<bool>> SchemaLog::append(std::vector<confluent::Record> r
                                               *end, std::move(encoded), deadline));
         // This saves the next writer a conflict. The change is made even if it fails.
         if (is_written) {
-            propagated_.reset();
+            ++append_count_;
             static_cast<void>(co_await catch_up(deadline));
             co_return !skips_ids;
         }

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -55,7 +56,9 @@ class SchemaLog {
         return read(state_);
     }
     [[nodiscard]] std::uint64_t generation() const { return generation_; }
-    [[nodiscard]] bool is_loaded() const { return is_loaded_; }
+    /// The copy has every change that preceded this version of the topic's definition. It is -1
+    /// until the first load.
+    [[nodiscard]] std::int64_t loaded_version() const { return loaded_version_; }
     [[nodiscard]] std::uint64_t skipped_count() const { return skipped_count_; }
 
     /// Waits until the copy has every record that was acknowledged before the call.
@@ -64,9 +67,16 @@ class SchemaLog {
     /// nothing was written, and the caller must decide again. Creates the topic if necessary.
     [[nodiscard]] port::Task<confluent::Result<bool>> append(std::vector<confluent::Record> records,
                                                              Instant deadline);
-    /// Waits until every live node has what this copy has. SQL and validation can then rely on
-    /// their node's copy, so that a topic without subjects never depends on `_schemas`.
-    [[nodiscard]] port::Task<confluent::Result<void>> propagate(Instant deadline);
+    /// Waits until no node can use the subject's topic with less than this copy has. SQL and
+    /// validation can then rely on their node's copy, and need no request to `_schemas`.
+    ///
+    /// 1. Every live node catches up. If all nodes are live, that is enough.
+    /// 2. Otherwise a missing node may be running, and is *fenced*. The definition of `_schemas`
+    ///    gets a new version, and a node that learns of it catches up before it uses its copy.
+    /// 3. The subject's topic then gets a new version too. Its leaders reject the statements of a
+    ///    node that lacks that version, and a node that has it also knows step 2.
+    [[nodiscard]] port::Task<confluent::Result<void>> propagate(std::string subject,
+                                                                Instant deadline);
 
   private:
     struct Client;
@@ -78,6 +88,10 @@ class SchemaLog {
     port::Task<confluent::Result<void>> replay(client::Fetcher* fetcher);
     port::Task<confluent::Result<void>> apply(Replay* replay, const client::Fetched* fetched);
     port::Task<void> publish(port::Gate::Hold hold);
+    port::Task<void> pass_fence(port::Gate::Hold hold);
+    /// Makes one attempt at `propagate`. Returns the reason for a failure, or an empty string.
+    port::Task<std::string> try_propagate(std::string subject, std::uint64_t progress,
+                                          Instant deadline);
     [[nodiscard]] confluent::Result<void> check_writable() const;
     port::Task<confluent::Result<void>> create_topic();
 
@@ -100,10 +114,16 @@ class SchemaLog {
     std::optional<Offset> end_;
     /// Whether `state_` has a record that was written after the last unclean recovery.
     bool has_record_after_recovery_ = false;
-    /// The `generation` that all live nodes are known to have.
+    /// The version of the topic's definition in this core's metadata.
+    std::int64_t version_ = -1;
+    /// The sum of this and `generation_` is the *progress*, which grows with every known change.
+    std::uint64_t append_count_ = 0;
+    /// The progress that all nodes are known to have.
     std::optional<std::uint64_t> propagated_;
+    /// The progress at which each topic was fenced.
+    std::map<std::string, std::uint64_t> fenced_;
     std::atomic<std::uint64_t> generation_ = 0;
-    std::atomic<bool> is_loaded_ = false;
+    std::atomic<std::int64_t> loaded_version_ = -1;
     std::uint64_t skipped_count_ = 0;
     port::Notifier advanced_;
     /// Held by background tasks. Calls hold `Core::work` instead, because a request to the

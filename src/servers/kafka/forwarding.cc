@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "control/caller_fields.h"
 #include "control/controller_calls.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
@@ -20,11 +21,7 @@ control::ClientCall call_of(const Request& request) {
     call.client_id = request.client_id;
     call.peer = request.peer;
     call.body = request.body;
-    call.principal = request.caller->principal.text();
-    call.groups = request.caller->groups;
-    call.claims = request.caller->claims;
-    call.host = request.caller->host;
-    call.is_owner = request.caller->is_owner;
+    control::put_caller(call, *request.caller);
     call.has_token = request.caller->has_token;
     return call;
 }

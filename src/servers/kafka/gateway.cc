@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "control/batch_calls.h"
+#include "control/caller_fields.h"
 #include "control/controller_calls.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
@@ -160,13 +161,10 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     // Handlers need a metadata snapshot, which a core has only while its node is serving.
     if (!is_known || here.view == nullptr) co_return std::nullopt;
     // A node of an older version does not send the principal.
-    const access::Caller caller{
-        .principal = access::parse_principal(call.principal).value_or(access::Principal()),
-        .groups = std::move(call.groups),
-        .host = std::move(call.host),
-        .is_owner = call.is_owner || call.is_for_node,
-        .has_token = call.has_token,
-        .claims = std::move(call.claims)};
+    access::Caller caller = control::take_caller(
+        call, access::parse_principal(call.principal).value_or(access::Principal()));
+    caller.is_owner |= call.is_for_node;
+    caller.has_token = call.has_token;
     ClientThrottle throttle(guard_, {});
     RequestQuota quota = throttle.begin(caller.principal.name, call.client_id);
     Affinity affinity(here.id(), here.ports.spawn.core_count());

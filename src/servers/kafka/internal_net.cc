@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/parse_number.h"
+#include "control/caller_fields.h"
 #include "control/messages/node_calls.h"
 #include "kafka/frame_reader.h"
 #include "kafka/gateway.h"
@@ -126,11 +127,7 @@ class CalledNode final : public port::Connection {
 
     static Buffer next_call(State& state, std::size_t size) {
         control::InnerCall call;
-        call.principal = state.caller.principal.text();
-        call.groups = state.caller.groups;
-        call.claims = state.caller.claims;
-        call.host = state.caller.host;
-        call.is_owner = state.caller.is_owner;
+        control::put_caller(call, state.caller);
         call.frame = ByteView(state.unsent).first(size);
         Buffer body = replicas::encode_body(std::move(call));
         state.unsent.erase(state.unsent.begin(),
@@ -203,11 +200,7 @@ Task<std::optional<Buffer>> answer_inner_call(node::Core& core, Buffer question)
     if (!principal || core.view == nullptr || core.stopping.is_raised()) co_return std::nullopt;
     if (frame_size(call->frame) != call->frame.size()) co_return std::nullopt;
     const port::ConnectionPtr connection =
-        open_pipe(core.part<Gateway>(), {.principal = *std::move(principal),
-                                         .groups = std::move(call->groups),
-                                         .host = std::move(call->host),
-                                         .is_owner = call->is_owner,
-                                         .claims = std::move(call->claims)});
+        open_pipe(core.part<Gateway>(), control::take_caller(*call, *std::move(principal)));
     std::vector<port::OutPart> request;
     request.emplace_back(question.slice_of(call->frame));
     const auto written = co_await connection->write(std::move(request));

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "cdc/topic_settings.h"
 #include "decoding/table_keys.h"
-#include "kafka/redefinition.h"
+#include "definitions/redefinition.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "node/core.h"
@@ -82,7 +82,8 @@ port::Task<Decided<std::optional<std::string>>> find_any_batch(node::Core* core,
     for (std::int32_t i = 0; i < std::ssize(topic->partitions); ++i)
         request.partitions.push_back({topic->id, PartitionId(i), version});
     const auto has_records = [](const auto& cut) { return cut.range.first < cut.range.end; };
-    // The first request avoids reading a batch of every partition.
+    // The first request avoids reading a batch of every partition. Only the second one, with
+    // `wants_last_batch`, is sure to show the records of open transactions.
     auto found = co_await snapshots::find_cuts(core, request);
     if (!found) co_return std::unexpected(adoption_delay(found.error().message));
     if (const auto cut = std::ranges::find_if(found->cuts, has_records); cut != found->cuts.end())
@@ -142,7 +143,7 @@ port::Task<Rejection> require_no_records(node::Core* core, metadata::TopicPtr to
     co_return Rejection{
         ErrorCode::kInvalidRecord,
         "The table has records but no key.format, so this key may not replace its row. If the "
-        "table has plain keys, create it anew, or have Kafka Connect write plain keys, with "
+        "table has plain keys, recreate it, or have Kafka Connect write plain keys, with "
         "ExtractField$Key and StringConverter. If this key is plain text, set key.format=plain. If "
         "all its keys are like this one, set key.format=" +
             format};
@@ -170,8 +171,8 @@ port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, st
     }
     metadata::TopicChange change{.id = topic->id, .expected_version = version};
     change.settings.push_back({.name = std::string(cdc::kKeyFormatSetting), .value = *format});
-    const Precondition is_empty = [&] { return require_no_records(core, topic, -1, *format); };
-    rejection = co_await commit_redefinition(core, std::move(change), {}, is_empty);
+    const auto is_empty = [&] { return require_no_records(core, topic, -1, *format); };
+    rejection = co_await definitions::commit_redefinition(core, std::move(change), {}, is_empty);
     if (rejection.code == ErrorCode::kInvalidConfig ||
         rejection.code == ErrorCode::kInvalidRequest || rejection.code == ErrorCode::kInvalidRecord)
         co_return Rejection{ErrorCode::kInvalidRecord, rejection.message};

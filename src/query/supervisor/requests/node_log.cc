@@ -34,7 +34,6 @@
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "metadata/gated_settings.h"
-#include "metadata/internal_topics.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/topic_access.h"
@@ -444,9 +443,7 @@ contract::Result<void> NodeLog::check_on_topic_or_cluster(Operation operation,
                                                           std::string_view action,
                                                           std::string_view topic) const {
     DLOG_TRY(check_not_new(operation, std::string(action), last_name(topic)));
-    const bool is_ordinary = !metadata::is_for_super_users(topic) &&
-                             !metadata::is_hidden_name(topic) &&
-                             topic != metadata::kSchemasTopicName;
+    const bool is_ordinary = node::is_covered_by_cluster(topic) && !metadata::is_hidden_name(topic);
     if (is_ordinary && core_.view != nullptr &&
         core_.view->state().rules().may(core_.config.access, privileges_.caller(), operation,
                                         ResourceType::kCluster, access::kClusterName)) {

@@ -74,8 +74,10 @@ bool lacks_registry(const node::Core& core, const ipc::TopicList& topics) {
 
 port::Task<contract::Result<void>> await_registry(NodeLog* log) {
     TopicSubjects& registry = log->core().part<TopicSubjects>();
-    if (registry.is_loaded()) co_return {};
-    co_return co_await await_lookup(log, registry.catch_up(Freshness::kLocal));
+    // Another fence may arrive during the wait.
+    while (!registry.is_loaded())
+        DLOG_CO_TRY(co_await await_lookup(log, registry.catch_up(Freshness::kLocal)));
+    co_return {};
 }
 
 port::Task<contract::Result<ipc::SchemaList>> find_schemas(NodeLog* log, ipc::FindSchemas request,

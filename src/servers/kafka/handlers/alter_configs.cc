@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "control/controller.h"
+#include "definitions/redefinition.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/key_formats.h"
-#include "kafka/redefinition.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/history.h"
 #include "metadata/copy_origin.h"
@@ -121,8 +121,8 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
         }
         auto change = find_redefinition(*request->core, alteration, resources[i]);
         if (change && times_named[{resources[i].type, resources[i].name}] == 1) {
-            reply[i] =
-                co_await commit_redefinition(request->core, *std::move(change), alteration.author);
+            reply[i] = co_await definitions::commit_redefinition(request->core, *std::move(change),
+                                                                 alteration.author);
             continue;
         }
         others.push_back(i);

@@ -10,9 +10,9 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "metadata/internal_topics.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
+#include "node/topic_access.h"
 #include "protocol/messages/metadata.h"
 
 namespace dlog::kafka {
@@ -128,7 +128,7 @@ port::Task<std::map<std::string, ErrorCode>> create_missing(node::Core& core,
 bool may_create(const Request& request, const std::string& name) {
     using access::Operation;
     using access::ResourceType;
-    return (name != metadata::kSchemasTopicName &&
+    return (node::is_covered_by_cluster(name) &&
             may(request, Operation::kCreate, ResourceType::kCluster, access::kClusterName)) ||
            may(request, Operation::kCreate, ResourceType::kTopic, name);
 }

@@ -12,10 +12,10 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
-#include "metadata/internal_topics.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
+#include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
@@ -64,11 +64,8 @@ metadata::Rejection not_deletable(const Request& request, const std::string& nam
 
 /// Whether the client may create or delete, depending on the request, a topic with this name.
 bool may_change_topic(const Request& request, std::string_view name) {
-    if (may_use_topic(request, name)) return true;
-    // A cluster-wide privilege does not cover the audit topic, which clients must not create or
-    // delete, or the registry's topic, on whose settings all users depend.
-    return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName &&
-           is_cluster_described(request);
+    return may_use_topic(request, name) ||
+           (node::is_covered_by_cluster(name) && is_cluster_described(request));
 }
 
 /// Deleting an internal topic would lose the groups' committed offsets. Adding partitions would

@@ -18,11 +18,11 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
 #include "metadata/features.h"
-#include "metadata/internal_topics.h"
 #include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
+#include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "schema/authors.h"
 
@@ -45,7 +45,7 @@ Rejection copy_not_authorized(const std::string& topic) {
 /// Checks the privileges of CreateTopics or DeleteTopics.
 bool may_add_or_remove(const Request& request, access::Operation operation, std::string_view name) {
     return may(request, operation, access::ResourceType::kTopic, name) ||
-           (!metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName &&
+           (node::is_covered_by_cluster(name) &&
             may(request, operation, access::ResourceType::kCluster, access::kClusterName));
 }
 

@@ -1,4 +1,4 @@
-#include "kafka/redefinition.h"
+#include "definitions/redefinition.h"
 
 #include <string>
 #include <utility>
@@ -9,7 +9,7 @@
 #include "definitions/barrier.h"
 #include "partition/hybrid_clock.h"
 
-namespace dlog::kafka {
+namespace dlog::definitions {
 
 namespace {
 
@@ -36,9 +36,9 @@ port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::
         for (std::int32_t i = 0; topic != nullptr && i < topic->partition_count(); ++i) {
             places.push_back({id, PartitionId(i)});
         }
-        const auto passed = co_await definitions::await_prepared(
-            core, finish.id, std::move(places),
-            [&clock, deadline] { return clock.now() >= deadline; });
+        const auto passed =
+            co_await await_prepared(core, finish.id, std::move(places),
+                                    [&clock, deadline] { return clock.now() >= deadline; });
         if (passed && precondition) rejection = co_await precondition();
         finish.commits = passed && rejection.code == protocol::ErrorCode::kNone;
         if (passed) {
@@ -57,8 +57,8 @@ port::Task<metadata::Rejection> commit_redefinition(node::Core* core, metadata::
         co_return metadata::Rejection{metadata::kCatalogConflict,
                                       "The controller has discarded the change."};
     }
-    co_await definitions::await_finished(core, finish.id);
+    co_await await_finished(core, finish.id);
     co_return metadata::Rejection{};
 }
 
-}  // namespace dlog::kafka
+}  // namespace dlog::definitions

@@ -7,7 +7,7 @@
 #include "node/core.h"
 #include "port/task.h"
 
-namespace dlog::kafka {
+namespace dlog::definitions {
 
 /// Runs after the barrier. A rejection discards the change.
 using Precondition = std::function<port::Task<metadata::Rejection>()>;
@@ -19,4 +19,4 @@ using Precondition = std::function<port::Task<metadata::Rejection>()>;
                                                                   metadata::Author author,
                                                                   Precondition precondition = {});
 
-}  // namespace dlog::kafka
+}  // namespace dlog::definitions
