@@ -166,8 +166,8 @@ def notes_of(*words: object) -> str:
 
 
 @pytest.mark.full
-def test_a_copy_that_separates_a_trigger_from_its_output_warns(tmp_path):
-    with Node(settings={"cores": "1"}) as node, Node(settings={"cores": "1"}) as second:
+def test_a_trigger_that_is_restored_without_its_topics_resumes_only_by_force(tmp_path):
+    with Node(settings={"cores": "1"}) as node:
         create(node, "in", "out")
         dlog(node, "trigger", "create", "copy", "--from", "in", "--to", "out")
         dlog(node, "trigger", "pause", "copy")
@@ -176,11 +176,44 @@ def test_a_copy_that_separates_a_trigger_from_its_output_warns(tmp_path):
         dlog(node, "topic", "delete", "out")
         assert "out is restored without copy.trigger" in notes_of(*words, "out")
         dlog(node, "trigger", "delete", "copy")
-        assert "copy.trigger is restored without out, in" in notes_of(*words, "copy.trigger")
+        assert "copy.trigger is not at one snapshot" in notes_of(*words, "copy.trigger")
+        assert "dlog trigger resume copy --force" in dlog(node, "trigger", "resume", "copy", code=1)
+        dlog_at(socket_of(node), "backup", "create", tmp_path / "unaligned")
         dlog(node, "topic", "delete", "in", "out", "copy.trigger")
-        assert "restored without" not in notes_of(*words, "in", "out", "copy.trigger")
-        sites = ("--from", socket_of(node), "--to", socket_of(second), "--trust-view-owners")
-        assert "copy.trigger is copied without snapshots" in notes_of("mirror", *sites, "--once", "--no-snapshots")
+        assert "--force" not in notes_of(*words, "in", "out", "copy.trigger")
+        dlog(node, "trigger", "resume", "copy")
+        # A complete copy of the unaligned state is no better.
+        dlog(node, "topic", "delete", "in", "out", "copy.trigger")
+        notes_of(*words[:2], tmp_path / "unaligned", *words[3:], "in", "out", "copy.trigger")
+        dlog(node, "trigger", "resume", "copy", code=1)
+        dlog(node, "trigger", "resume", "copy", "--force")
+        dlog(node, "produce", "in", text="1\n")
+        eventually(lambda: values(node, "out"), "the trigger runs", equals=["1"])
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    "mirror_options, failover_options, is_aligned",
+    [
+        ([], ["--force", "--yes"], True),
+        (["--no-snapshots"], ["--no-snapshots"], True),
+        (["--no-snapshots"], ["--force", "--yes"], False),
+        ([], ["--force", "--yes", "--no-snapshots"], False),
+        ([], ["--exclude", "in"], False),
+    ],
+)
+def test_a_failover_says_whether_a_trigger_can_resume_exactly_once(mirror_options, failover_options, is_aligned):
+    with Node(settings={"cores": "1"}) as first, Node(settings={"cores": "1"}) as second:
+        create(first, "in", "out")
+        dlog_at(socket_of(first), "trigger", "create", "copy", "--from", "in", "--to", "out")
+        sites = ("--from", socket_of(first), "--to", socket_of(second))
+        notes = notes_of("mirror", *sites, "--trust-view-owners", "--once", *mirror_options)
+        assert ("copy.trigger is copied without snapshots" in notes) == bool(mirror_options)
+        notes = notes_of("mirror", "failover", *sites[2 if "--force" in failover_options else 0 :], *failover_options)
+        assert ("copy.trigger is not at one snapshot" in notes) != is_aligned
+        if not is_aligned:
+            assert "--force" in dlog(second, "trigger", "resume", "copy", code=1)
+        dlog(second, "trigger", "resume", "copy", *["--force"] * (not is_aligned))
 
 
 @pytest.mark.full

@@ -256,6 +256,7 @@ Fetched Fetcher::take(const Key& key, const Buffer& frame, ByteView records,
         }
         if (!*skips) fetched.batches.push_back((*item)->bytes);
         fetched.next_offset = std::max(fetched.next_offset, (*item)->header.next_offset());
+        fetched.last_epoch = (*item)->header.leader_epoch;
     }
     place.position = fetched.next_offset;
     if (!records.empty()) place.served = ++last_served_;

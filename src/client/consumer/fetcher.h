@@ -39,6 +39,8 @@ struct Fetched {
     std::int32_t partition = 0;
     Offset from;         ///< the requested offset
     Offset next_offset;  ///< the offset of the next fetch
+    /// The leader epoch of the last batch, even if `batches` omits it. kNoEpoch without a batch.
+    LeaderEpoch last_epoch = kNoEpoch;
     /// The end of the readable records: under kReadCommitted the last stable offset.
     Offset high_watermark = kNoOffset;
     /// Like `high_watermark`, but includes the records that an open transaction holds back.

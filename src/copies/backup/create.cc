@@ -116,7 +116,6 @@ class Creator {
     using Step = Task<Result<void>> (Creator::*)(Job*);
 
     Task<Result<std::vector<TopicDefinition>>> read_topics();
-    Task<void> note_missing_schemas(std::set<std::string> topics);
     Task<Result<std::vector<SavedTopic>>> add_histories(std::vector<TopicDefinition> definitions);
     Task<Result<void>> choose_partitions(std::vector<SavedTopic> topics);
     void make_jobs(std::map<PartitionKey, Job> known);
@@ -232,28 +231,15 @@ Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
         at_.observer.noted(name + " refers to " + needed +
                            ", which is not saved; select it too, or use --dependencies");
     }
-    co_await note_missing_schemas(std::move(known));
+    if (const std::string registry(transfer::kSchemasTopicName); !known.contains(registry)) {
+        transfer::MissingSchemas schemas;
+        const auto warning = co_await schemas.find(
+            cluster_, std::vector(known.begin(), known.end()), cluster_.default_deadline());
+        if (warning && *warning) manifest_.unselected.insert(registry);
+        if (!warning || *warning) at_.observer.noted(warning ? **warning : warning.error());
+    }
     transfer::sort_by_dependence(topics);
     co_return topics;
-}
-
-/// The registry's topic may be unselected, or not even be listed for this user.
-Task<void> Creator::note_missing_schemas(std::set<std::string> topics) {
-    const std::string registry(transfer::kSchemasTopicName);
-    if (topics.contains(registry)) co_return;
-    for (const std::string& name : topics) {
-        const auto ids =
-            co_await transfer::read_schema_ids(cluster_, name, cluster_.default_deadline());
-        if (ids ? ids->empty() : ids.error().code == protocol::ErrorCode::kUnknownTopicOrPartition)
-            continue;
-        if (ids) manifest_.unselected.insert(registry);
-        at_.observer.noted(ids ? name +
-                                     " needs its schemas in the topic _schemas, which is not "
-                                     "saved; select it too, as a user who may read it"
-                               : "cannot tell whether " + name +
-                                     " needs the topic _schemas: " + ids.error().text());
-        co_return;
-    }
 }
 
 /// Also adds the topics that were dropped or renamed, for point-in-time recovery.

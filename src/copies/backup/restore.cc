@@ -19,9 +19,12 @@
 #include "port/clock.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
+#include "schema/pipeline_copy.h"
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
+#include "transfer/describe_configs.h"
 #include "transfer/keyrings.h"
+#include "transfer/pipeline_copies.h"
 #include "transfer/referenced_topics.h"
 #include "transfer/requests.h"
 
@@ -139,7 +142,8 @@ class Restorer {
     void note_inexact_endings(const Plan& plan);
     void note_record_time();
     void note_missing_schemas();
-    Task<void> note_divided_pipelines();
+    void mark_unaligned_pipelines();
+    Task<void> note_rewound_outputs();
     void note(const transfer::Notes& notes);
     [[nodiscard]] std::vector<Part> parts_of(bool (*is_wanted)(const Plan&));
     [[nodiscard]] bool wants_all_state() const;
@@ -164,6 +168,7 @@ Task<Result<Restored>> Restorer::run() {
     DLOG_CO_TRY(co_await check_privileges());
     DLOG_CO_TRY(co_await check_view_owners());
     DLOG_CO_TRY(co_await check());
+    mark_unaligned_pipelines();
     auto written = co_await write();
     if (!written) {
         Error& error = written.error();
@@ -189,12 +194,34 @@ Task<Result<Restored>> Restorer::run() {
     }
     note_record_time();
     note_missing_schemas();
-    co_await note_divided_pipelines();
+    co_await note_rewound_outputs();
     co_return std::move(restored_);
 }
 
 /// A pipeline's progress agrees with its input and outputs only at one commit timestamp.
-Task<void> Restorer::note_divided_pipelines() {
+void Restorer::mark_unaligned_pipelines() {
+    std::vector<TopicDefinition> copies;
+    transfer::CopySnapshots snapshots;
+    const bool has_one_time = options_.time || restored_.backups.size() == 1;
+    for (const Plan& plan : plans_) {
+        // An ordinary topic may have changed since an earlier run restored it.
+        if (plan.stage > Stage::kPromoting) continue;
+        const TopicDefinition& topic = copies.emplace_back(plan.copy.definition);
+        if (has_one_time && std::ssize(plan.endings) == topic.partition_count &&
+            std::ranges::none_of(plan.endings, &Ending::is_by_record_time))
+            snapshots[topic.name] = manifest_.started_at;
+    }
+    const std::vector<std::string> names = transfer::unaligned_pipelines(copies, snapshots);
+    for (Plan& plan : plans_) {
+        TopicDefinition& topic = plan.copy.definition;
+        if (!plan.takes_records() || std::ranges::count(names, topic.name) == 0) continue;
+        topic.settings[std::string(schema::kPipelineEnabledSetting)] = schema::kUnalignedPipeline;
+        at_.observer.noted(transfer::unaligned_note(topic.name));
+    }
+}
+
+/// Warns about the restored outputs of pipelines that are not restored.
+Task<void> Restorer::note_rewound_outputs() {
     std::set<std::string> restored;
     for (const RestoredTopic& topic : restored_.topics) restored.insert(topic.name);
     const auto pipeline_of = [](const TopicDefinition& topic) {
@@ -216,29 +243,17 @@ Task<void> Restorer::note_divided_pipelines() {
     }
     for (const TopicDefinition& topic : topics) {
         const schema::Pipeline pipeline = pipeline_of(topic);
-        if (pipeline.input.empty()) continue;
+        if (pipeline.input.empty() || restored.contains(topic.name)) continue;
         std::vector<std::string> others = pipeline.outputs;
         for (const TopicDefinition& function : topics) {
             if (function.name == schema::function_topic_of(pipeline.function))
                 others = pipeline_of(function).outputs;
         }
         // A pipeline whose input is restored without it stops by itself.
-        const bool is_restored = restored.contains(topic.name);
-        if (is_restored) others.push_back(pipeline.input);
-        std::erase_if(others,
-                      [&](const auto& name) { return restored.contains(name) == is_restored; });
-        const std::string list = joined(others, ", ");
-        if (!others.empty() && !is_restored) {
-            at_.observer.noted(list + " is restored without " + topic.name +
-                               ", which will not write the records since the backup again");
-        } else if (!others.empty()) {
-            at_.observer.noted(topic.name + " is restored without " + list +
-                               ", so it may repeat or skip records when it is resumed");
-        } else if (is_restored && options_.uses_record_time) {
-            at_.observer.noted(topic.name +
-                               " is restored by record time, so it may repeat or "
-                               "skip records when it is resumed");
-        }
+        std::erase_if(others, [&](const auto& name) { return !restored.contains(name); });
+        if (others.empty()) continue;
+        at_.observer.noted(joined(others, ", ") + " is restored without " + topic.name +
+                           ", which will not write the records since the backup again");
     }
 }
 

@@ -19,6 +19,9 @@
 #include "mirror/roll_forward.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "schema/pipeline.h"
+#include "schema/pipeline_copy.h"
+#include "transfer/pipeline_copies.h"
 #include "transfer/requests.h"
 #include "transfer/results.h"
 
@@ -279,6 +282,11 @@ port::Task<Result<void>> Failover::hand_over(Duration quiet) {
             "and run this again; affected topics",
             std::move(short_ones));
     }
+    // The fenced topics are copied in full, so they are aligned even without snapshots.
+    const Timestamp now = sites_.ports().clock.wall_now();
+    std::vector<CopyAtRisk> drained;
+    for (const TopicPair& pair : pairs_) drained.push_back({.topic = pair.name, .snapshot = now});
+    DLOG_CO_TRY(co_await mark_unaligned_pipelines(sites_, std::move(drained)));
     DLOG_CO_TRY(co_await promote_all(sites_, names_of(pairs_), false));
     DLOG_CO_TRY_ASSIGN(const Ends last, co_await source_ends());
     if (auto grown = topics_that_differ(ends, last); !grown.empty()) {
@@ -403,6 +411,28 @@ port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& targ
     // The reader or the writer may have resumed this coroutine, and has to return first.
     co_await port::yield(target.ports().spawn);
     co_return copies;
+}
+
+port::Task<Result<void>> mark_unaligned_pipelines(Sites& sites, std::vector<CopyAtRisk> copies) {
+    client::Cluster& target = sites.target;
+    std::vector<std::string> names;
+    transfer::CopySnapshots snapshots;
+    for (const CopyAtRisk& copy : copies) {
+        if (schema::is_pipeline_name(copy.topic)) names.push_back(copy.topic);
+        if (copy.snapshot != kNoTimestamp) snapshots[copy.topic] = copy.snapshot;
+    }
+    if (names.empty()) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const auto pipelines, at_target(co_await transfer::read_definitions(
+                                                 target, names, target.default_deadline())));
+    const std::vector<client::SettingChange> mark(
+        1, {std::string(schema::kPipelineEnabledSetting), std::string(schema::kUnalignedPipeline)});
+    for (const std::string& name : transfer::unaligned_pipelines(pipelines, snapshots)) {
+        const client::ConfigTarget topic{.name = name};
+        DLOG_CO_TRY(at_target(co_await client::alter_settings(target, topic, mark, false,
+                                                              target.default_deadline())));
+        sites.say(transfer::unaligned_note(name));
+    }
+    co_return Result<void>();
 }
 
 port::Task<Result<std::vector<std::string>>> promote_all(Sites& sites,

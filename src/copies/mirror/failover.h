@@ -46,6 +46,11 @@ struct CopyAtRisk {
                                                                          Selection selection,
                                                                          bool uses_snapshots);
 
+/// Marks the pipelines among `copies` that are not at one snapshot with their inputs and outputs
+/// (transfer/pipeline_copies.h). Call it before `promote_all`.
+[[nodiscard]] port::Task<Result<void>> mark_unaligned_pipelines(Sites& sites,
+                                                                std::vector<CopyAtRisk> copies);
+
 /// Promotes the mirror topics, with the inputs of live views first. If it `rolls_forward`, it first
 /// brings the tables to a snapshot (roll_forward.h). Safe to retry.
 /// Returns the promoted topics, which differ from `topics` if the last round has DDL.

@@ -26,21 +26,6 @@ constexpr Duration kRetryPause = milliseconds(200);
 /// Users are polled rarely, because the source's audit log records every read of their credentials.
 constexpr Duration kUsersInterval = seconds(60);
 
-constexpr const char* kMissingSchemasText =
-    "copied topics need their schemas in the topic _schemas, which is not copied; select it too, "
-    "as a user who may read it";
-
-/// Returns false at the first error, because the next check follows soon.
-port::Task<bool> have_subjects(client::Cluster* cluster, std::vector<std::string> topics,
-                               const port::StopSignal* stopping) {
-    for (const std::string& name : topics) {
-        if (stopping->is_raised()) break;
-        const auto ids =
-            co_await transfer::read_schema_ids(*cluster, name, cluster->default_deadline());
-        if (!ids || !ids->empty()) co_return ids.has_value();
-    }
-    co_return false;
-}
 /// Rounds wait this many attempts for a new table. Some errors only look transient, such as that of
 /// a target that has no space for more topics.
 constexpr std::int64_t kSetupAttemptsMax = 3;
@@ -96,10 +81,12 @@ port::Task<void> Mirror::run() {
         while (copies_.held() > 0) co_await copies_.left().wait();
         co_await attend({}, Duty::kGroups);
         co_await attend({}, Duty::kUsers);
+        co_await check_schemas_at_end(sites_.source.default_deadline());
     } else {
         for (const Duty duty : {Duty::kTopics, Duty::kGroups, Duty::kUsers}) {
             sites_.ports().spawn.spawn(attend(duties_.enter(), duty));
         }
+        sites_.ports().spawn.spawn(watch_schemas(duties_.enter()));
         sites_.ports().spawn.spawn(rounds_.run(duties_.enter(), list_work, config_.interval));
     }
     while (duties_.held() > 0) co_await duties_.left().wait();
@@ -330,8 +317,8 @@ port::Task<Result<void>> Mirror::set_up_copy(Topic* topic, transfer::TopicDefini
     }
     if (definition.is_pipeline() && !gets_snapshots(pair, config_.uses_snapshots)) {
         say_once(pair.name +
-                 " is copied without snapshots, so it may repeat or skip records when "
-                 "it is resumed after a forced failover");
+                 " is copied without snapshots, so after a forced failover it may repeat or skip "
+                 "records, and resuming it needs --force");
     }
     if (options.creates_hidden) {
         topic->is_hidden = true;
@@ -462,24 +449,44 @@ port::Task<Result<void>> Mirror::update_groups() {
     return groups_.update(std::move(ends));
 }
 
-/// Also looks for missing schemas at the same interval: a topic can get a subject at any time.
+port::Task<void> Mirror::watch_schemas([[maybe_unused]] port::Gate::Hold hold) {
+    // After an error, the next check includes the same topics.
+    while (co_await stopping_.pause_for(sites_.ports().clock, config_.interval))
+        (void)co_await check_schemas(sites_.source.default_deadline());
+}
+
+port::Task<void> Mirror::check_schemas_at_end(Instant deadline) {
+    if (const auto failure = co_await check_schemas(deadline)) say_once(*failure);
+}
+
+/// A schema is registered before a record can name it, so only a copy that has grown can need one.
+port::Task<std::optional<std::string>> Mirror::check_schemas(Instant deadline) {
+    if (lacks_schemas_ || topics_.contains(std::string(transfer::kSchemasTopicName)))
+        co_return std::nullopt;
+    std::map<std::string, std::vector<Offset>> ends;
+    std::vector<std::string> grown;
+    for (const auto& [name, topic] : topics_) {
+        if (!is_to_copy(topic.pair.relation)) continue;
+        std::vector<Offset>& own = ends[name];
+        for (const auto& copy : topic.partitions) {
+            // The source's end also covers an append whose response has not arrived.
+            const PartitionStatus status = copy->status();
+            own.push_back(std::max(status.source_end, status.copy_end));
+        }
+        const auto checked = schemas_checked_.find(name);
+        if (checked == schemas_checked_.end() || checked->second != own) grown.push_back(name);
+    }
+    const auto warning = co_await missing_schemas_.find(sites_.source, std::move(grown), deadline);
+    if (!warning) co_return warning.error();
+    schemas_checked_ = std::move(ends);
+    if (*warning && !std::exchange(lacks_schemas_, true)) sites_.say(**warning);
+    co_return std::nullopt;
+}
+
 port::Task<Result<void>> Mirror::update_users() {
     const Instant now = sites_.ports().clock.now();
-    if (source_cluster_.empty() || now < users_due_) co_return Result<void>();
-    if (!topics_.contains(std::string(transfer::kSchemasTopicName)) &&
-        !said_.contains(kMissingSchemasText)) {
-        std::vector<std::string> names;
-        for (const auto& [name, topic] : topics_) {
-            if (is_to_copy(topic.pair.relation)) names.push_back(name);
-        }
-        const bool is_missing =
-            co_await have_subjects(&sites_.source, std::move(names), &stopping_);
-        if (is_missing) say_once(kMissingSchemasText);
-    }
-    if (!config_.copies_users) {
-        users_due_ = now + kUsersInterval;
+    if (!config_.copies_users || source_cluster_.empty() || now < users_due_)
         co_return Result<void>();
-    }
     // After a failover, the target's users are newer than the source's.
     const auto is_copied = [](const auto& named) { return is_to_copy(named.second.pair.relation); };
     if (!topics_.empty() && std::ranges::none_of(topics_, is_copied)) {

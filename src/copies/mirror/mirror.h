@@ -19,6 +19,7 @@
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "transfer/requests.h"
 #include "transfer/topics.h"
 
 namespace dlog::transfer {
@@ -58,6 +59,9 @@ class Mirror {
     [[nodiscard]] port::Task<void> run();
     /// Also close the clusters, or `run` waits for the in-flight requests.
     void stop();
+    /// Warns if the records that were copied last need schemas that are not copied. Call it after
+    /// `stop`, before closing the source. With `is_once`, `run` calls it.
+    [[nodiscard]] port::Task<void> check_schemas_at_end(Instant deadline);
     [[nodiscard]] Status status() const;
 
   private:
@@ -103,6 +107,9 @@ class Mirror {
     port::Task<void> update_source_ends();
     port::Task<Result<void>> update_groups();
     port::Task<Result<void>> update_users();
+    port::Task<void> watch_schemas(port::Gate::Hold hold);
+    /// Returns the reason if the check has failed.
+    port::Task<std::optional<std::string>> check_schemas(Instant deadline);
     void say_once(const std::string& sentence);
 
     Sites& sites_;
@@ -125,6 +132,10 @@ class Mirror {
     std::map<Duty, Error> errors_;
     std::unique_ptr<transfer::ClusterState> users_;  ///< The state that was last applied.
     Instant users_due_ = {};
+    transfer::MissingSchemas missing_schemas_;
+    /// The end offsets of each mirror topic at the last check for missing schemas.
+    std::map<std::string, std::vector<Offset>> schemas_checked_;
+    bool lacks_schemas_ = false;
     std::set<std::string> said_;
 };
 

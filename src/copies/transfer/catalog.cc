@@ -62,7 +62,7 @@ Result<TopicHistory> history_of(const DescribeCatalogResponse::CatalogTopic& top
             definition.catalog->start_offsets.emplace_back(start);
         }
         for (const auto& [name, value] : version.settings) {
-            if (std::ranges::count(kLocalSettings, name) == 0) definition.settings[name] = value;
+            if (!is_local_setting(name, value)) definition.settings[name] = value;
         }
         for (const auto& [name, value] : topic.defaults) {
             if (!definition.settings.contains(name)) definition.inherited[name] = value;

@@ -1,12 +1,14 @@
 /// The topic settings that a copy treats specially.
 #pragma once
 
+#include <algorithm>
 #include <string_view>
 
 #include "client/copies.h"
 #include "metadata/catalog/history.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
+#include "schema/pipeline_copy.h"
 
 namespace dlog::transfer {
 
@@ -16,10 +18,16 @@ inline constexpr std::string_view kInheritedSettings[] = {
     "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
     "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
 
-/// Settings that are specific to one cluster's state or nodes, and are never copied.
+/// Settings that are specific to one cluster's state or nodes. See `is_local_setting`.
 inline constexpr std::string_view kLocalSettings[] = {
     client::kMirrorSourceSetting, schema::kLiveErrorSetting, schema::kPipelineEnabledSetting,
     "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"};
+
+/// A copy of an unaligned pipeline is unaligned too, so that value is copied.
+[[nodiscard]] inline bool is_local_setting(std::string_view name, std::string_view value) {
+    return std::ranges::count(kLocalSettings, name) > 0 &&
+           (name != schema::kPipelineEnabledSetting || value != schema::kUnalignedPipeline);
+}
 
 /// Settings that an update skips, because they are fixed at creation or specific to the target.
 inline constexpr std::string_view kNotUpdatedSettings[] = {

@@ -53,4 +53,32 @@ Task<Result<SchemaIds>> read_schema_ids(client::Cluster& cluster, std::string to
     co_return ids;
 }
 
+Task<std::expected<std::optional<std::string>, std::string>> MissingSchemas::find(
+    client::Cluster& cluster, std::vector<std::string> topics, Instant deadline) {
+    constexpr auto kUnknownTopic = protocol::ErrorCode::kUnknownTopicOrPartition;
+    const auto failure = [](const std::string& topic, const client::Error& error) {
+        return unexpected("cannot tell whether " + topic +
+                          " needs the topic _schemas: " + error.text());
+    };
+    if (!may_have_registry_ && !topics.empty()) {
+        protocol::MetadataRequest request;
+        request.topics.emplace().push_back({.name = std::string(kSchemasTopicName)});
+        request.allow_auto_topic_creation = false;
+        const auto response = co_await cluster.call_any(std::move(request), deadline);
+        if (!response) co_return failure(topics.front(), response.error());
+        const auto& found = (*response)->topics;
+        if (!found.empty() && found.front().error_code == kUnknownTopic) co_return std::nullopt;
+        may_have_registry_ = true;
+    }
+    for (const std::string& name : topics) {
+        const auto ids = co_await read_schema_ids(cluster, name, deadline);
+        if (!ids && ids.error().code != kUnknownTopic) co_return failure(name, ids.error());
+        if (!ids || ids->empty()) continue;
+        co_return name +
+            " needs its schemas in the topic _schemas, which is not copied; select it too, as a "
+            "user who may read it";
+    }
+    co_return std::nullopt;
+}
+
 }  // namespace dlog::transfer

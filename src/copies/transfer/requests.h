@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
+#include <optional>
 #include <set>
 #include <string>
 #include <type_traits>
@@ -47,5 +49,20 @@ using SchemaIds = std::set<std::pair<std::string, std::int32_t>>;
 /// only the privilege to describe the topic. It returns none for a broker without a registry.
 [[nodiscard]] port::Task<Result<SchemaIds>> read_schema_ids(client::Cluster& cluster,
                                                             std::string topic, Instant deadline);
+
+/// Finds topics that need the schema registry, for a copy that lacks `kSchemasTopicName`. That
+/// topic may be unselected, or not even be listed for this user.
+class MissingSchemas {
+  public:
+    /// Returns the warning about the first of `topics` that has a subject, or nullopt. It sends one
+    /// request if the cluster has no registry, and otherwise also one for each topic. The error's
+    /// text is a warning too.
+    [[nodiscard]] port::Task<std::expected<std::optional<std::string>, std::string>> find(
+        client::Cluster& cluster, std::vector<std::string> topics, Instant deadline);
+
+  private:
+    /// Remembered, because the audit log records each request that is denied.
+    bool may_have_registry_ = false;
+};
 
 }  // namespace dlog::transfer

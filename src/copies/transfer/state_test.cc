@@ -7,6 +7,7 @@
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
 #include "transfer/merkle_trees.h"
+#include "transfer/pipeline_copies.h"
 #include "transfer/topics.h"
 
 namespace dlog::transfer {
@@ -37,6 +38,34 @@ client::CallerReport ann(access::Reason privileges) {
 }
 
 const Rule kBobReads{.resource_name = "t", .principal = "User:bob", .operation = Operation::kRead};
+
+TEST_CASE("a pipeline's copy is aligned only at one snapshot with its input and all outputs") {
+    using Names = std::vector<std::string>;
+    const std::string function = "output=out\nmodule=" + std::string(64, 'a') + " 1";
+    std::vector<TopicDefinition> copies = {
+        {.name = "calls.trigger",
+         .id = {},
+         .settings = {{"pipeline.definition", "input=in\nfunction=f"}}},
+        {.name = "copies.trigger",
+         .id = {},
+         .settings = {{"pipeline.definition", "input=in\noutput=a\noutput=b"}}},
+        {.name = "f.function", .id = {}, .settings = {{"pipeline.definition", function}}}};
+    CopySnapshots all;
+    for (const char* const name : {"calls.trigger", "copies.trigger", "in", "out", "a", "b"})
+        all[name] = Timestamp{1};
+    const auto with_other = [&](const std::string& name) {
+        CopySnapshots snapshots = all;
+        snapshots[name] = Timestamp{2};
+        return unaligned_pipelines(copies, snapshots);
+    };
+    CHECK(unaligned_pipelines(copies, all).empty());
+    CHECK(unaligned_pipelines(copies, {}) == Names{"calls.trigger", "copies.trigger"});
+    CHECK(with_other("in") == Names{"calls.trigger", "copies.trigger"});
+    CHECK(with_other("out") == Names{"calls.trigger"});
+    CHECK(with_other("b") == Names{"copies.trigger"});
+    copies.pop_back();
+    CHECK(unaligned_pipelines(copies, all) == Names{"calls.trigger"});
+}
 
 TEST_CASE("rules that would close an open cluster to their client are not applied") {
     const ClusterState wanted = state_of({kBobReads}, {{"readers", {"User:bob"}}});

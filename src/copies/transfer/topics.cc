@@ -43,7 +43,8 @@ TopicDefinition define(const client::TopicInfo& topic, Described described,
         std::int16_t& factor = definition.replication_factor;
         if (count > 0 && (factor < 0 || count < factor)) factor = count;
     }
-    for (const std::string_view name : kLocalSettings) definition.settings.erase(std::string(name));
+    std::erase_if(definition.settings,
+                  [](const auto& one) { return is_local_setting(one.first, one.second); });
     for (const std::string_view name : kInheritedSettings) {
         const auto found = described.all.find(name);
         if (found != described.all.end() && !definition.settings.contains(name)) {

@@ -133,9 +133,27 @@ Task<void> delete_other_modules(client::Cluster* cluster, Deployment kept, State
 }
 
 Result<void> check_changeable(const Deployment& deployment) {
-    if (!deployment.is_copy) return {};
+    if (deployment.is_copy) {
+        return rejected(subject_of(deployment) +
+                        " is a mirror: change it at its source, or fail over first");
+    }
+    if (!deployment.is_unaligned) return {};
     return rejected(subject_of(deployment) +
-                    " is a mirror: change it at its source, or fail over first");
+                    " was not copied at one snapshot with its input and outputs, so it may repeat "
+                    "or skip records\n  restore them together, or accept that with `dlog " +
+                    std::string(deployment.kind()) + " resume " + printable(deployment.name()) +
+                    " --force`");
+}
+
+Task<Result<Deployment>> resume_found(client::Cluster* cluster, Deployment deployment) {
+    DLOG_CO_TRY(check_changeable(deployment));
+    if (deployment.is_enabled) co_return deployment;
+    State state;
+    DLOG_CO_TRY_ASSIGN(const Offset end, co_await read_all(cluster, deployment.topic, &state));
+    DLOG_CO_TRY_ASSIGN(const Status status, co_await enable(cluster, deployment, end));
+    if (status.kind == Status::Kind::kRunning) co_return deployment;
+    DLOG_CO_TRY(co_await store_settings(cluster, deployment));
+    co_return rejected(subject_of(deployment) + " stays paused: " + status.message);
 }
 
 }  // namespace
@@ -185,6 +203,8 @@ Task<Result<Deployment>> pause(client::Cluster& cluster, std::string topic) {
     DLOG_CO_TRY_ASSIGN(Deployment deployment, co_await find_deployment(cluster, topic));
     if (!deployment.pipeline.signature.empty())
         co_return rejected("an SQL function cannot be paused: revoke the privilege, or delete it");
+    // It is paused already, and must keep the setting that says why.
+    if (deployment.is_unaligned) co_return deployment;
     std::vector<client::SettingChange> changes(1);
     changes[0].name = schema::kPipelineEnabledSetting;
     const client::ConfigTarget target{.name = topic};
@@ -194,15 +214,14 @@ Task<Result<Deployment>> pause(client::Cluster& cluster, std::string topic) {
 }
 
 Task<Result<Deployment>> resume(client::Cluster& cluster, std::string topic) {
-    DLOG_CO_TRY_ASSIGN(const Deployment deployment, co_await find_deployment(cluster, topic));
-    DLOG_CO_TRY(check_changeable(deployment));
-    if (deployment.is_enabled) co_return deployment;
-    State state;
-    DLOG_CO_TRY_ASSIGN(const Offset end, co_await read_all(&cluster, topic, &state));
-    DLOG_CO_TRY_ASSIGN(const Status status, co_await enable(&cluster, deployment, end));
-    if (status.kind == Status::Kind::kRunning) co_return deployment;
-    DLOG_CO_TRY(co_await store_settings(&cluster, deployment));
-    co_return rejected(subject_of(deployment) + " stays paused: " + status.message);
+    DLOG_CO_TRY_ASSIGN(Deployment deployment, co_await find_deployment(cluster, topic));
+    co_return co_await resume_found(&cluster, std::move(deployment));
+}
+
+Task<Result<Deployment>> force_resume(client::Cluster& cluster, std::string topic) {
+    DLOG_CO_TRY_ASSIGN(Deployment deployment, co_await find_deployment(cluster, topic));
+    deployment.is_unaligned = false;
+    co_return co_await resume_found(&cluster, std::move(deployment));
 }
 
 Task<Result<Deployment>> remove(client::Cluster& cluster, std::string topic) {

@@ -36,9 +36,14 @@ struct Request {
 /// Records that are being processed may still be delivered after this returns.
 [[nodiscard]] port::Task<client::Result<Deployment>> pause(client::Cluster& cluster,
                                                            std::string topic);
-/// Leaves the pipeline paused if the node rejects it.
+/// Leaves the pipeline paused if the node rejects it. Rejects a copy that may repeat or skip
+/// records (`Deployment::is_unaligned`), and so does `deploy`.
 [[nodiscard]] port::Task<client::Result<Deployment>> resume(client::Cluster& cluster,
                                                             std::string topic);
+/// Like `resume`, but accepts such a copy. It is then an ordinary pipeline, even if it stays
+/// paused.
+[[nodiscard]] port::Task<client::Result<Deployment>> force_resume(client::Cluster& cluster,
+                                                                  std::string topic);
 /// Deletes the topic, and with it the module, the progress and the log.
 [[nodiscard]] port::Task<client::Result<Deployment>> remove(client::Cluster& cluster,
                                                             std::string topic);

@@ -14,6 +14,7 @@
 #include "client/copies.h"
 #include "deployments/state_topic.h"
 #include "metadata/copy_origin.h"
+#include "schema/pipeline_copy.h"
 
 namespace dlog::deployments {
 
@@ -82,15 +83,17 @@ Task<Result<Deployment>> find_deployment(client::Cluster& cluster, std::string t
     DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info, co_await cluster.shape_of(topic, deadline));
     const std::string id = metadata::topic_id_hex(info->id);
     const auto owner = access::parse_caller(settings[schema::kPipelineOwnerSetting]);
-    co_return Deployment{.topic = topic,
-                         .topic_id = id,
-                         .definition = settings[schema::kPipelineSetting],
-                         .pipeline = *std::move(pipeline),
-                         .owner = !owner            ? ""
-                                  : owner->is_owner ? "the node's owner"
-                                                    : owner->principal.text(),
-                         .is_enabled = settings[schema::kPipelineEnabledSetting] == id,
-                         .is_copy = !settings[client::kMirrorSourceSetting].empty()};
+    co_return Deployment{
+        .topic = topic,
+        .topic_id = id,
+        .definition = settings[schema::kPipelineSetting],
+        .pipeline = *std::move(pipeline),
+        .owner = !owner            ? ""
+                 : owner->is_owner ? "the node's owner"
+                                   : owner->principal.text(),
+        .is_enabled = settings[schema::kPipelineEnabledSetting] == id,
+        .is_copy = !settings[client::kMirrorSourceSetting].empty(),
+        .is_unaligned = settings[schema::kPipelineEnabledSetting] == schema::kUnalignedPipeline};
 }
 
 std::string_view Description::state_name() const {
@@ -105,6 +108,7 @@ std::string_view Description::state_name() const {
 }
 
 std::string Description::error() const {
+    if (deployment.is_unaligned) return "it may repeat or skip records, so resuming needs --force";
     const bool is_run = deployment.is_enabled && !deployment.is_copy;
     return is_run && state && state->status ? state->status->message : "";
 }

@@ -25,6 +25,8 @@ struct Deployment {
     bool is_enabled = false;
     /// A mirror or a restore is still writing the topic.
     bool is_copy = false;
+    /// See `schema::kUnalignedPipeline`.
+    bool is_unaligned = false;
 
     [[nodiscard]] std::string_view kind() const {
         return pipeline.is_function() ? "function" : "trigger";

@@ -29,8 +29,8 @@ bool parse_count(std::string_view text, std::int64_t& number) {
 
 bool parse_mark(std::string_view text, ReadMark& mark) {
     const std::vector<std::string_view> parts = split_at(text, ':');
-    return parts.size() == 2 && parse_into(parts[0], mark.epoch.value) &&
-           parse_count(parts[1], mark.end.value);
+    return parts.size() == 3 && parse_into(parts[0], mark.epoch.value) &&
+           parse_count(parts[1], mark.end.value) && parse_into(parts[2], mark.record_epoch.value);
 }
 
 }  // namespace
@@ -48,7 +48,8 @@ std::string Progress::text() const {
     text += joined(offsets, ",", [](Offset offset) { return std::to_string(offset.value); });
     if (marks.empty()) return text;
     return text + ' ' + marked_id + ' ' + joined(marks, ",", [](const ReadMark& mark) {
-               return std::to_string(mark.epoch.value) + ':' + std::to_string(mark.end.value);
+               return std::to_string(mark.epoch.value) + ':' + std::to_string(mark.end.value) +
+                      ':' + std::to_string(mark.record_epoch.value);
            });
 }
 

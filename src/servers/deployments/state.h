@@ -35,10 +35,12 @@ struct Counts {
 
 /// Shows later whether a partition still has the records that were read (KIP-320).
 struct ReadMark {
-    /// The log reached `end` in this leader epoch, or it is kNoEpoch if nothing is known.
+    /// The log reached the position in this leader epoch. It is kNoEpoch if nothing is known.
     LeaderEpoch epoch = kNoEpoch;
     /// Only transaction markers and aborted records were read from here on.
     Offset end{0};
+    /// The leader epoch of the record before `end`, or kNoEpoch if this topic's was never read.
+    LeaderEpoch record_epoch = kNoEpoch;
 
     bool operator==(const ReadMark&) const = default;
 };

@@ -12,8 +12,8 @@ TEST_CASE("progress that does not parse is lost, and never means a fresh start")
                             .counts = {1, 2, 3, 4},
                             .offsets = {Offset{0}, Offset{17}},
                             .marked_id = "cd",
-                            .marks = {{}, {LeaderEpoch{5}, Offset{16}}}};
-    CHECK(progress.text() == "in ab 1 2 3 4 0,17 cd -1:0,5:16");
+                            .marks = {{}, {LeaderEpoch{5}, Offset{16}, LeaderEpoch{4}}}};
+    CHECK(progress.text() == "in ab 1 2 3 4 0,17 cd -1:0:-1,5:16:4");
     CHECK(Progress::parse(progress.text()) == progress);
     for (const char* const text : {"", "lost", "in ab 1 2 3 4 0,-1", "in ab 1 2 x 4 0"})
         CHECK(Progress::parse(text).is_lost);

@@ -57,9 +57,20 @@ bool is_local_header(std::string_view key) {
            key == schema::kProgressHeader;
 }
 
-/// Returns the offset at which the leader's log leaves `epoch`.
-Task<client::Result<Offset>> end_of_epoch(client::Cluster* cluster, std::string topic,
-                                          std::int32_t partition, LeaderEpoch epoch) {
+/// The latest epoch in the leader's log that is not above the requested one, and its end.
+struct FoundEpoch {
+    LeaderEpoch epoch;
+    Offset end;
+
+    /// A log that lacks the epoch has diverged before it, however long it is.
+    [[nodiscard]] bool reaches(LeaderEpoch wanted, Offset offset) const {
+        return epoch == wanted && end >= offset;
+    }
+};
+
+/// Fails with UNKNOWN_LEADER_EPOCH if the leader was deposed before `epoch`, and does not know it.
+Task<client::Result<FoundEpoch>> end_of_epoch(client::Cluster* cluster, std::string topic,
+                                              std::int32_t partition, LeaderEpoch epoch) {
     const Instant deadline = cluster->default_deadline();
     const auto failure = [&](protocol::ErrorCode code) {
         return unexpected(client::broker_error(code, topic + ':' + std::to_string(partition)));
@@ -78,7 +89,7 @@ Task<client::Result<Offset>> end_of_epoch(client::Cluster* cluster, std::string 
                        co_await connection->call(std::move(request), {.deadline = deadline}));
     const auto& found = response->topics.at(0).partitions.at(0);
     if (found.error_code != protocol::ErrorCode::kNone) co_return failure(found.error_code);
-    co_return Offset{found.end_offset};
+    co_return FoundEpoch{LeaderEpoch{found.leader_epoch}, Offset{found.end_offset}};
 }
 
 }  // namespace
@@ -312,23 +323,29 @@ Task<Outcome> Attempt::mark_start(std::int32_t partition) {
     if (index >= info->partitions.size()) co_return Outcome();
     const LeaderEpoch epoch = info->partitions[index].leader_epoch;
     // If the metadata is stale, the first fetch or the next attempt sets the mark.
-    const auto end = co_await end_of_epoch(&cluster, input_, partition, epoch);
-    if (end && *end >= offset) progress_.marks[index] = {epoch, offset};
+    const auto found = co_await end_of_epoch(&cluster, input_, partition, epoch);
+    if (found && found->reaches(epoch, offset)) progress_.marks[index] = {epoch, offset};
     co_return Outcome();
 }
 
-/// After an unclean recovery, a new leader reuses the offsets of the records that it lacks.
-Task<Outcome> Attempt::enter_epoch(std::int32_t partition, LeaderEpoch epoch) {
+/// After an unclean recovery, the leader may lack records that were read, or have others at their
+/// offsets (KIP-320). If only markers and aborted records are affected, this moves the position
+/// back, because their offsets may have records now.
+Task<Outcome> Attempt::validate_position(std::int32_t partition) {
     deployments::ReadMark& mark = progress_.marks.at(static_cast<std::size_t>(partition));
     Offset& offset = progress_.offsets.at(static_cast<std::size_t>(partition));
-    if (mark.epoch != kNoEpoch) {
-        DLOG_CO_TRY_ASSIGN(const Offset end, co_await end_of_epoch(&client_.cluster(), input_,
-                                                                   partition, mark.epoch));
-        if (end < mark.end) co_return co_await lose_position();
-        // Nothing was delivered from these offsets, but they may have records now.
-        if (end < offset) fetcher_.seek(input_, partition, offset = end);
+    client::Cluster* const cluster = &client_.cluster();
+    DLOG_CO_TRY_ASSIGN(const FoundEpoch position,
+                       co_await end_of_epoch(cluster, input_, partition, mark.epoch));
+    if (position.reaches(mark.epoch, offset)) co_return Outcome();
+    if (position.end < mark.end) co_return co_await lose_position();
+    if (mark.record_epoch != kNoEpoch) {
+        DLOG_CO_TRY_ASSIGN(const FoundEpoch last,
+                           co_await end_of_epoch(cluster, input_, partition, mark.record_epoch));
+        if (!last.reaches(mark.record_epoch, mark.end)) co_return co_await lose_position();
     }
-    mark = {epoch, offset};
+    mark.epoch = mark.record_epoch;
+    if (mark.end < offset) fetcher_.seek(input_, partition, offset = mark.end);
     co_return Outcome();
 }
 
@@ -341,16 +358,19 @@ Task<Outcome> Attempt::lose_position() {
 
 Task<Outcome> Attempt::consume(const client::Fetched* fetched) {
     const auto index = static_cast<std::size_t>(fetched->partition);
-    // `enter_epoch` may move the position back, behind this fetch and those that are queued.
+    // `validate_position` may move the position back, behind this fetch and those that are queued.
     const auto is_current = [&] { return fetched->from == progress_.offsets.at(index); };
-    records_end_ = Offset{0};
-    if (is_current() && !fetched->batches.empty()) {
-        const record::BatchHeader last = record::read_batch_header(fetched->batches.back()).value();
-        records_end_ = last.next_offset();
-        if (last.leader_epoch > progress_.marks.at(index).epoch)
-            DLOG_CO_TRY(co_await enter_epoch(fetched->partition, last.leader_epoch));
+    deployments::ReadMark& mark = progress_.marks.at(index);
+    // Logs with a batch of the same epoch are equal up to it. A lower epoch is a change too.
+    if (is_current() && fetched->last_epoch != kNoEpoch && fetched->last_epoch != mark.epoch) {
+        if (mark.epoch == kNoEpoch) mark.end = fetched->from;
+        if (mark.epoch != kNoEpoch) DLOG_CO_TRY(co_await validate_position(fetched->partition));
+        if (is_current()) mark.epoch = fetched->last_epoch;
     }
     if (!is_current()) co_return Outcome();
+    batches_.clear();
+    for (const ByteView batch : fetched->batches)
+        batches_.push_back(record::read_batch_header(batch).value());
     bool has_more = fetched->next_offset > fetched->from;
     if (has_more) {
         selector_->start(*fetched);
@@ -424,8 +444,12 @@ void Attempt::advance(const Slice& slice, std::int32_t partition, Offset next) {
     progress_.counts.errors += std::ranges::lower_bound(slice.failed, next) -
                                std::ranges::lower_bound(slice.failed, offset);
     offset = next;
-    Offset& marked = progress_.marks.at(static_cast<std::size_t>(partition)).end;
-    marked = std::max(marked, std::min(next, records_end_));
+    const auto after =
+        std::ranges::lower_bound(batches_, next, {}, &record::BatchHeader::base_offset);
+    if (after == batches_.begin()) return;
+    deployments::ReadMark& mark = progress_.marks.at(static_cast<std::size_t>(partition));
+    mark.end = std::min(next, std::prev(after)->next_offset());
+    mark.record_epoch = std::prev(after)->leader_epoch;
 }
 
 /// Handles a position outside the partition's log.
@@ -438,13 +462,18 @@ Task<Outcome> Attempt::reposition(std::int32_t partition) {
     DLOG_CO_TRY_ASSIGN(const auto start, co_await list(client::kEarliestOffset));
     DLOG_CO_TRY_ASSIGN(const auto end, co_await list(client::kLatestOffset));
     Offset& offset = progress_.offsets.at(static_cast<std::size_t>(partition));
-    if (offset > end.at(0).offset) co_return co_await lose_position();
+    deployments::ReadMark& mark = progress_.marks.at(static_cast<std::size_t>(partition));
+    if (offset > end.at(0).offset) {
+        if (mark.epoch == kNoEpoch) co_return co_await lose_position();
+        // A deposed leader has a shorter log too, so only the epochs can prove a loss.
+        DLOG_CO_TRY(co_await validate_position(partition));
+    }
     if (const Offset first = start.at(0).offset; offset < first) {
         reporter_.log(plural(first.since(offset), "offset") + " from " +
                       place_text(partition, offset) + " on were deleted before they were read");
         progress_.counts.missed += first.since(offset);
         offset = first;
-        progress_.marks.at(static_cast<std::size_t>(partition)) = {};
+        mark = {};
     }
     fetcher_.seek(input_, partition, offset);
     co_return Outcome();

@@ -4,7 +4,7 @@
 ///    and ends its transaction. Check that the definition is current, since this node may lag.
 /// 2. Only then read the progress, which no earlier attempt can change any more.
 /// 3. Fetch committed input from there, select records by the rule, and deliver them to the target.
-///    At each new leader epoch of the input, check that its log still has what was read.
+///    Whenever the input's leader epoch changes, check that its log still has what was read.
 /// 4. Commit the target's output records and the new progress in one transaction. Go to step 3.
 ///
 /// Any failure ends the attempt, and the next one starts at step 1. Each output record is therefore
@@ -79,7 +79,7 @@ class Attempt {
     port::Task<void> close_target(port::Gate::Hold hold);
     port::Task<Outcome> restore(std::optional<deployments::Progress> saved);
     port::Task<Outcome> mark_start(std::int32_t partition);
-    port::Task<Outcome> enter_epoch(std::int32_t partition, LeaderEpoch epoch);
+    port::Task<Outcome> validate_position(std::int32_t partition);
     port::Task<Outcome> lose_position();
     port::Task<Outcome> consume(const client::Fetched* fetched);
     port::Task<Outcome> load_schemas(subjects::Freshness freshness);
@@ -109,8 +109,8 @@ class Attempt {
 
     deployments::Progress committed_;
     deployments::Progress progress_;
-    /// The end of the last batch of the current fetch that is neither a marker nor aborted.
-    Offset records_end_{0};
+    /// The batches of the current fetch that are neither markers nor aborted.
+    std::vector<record::BatchHeader> batches_;
     std::vector<Pending> pending_;
     std::size_t pending_bytes_ = 0;
     Instant committed_at_;

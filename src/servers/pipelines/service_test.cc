@@ -182,6 +182,16 @@ struct Site : broker::testing::Nodes {
         REQUIRE((all && all->size() == 1));
         return all->front();
     }
+    /// Pauses, resumes or removes a pipeline. Returns the error, or an empty string.
+    std::string change(decltype(deployments::pause)* how, const std::string& topic) {
+        const auto changed = as(kRoot, [&](auto& cluster) { return how(cluster, topic); });
+        return changed ? "" : changed.error().text();
+    }
+    void set_progress(const std::string& topic, const deployments::Progress& progress) {
+        REQUIRE(as(kRoot, [&](auto& cluster) {
+            return deployments::write_records(cluster, topic, {{"progress", progress.text()}});
+        }));
+    }
     std::string setting(const std::string& topic, std::string_view name) {
         return std::string(own_setting(*core(home).view->find(std::string_view(topic)), name));
     }
@@ -198,6 +208,16 @@ struct Site : broker::testing::Nodes {
 
 schema::Pipeline copying(std::string input, std::string output) {
     return {.input = std::move(input), .outputs = {std::move(output)}};
+}
+
+/// Returns the progress of the trigger "t", which has copied one record from "in" and is paused.
+deployments::Progress pause_after_one_record(Site& site) {
+    for (const char* const topic : {"in", "out"}) site.create(topic);
+    REQUIRE(site.deploy(kRoot, "t", copying("in", "out")) == "");
+    site.write("in", "old");
+    REQUIRE(site.read("out") == Values{"old"});
+    REQUIRE(site.change(deployments::pause, "t.trigger") == "");
+    return *site.describe("t.trigger").state->progress;
 }
 
 /// Writes `value` in a transaction, and commits or aborts it.
@@ -552,10 +572,7 @@ TEST_CASE("an input that has reused offsets stops the pipeline, unless they held
         REQUIRE(progress.marks.at(0).end == Offset{1});
         progress.offsets.at(0) = Offset{2};
         if (held_records) progress.marks.at(0).end = Offset{2};
-        CHECK(site.as(kRoot, [&](auto& cluster) {
-            return deployments::write_records(cluster, "t.trigger",
-                                              {{"progress", progress.text()}});
-        }));
+        site.set_progress("t.trigger", progress);
         site.kill_and_restart(1);
         site.serve(1);
         for (const char* const value : {"a", "b"}) site.write("in", value);
@@ -564,6 +581,57 @@ TEST_CASE("an input that has reused offsets stops the pipeline, unless they held
         CHECK(site.read("out") == (held_records ? Values() : Values{"a", "b"}));
         CHECK(site.describe("t.trigger").error().contains("has lost records") == held_records);
     }
+}
+
+TEST_CASE("a longer log of an older epoch stops the pipeline, unless it replaces only markers") {
+    for (const bool held_records : {true, false}) {
+        Site site;
+        deployments::Progress progress = pause_after_one_record(site);
+        deployments::ReadMark& mark = progress.marks.at(0);
+        REQUIRE(mark.epoch != kNoEpoch);
+        REQUIRE(mark == deployments::ReadMark{mark.epoch, Offset{1}, mark.epoch});
+        for (const char* const value : {"a", "b"}) site.write("in", value);
+        // Another replica has led the next epoch, and has had something else at the offset of "a".
+        ++mark.epoch.value;
+        progress.offsets.at(0) = Offset{2};
+        if (held_records) mark = {mark.epoch, Offset{2}, mark.epoch};
+        site.set_progress("t.trigger", progress);
+        for (int epoch = 0; epoch < 2; ++epoch) site.kill_and_restart(1);
+        site.serve(1);
+        CHECK(site.change(deployments::resume, "t.trigger") == "");
+        CHECK(site.read("out") == (held_records ? Values{"old"} : Values{"old", "a", "b"}));
+        CHECK(site.describe("t.trigger").error().contains("has lost records") == held_records);
+    }
+}
+
+TEST_CASE("the shorter log of a deposed leader does not stop a pipeline for good") {
+    Site site;
+    deployments::Progress progress = pause_after_one_record(site);
+    // The pipeline has read "a" from the leader of the next epoch, of which this one knows nothing.
+    const LeaderEpoch next{progress.marks.at(0).epoch.value + 1};
+    progress.offsets.at(0) = Offset{2};
+    progress.marks.at(0) = {next, Offset{2}, next};
+    site.set_progress("t.trigger", progress);
+    CHECK(site.change(deployments::resume, "t.trigger") == "");
+    CHECK(site.describe("t.trigger").state_name() == "retrying");
+    site.kill_and_restart(1);
+    for (const char* const value : {"a", "b"}) site.write("in", value);
+    site.serve(1);
+    CHECK(site.read("out") == Values{"old", "b"});
+}
+
+TEST_CASE("only a forced resume runs a copy that is not aligned with its input and outputs") {
+    Site site;
+    (void)pause_after_one_record(site);
+    REQUIRE(site.alter(kRoot, "t.trigger", "pipeline.enabled", "unaligned"));
+    site.write("in", "new");
+    CHECK(site.change(deployments::pause, "t.trigger") == "");
+    CHECK(site.change(deployments::resume, "t.trigger").contains("dlog trigger resume t --force"));
+    CHECK(site.deploy(kRoot, "t", copying("in", "out")).contains("--force"));
+    CHECK(site.describe("t.trigger").error().contains("--force"));
+    CHECK(site.read("out") == Values{"old"});
+    CHECK(site.change(deployments::force_resume, "t.trigger") == "");
+    CHECK(site.read("out") == Values{"old", "new"});
 }
 
 TEST_CASE("a rule fails on a change event that does not fit its table, instead of seeing a part") {

@@ -153,6 +153,8 @@ port::Task<int> force_failover(ClusterPair* both, mirror::Selection selection,
         if (!invocation->is_on("yes") && !is_confirmed()) {
             co_return tell(kFailed, "nothing was changed; use --yes to confirm");
         }
+        const auto marked = co_await mirror::mark_unaligned_pipelines(both->sites, *copies);
+        if (!marked) co_return report_mirror_error(marked.error());
         const auto promoted = co_await mirror::promote_all(both->sites, topics, uses_snapshots);
         if (!promoted) co_return report_mirror_error(promoted.error());
         topics = *promoted;

@@ -147,6 +147,15 @@ std::expected<FollowOptions, std::string> follow_options_of(const Invocation& in
     return options;
 }
 
+port::Task<void> stop_following([[maybe_unused]] port::Gate::Hold hold, Following* following,
+                                ClusterPair* both) {
+    constexpr Duration kLastCheckTimeout = seconds(3);
+    following->mirror.stop();
+    both->sites.target.close();
+    co_await following->mirror.check_schemas_at_end(both->ports.clock.now() + kLastCheckTimeout);
+    both->sites.source.close();
+}
+
 port::Task<int> follow(ClusterPair* both, FollowOptions options) {
     const port::Ports& ports = both->ports;
     port::ListenerPtr listener;
@@ -166,9 +175,7 @@ port::Task<int> follow(ClusterPair* both, FollowOptions options) {
     // With --once, a signal terminates the process immediately, which is safe.
     if (!options.config.is_once) {
         both->stop = [&following, both] {
-            following.mirror.stop();
-            both->sites.source.close();
-            both->sites.target.close();
+            both->ports.spawn.spawn(stop_following(following.helpers.enter(), &following, both));
         };
     }
     co_await following.mirror.run();

@@ -189,7 +189,8 @@ int pipeline_pause(const Invocation& invocation) {
 }
 
 int pipeline_resume(const Invocation& invocation) {
-    return run_pipeline_change(invocation, deployments::resume, "resumed");
+    const auto resume = invocation.is_on("force") ? deployments::force_resume : deployments::resume;
+    return run_pipeline_change(invocation, resume, "resumed");
 }
 
 int pipeline_delete(const Invocation& invocation) {

@@ -104,7 +104,10 @@ void add_pipeline_commands(const std::string& kind, std::vector<Command>& all) {
                                    "Records that are being processed are still delivered."));
     all.push_back(pipeline_command(
         kind, "resume", "Continue a paused " + kind,
-        "A restored " + kind + " is paused, and so is a mirrored one after a failover."));
+        "A restored " + kind + " is paused, and so is a mirrored one after a failover.",
+        {{.name = "force",
+          .documentation = "Resume a copy that is not at one snapshot with its input and outputs. "
+                           "It may repeat or skip records."}}));
     all.push_back(pipeline_command(kind, "delete", "Delete a " + kind,
                                    "Its progress and log are deleted too. Its output stays."));
 }
