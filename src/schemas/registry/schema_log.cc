@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "base/log.h"
 #include "base/result.h"
@@ -13,6 +14,7 @@
 #include "control/catalog_calls.h"
 #include "control/controller_calls.h"
 #include "coordinators/transaction_calls.h"
+#include "definitions/peer.h"
 #include "definitions/redefinition.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/features.h"
@@ -40,6 +42,9 @@ constexpr Duration kFetchWait = seconds(2);
 constexpr Duration kNodeWait = seconds(2);
 /// More ids than fit into the registry.
 constexpr std::int32_t kLostIdsMax = 1'000'000;
+/// The changes of this interval share one confirmation.
+constexpr Duration kConfirmationDelay = seconds(1);
+constexpr std::size_t kChangedTopicsMax = 10'000;
 
 Task<client::Result<void>> catch_up_node(client::Cluster* cluster, NodeId node) {
     DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster->connection_to(node));
@@ -69,8 +74,14 @@ Task<client::Result<std::vector<NodeId>>> catch_up_nodes(client::Cluster* cluste
     co_return nodes;
 }
 
-/// Raises the version of the topic's definition. Returns the reason for a failure, or an empty
-/// string.
+Task<metadata::Rejection> discard_change(bool* has_passed) {
+    *has_passed = true;
+    co_return metadata::Rejection{protocol::ErrorCode::kRequestTimedOut, "the node is stopping"};
+}
+
+/// Raises the version of the topic's definition by a change that is discarded after its barrier. A
+/// committed one would enter the topic's history, so a user who may only write could push out the
+/// definitions that time travel needs. Returns the reason for a failure, or an empty string.
 Task<std::string> raise_version(node::Core* core, metadata::TopicPtr topic) {
     // Statements wait while the change is pending, so do not begin one that cannot finish.
     std::vector<coordinators::LogPlace> places;
@@ -81,8 +92,13 @@ Task<std::string> raise_version(node::Core* core, metadata::TopicPtr topic) {
     }
     metadata::TopicChange change{.id = topic->id,
                                  .expected_version = topic->catalog.current.version};
-    const auto rejection = co_await definitions::commit_redefinition(core, std::move(change), {});
-    if (rejection.code == protocol::ErrorCode::kNone) co_return "";
+    bool has_passed = false;
+    const auto rejection = co_await definitions::commit_redefinition(
+        core, std::move(change), {}, std::bind_front(discard_change, &has_passed));
+    const node::TopicView* const after = core->view->find(topic->id);
+    const std::int64_t version = topic->catalog.current.version;
+    if (after == nullptr || (has_passed && after->topic->catalog.current.version > version))
+        co_return "";
     co_return "the topic " + topic->name + " cannot be updated (" + rejection.message + ')';
 }
 
@@ -139,6 +155,8 @@ void SchemaLog::find_topic() {
     const std::int64_t version = topic ? found->topic->catalog.current.version : -1;
     if (std::exchange(version_, version) != version && topic == topic_)
         core_.ports.spawn.spawn(pass_fence(work_.enter()));
+    if (topic && !std::exchange(is_confirming_, true))
+        core_.ports.spawn.spawn(confirm_propagation(work_.enter()));
     if (topic == topic_ && recovery.id.value == recovery_id_) return;
     topic_ = topic;
     recovery_id_ = recovery.id.value;
@@ -168,6 +186,8 @@ Task<void> SchemaLog::publish(port::Gate::Hold /*hold*/) {
     // The caller may be in the middle of a metadata change.
     co_await port::yield(core_.ports.spawn);
     advanced_.notify_all();
+    if (!work_.is_closed() && !std::exchange(is_confirming_, true))
+        core_.ports.spawn.spawn(confirm_propagation(work_.enter()));
     co_await announce_();
 }
 
@@ -211,6 +231,7 @@ Task<confluent::Result<void>> SchemaLog::replay(client::Fetcher* fetcher) {
             const std::lock_guard lock(mutex_);
             state_ = *std::exchange(replay.loading, std::nullopt);
             ++generation_;
+            all_changed_at_ = progress();
             loaded_version_ = std::max(loaded_version_.load(), version);
             end_ = replay.position;
             core_.ports.spawn.spawn(publish(work_.enter()));
@@ -254,6 +275,9 @@ Task<confluent::Result<void>> SchemaLog::apply(Replay* replay, const client::Fet
     replay->position = fetched->next_offset;
     if (replay->loading) co_return {};
     ++generation_;
+    for (const auto& [offset, record] : records) {
+        if (record) note_change(*record);
+    }
     end_ = replay->position;
     core_.ports.spawn.spawn(publish(work_.enter()));
     co_return {};
@@ -287,17 +311,63 @@ Task<confluent::Result<void>> SchemaLog::catch_up(Instant deadline) {
     co_return {};
 }
 
+void SchemaLog::note_change(const confluent::Record& record) {
+    std::string_view subject;
+    if (const auto* one = std::get_if<confluent::VersionRecord>(&record)) subject = one->subject;
+    if (const auto* one = std::get_if<confluent::DeleteSubjectRecord>(&record))
+        subject = one->subject;
+    if (const auto* one = std::get_if<confluent::ClearSubjectRecord>(&record))
+        subject = one->subject;
+    const std::string_view topic = confluent::topic_of(subject);
+    if (topic == subject) return;
+    changed_at_[std::string(topic)] = progress();
+    if (changed_at_.size() <= kChangedTopicsMax) return;
+    changed_at_.clear();
+    fenced_.clear();
+    all_changed_at_ = progress();
+}
+
+Task<void> SchemaLog::confirm_propagation(port::Gate::Hold /*hold*/) {
+    co_await port::yield(core_.ports.spawn);
+    const auto is_due = [this] {
+        if (work_.is_closed() || !end_ || propagated_ == progress()) return false;
+        const metadata::State& state = core_.view->state();
+        const auto is_up = [this](const auto& one) { return definitions::is_up(core_, one.first); };
+        return state.feature_level() >= metadata::kRulesLevel && state.nodes().size() > 1 &&
+               std::ranges::all_of(state.nodes(), is_up);
+    };
+    while (is_due()) {
+        if (!co_await client().cluster.wait(kConfirmationDelay, kNever) || !is_due()) break;
+        static_cast<void>(co_await reach_live_nodes(core_.ports.clock.now() + kOutageMax));
+    }
+    is_confirming_ = false;
+}
+
+Task<std::string> SchemaLog::reach_live_nodes(Instant deadline) {
+    if (peers_ == nullptr) peers_ = std::make_unique<Client>(core_.ports, access_);
+    const std::uint64_t began = progress();
+    const auto reached = co_await catch_up_nodes(&peers_->cluster, deadline);
+    if (!reached) co_return reached.error().text();
+    const auto is_reached = [&](const auto& node) {
+        return std::ranges::count(*reached, node.first) > 0;
+    };
+    if (std::ranges::all_of(core_.view->state().nodes(), is_reached) && propagated_ < began) {
+        propagated_ = began;
+        std::erase_if(changed_at_, [&](const auto& one) { return one.second <= began; });
+        std::erase_if(fenced_, [&](const auto& one) { return one.second <= began; });
+    }
+    co_return "";
+}
+
 Task<confluent::Result<void>> SchemaLog::propagate(std::string subject, Instant deadline) {
     if (work_.is_closed()) co_return fail(Code::kUnknownOutcome, "The node is stopping.");
-    const std::uint64_t progress = generation_ + append_count_;
-    if (!topic_ || propagated_ == progress ||
+    if (!topic_ || propagated_ == progress() ||
         core_.view->state().feature_level() < metadata::kRulesLevel)
         co_return {};
     const port::Gate::Hold hold = core_.work.enter();
-    if (peers_ == nullptr) peers_ = std::make_unique<Client>(core_.ports, access_);
-    client::Cluster* const cluster = &peers_->cluster;
+    client::Cluster* const cluster = &client().cluster;
     for (client::Backoff backoff(cluster->config(), cluster->random());;) {
-        const std::string failure = co_await try_propagate(subject, progress, deadline);
+        const std::string failure = co_await try_propagate(subject, deadline);
         if (failure.empty()) co_return {};
         if (co_await cluster->wait(backoff.next(), deadline)) continue;
         co_return fail(Code::kUnknownOutcome,
@@ -306,24 +376,18 @@ Task<confluent::Result<void>> SchemaLog::propagate(std::string subject, Instant 
     }
 }
 
-Task<std::string> SchemaLog::try_propagate(std::string subject, std::uint64_t progress,
-                                           Instant deadline) {
-    const auto reached = co_await catch_up_nodes(&peers_->cluster, deadline);
-    if (!reached) co_return reached.error().text();
-    const auto is_reached = [&](const auto& node) {
-        return std::ranges::count(*reached, node.first) > 0;
-    };
-    if (std::ranges::all_of(core_.view->state().nodes(), is_reached)) {
-        propagated_ = progress;
-        co_return "";
-    }
+Task<std::string> SchemaLog::try_propagate(std::string subject, Instant deadline) {
     const std::string topic(confluent::topic_of(subject));
+    // Only a change of its own subjects fences a topic, because that aborts its transactions.
+    const std::uint64_t changed_at =
+        std::max(all_changed_at_, changed_at_.contains(topic) ? changed_at_.at(topic) : 0);
+    if (std::string failure = co_await reach_live_nodes(deadline); !failure.empty())
+        co_return failure;
     // Other subjects define no columns, and a read-only registry acknowledges no change.
-    if (topic == subject || !check_writable()) co_return "";
-    std::erase_if(fenced_, [&](const auto& one) { return one.second < progress; });
+    if (propagated_ >= changed_at || topic == subject || !check_writable()) co_return "";
     const std::vector names = {std::string(kSchemasTopicName), topic};
     for (const std::string& name : names) {
-        if (fenced_.contains(name) && fenced_.at(name) >= progress) continue;
+        if (fenced_.contains(name) && fenced_.at(name) >= changed_at) continue;
         // A topic that gets this name later is defined after the fence of `_schemas`.
         if (name == topic && core_.view->find(name) == nullptr) continue;
         if (!co_await control::catch_up_with_controller(&core_, deadline))
@@ -332,7 +396,7 @@ Task<std::string> SchemaLog::try_propagate(std::string subject, std::uint64_t pr
         if (found == nullptr) continue;
         const std::string failure = co_await raise_version(&core_, found->topic);
         if (!failure.empty()) co_return "a node is down, and " + failure;
-        fenced_[name] = progress;
+        fenced_[name] = std::max(fenced_[name], changed_at);
     }
     co_return "";
 }
@@ -396,6 +460,7 @@ Task<confluent::Result<bool>> SchemaLog::append(std::vector<confluent::Record> r
         // This saves the next writer a conflict. The change is made even if it fails.
         if (is_written) {
             ++append_count_;
+            for (const confluent::Record& one : records) note_change(one);
             static_cast<void>(co_await catch_up(deadline));
             co_return !skips_ids;
         }

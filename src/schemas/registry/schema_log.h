@@ -70,7 +70,7 @@ class SchemaLog {
     /// Waits until no node can use the subject's topic with less than this copy has. SQL and
     /// validation can then rely on their node's copy, and need no request to `_schemas`.
     ///
-    /// 1. Every live node catches up. If all nodes are live, that is enough.
+    /// 1. Every live node catches up. That is enough if all nodes have the subject's last change.
     /// 2. Otherwise a missing node may be running, and is *fenced*. The definition of `_schemas`
     ///    gets a new version, and a node that learns of it catches up before it uses its copy.
     /// 3. The subject's topic then gets a new version too. Its leaders reject the statements of a
@@ -89,9 +89,16 @@ class SchemaLog {
     port::Task<confluent::Result<void>> apply(Replay* replay, const client::Fetched* fetched);
     port::Task<void> publish(port::Gate::Hold hold);
     port::Task<void> pass_fence(port::Gate::Hold hold);
+    /// Records that the topic of the record's subject has changed.
+    void note_change(const confluent::Record& record);
+    [[nodiscard]] std::uint64_t progress() const { return generation_ + append_count_; }
+    /// Learns in the background that all nodes have the copy's changes, so that a later outage of
+    /// a node needs no fence for them.
+    port::Task<void> confirm_propagation(port::Gate::Hold hold);
+    /// Makes the live nodes catch up. Returns the reason for a failure, or an empty string.
+    port::Task<std::string> reach_live_nodes(Instant deadline);
     /// Makes one attempt at `propagate`. Returns the reason for a failure, or an empty string.
-    port::Task<std::string> try_propagate(std::string subject, std::uint64_t progress,
-                                          Instant deadline);
+    port::Task<std::string> try_propagate(std::string subject, Instant deadline);
     [[nodiscard]] confluent::Result<void> check_writable() const;
     port::Task<confluent::Result<void>> create_topic();
 
@@ -120,7 +127,10 @@ class SchemaLog {
     std::uint64_t append_count_ = 0;
     /// The progress that all nodes are known to have.
     std::optional<std::uint64_t> propagated_;
-    /// The progress at which each topic was fenced.
+    /// The progress of each topic's last change. Other topics have none after `all_changed_at_`.
+    std::map<std::string, std::uint64_t> changed_at_;
+    std::uint64_t all_changed_at_ = 0;
+    /// The progress up to which each topic is fenced.
     std::map<std::string, std::uint64_t> fenced_;
     std::atomic<std::uint64_t> generation_ = 0;
     std::atomic<std::int64_t> loaded_version_ = -1;
@@ -130,6 +140,7 @@ class SchemaLog {
     /// controller ends only when the core stops.
     port::Gate work_;
     bool is_following_ = false;
+    bool is_confirming_ = false;
 };
 
 }  // namespace dlog::registry

@@ -172,8 +172,11 @@ TEST_CASE("a node that misses a registration never has the current definition wi
         // Leaders reject the appends and cuts of an older version.
         const std::int64_t version = version_at(1, 0);
         CHECK(version_at(3, 0) < version);
+        // A user who may only write must not abort transactions at will, or push out the history.
+        id_of(nodes.add(1, "other-" + subject, "a"));
         id_of(nodes.add(1, subject, "a"));
         CHECK(version_at(1, 0) == version);
+        CHECK(nodes.core(1).view->find("t")->topic->catalog.history.empty());
         set_isolated(nodes, 3, false);
         const Lookup& lookup = nodes.core(3, 1).part<Lookup>();
         REQUIRE(nodes.world.run_until(
@@ -206,6 +209,17 @@ TEST_CASE("a registration is not acknowledged while a missing node can write the
     id_of(nodes.add(1, "other-value", "a"));
     set_isolated(nodes, 3, false);
     id_of(nodes.add(1, "t-value", "a"));
+}
+
+TEST_CASE("a schema that all nodes have can be registered again while its topic has no leader") {
+    Registries nodes(3);
+    nodes.run(1, [](Wire& wire) { return create_on_node(wire, "t", 3); });
+    const std::string id = id_of(nodes.add(1, "t-value", "a"));
+    nodes.world.run_for(seconds(3));
+    set_isolated(nodes, 3, true);
+    nodes.world.run_for(seconds(3));
+    id_of(nodes.add(1, "other-value", "b"));
+    for (const std::int32_t node : {1, 2}) CHECK(id_of(nodes.add(node, "t-value", "a")) == id);
 }
 
 Task<void> recover_schemas_topic(Wire& wire, bool* is_done) {
@@ -334,7 +348,7 @@ Task<void> take_turn(UserTurns* turns, std::string user, std::string* order) {
     if (co_await turns->take(user, kNever)) *order += user;
 }
 
-TEST_CASE("a user's requests that keep large analyses take turns") {
+TEST_CASE("requests that keep large analyses finish, and turns go to distinct users") {
     Registries nodes(1);
     id_of(nodes.add(1, "first", "a"));
     const auto begin_large = [&](const std::string& subject) {
