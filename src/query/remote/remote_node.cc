@@ -27,7 +27,7 @@ std::int64_t now_us() {
 }  // namespace
 
 template <class Message>
-Result<Message> RemoteNode::pin_partition(const ipc::ToNode& question) {
+Result<Message> RemoteNode::call_node(const ipc::ToNode& question) {
     const std::lock_guard lock(question_mutex_);
     DLOG_TRY_ASSIGN(auto told, ask<Message>(link_, session_, question));
     return std::move(told.message);
@@ -38,7 +38,7 @@ Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transactio
     (is_for_transaction ? has_transaction_locks_ : has_session_locks_) = true;
     auto question = ipc::lock_as<ipc::TakeLock>(lock);
     question.is_for_transaction = is_for_transaction;
-    DLOG_TRY_ASSIGN(const auto at_once, pin_partition<ipc::Truth>(question));
+    DLOG_TRY_ASSIGN(const auto at_once, call_node<ipc::Truth>(question));
     if (at_once.is_true || wait_ms <= 0) return at_once.is_true;
     if (!hooks_.waits.begin()) {
         return contract::fail(sqlstate::kInsufficientResources,
@@ -46,15 +46,14 @@ Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transactio
                               "Try again later, or use pg_try_advisory_lock.");
     }
     question.wait_ms = static_cast<std::int32_t>(std::min(wait_ms, kNoTimeLimit));
-    const auto later = pin_partition<ipc::Truth>(question);
+    const auto later = call_node<ipc::Truth>(question);
     hooks_.waits.end();
     if (!later) return std::unexpected(later.error());
     return later->is_true;
 }
 
 Result<bool> RemoteNode::unlock(const contract::Lock& lock) {
-    DLOG_TRY_ASSIGN(const auto told,
-                    pin_partition<ipc::Truth>(ipc::lock_as<ipc::ReleaseLock>(lock)));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::Truth>(ipc::lock_as<ipc::ReleaseLock>(lock)));
     return told.is_true;
 }
 
@@ -64,12 +63,12 @@ Result<void> RemoteNode::unlock_all(bool is_for_transaction) {
     has_locks = false;
     ipc::ReleaseLocks question;
     question.is_for_transaction = is_for_transaction;
-    DLOG_TRY(pin_partition<ipc::Done>(question));
+    DLOG_TRY(call_node<ipc::Done>(question));
     return {};
 }
 
 Result<std::vector<contract::SessionLock>> RemoteNode::locks() {
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::LockList>(ipc::ListLocks()));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::LockList>(ipc::ListLocks()));
     return ipc::locks_in(told);
 }
 
@@ -101,14 +100,14 @@ contract::Activity RemoteNode::activity() {
 }
 
 Result<std::vector<contract::SessionInfo>> RemoteNode::sessions() {
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::SessionList>(ipc::ListSessions()));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::SessionList>(ipc::ListSessions()));
     return ipc::sessions_in(told);
 }
 
 Result<contract::SessionInfo> RemoteNode::own_session() {
     ipc::ListSessions question;
     question.is_only_own = true;
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::SessionList>(question));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::SessionList>(question));
     if (told.sessions.size() != 1) return std::unexpected(unexpected_response());
     return ipc::sessions_in(told).front();
 }
@@ -117,12 +116,12 @@ Result<bool> RemoteNode::signal(std::int32_t process, bool is_termination) {
     ipc::SignalSession question;
     question.process = process;
     question.is_termination = is_termination;
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::Truth>(question));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::Truth>(question));
     return told.is_true;
 }
 
 Result<void> RemoteNode::prepare_to_notify() {
-    DLOG_TRY(pin_partition<ipc::Done>(ipc::PrepareToNotify()));
+    DLOG_TRY(call_node<ipc::Done>(ipc::PrepareToNotify()));
     return {};
 }
 
@@ -131,7 +130,7 @@ Result<void> RemoteNode::set_listening(const std::string& channel, bool is_on) {
     ipc::SetListening question;
     question.name = channel;
     question.is_on = is_on;
-    DLOG_TRY(pin_partition<ipc::Done>(question));
+    DLOG_TRY(call_node<ipc::Done>(question));
     const std::lock_guard lock(mutex_);
     if (is_on) {
         channels_.insert(channel);
@@ -155,7 +154,7 @@ Result<std::vector<contract::Pause::Watched>> RemoteNode::offsets_of(
     std::vector<std::string> topics) {
     ipc::FindWatched request;
     request.topics = std::move(topics);
-    DLOG_TRY_ASSIGN(const auto response, pin_partition<ipc::WatchedList>(request));
+    DLOG_TRY_ASSIGN(const auto response, call_node<ipc::WatchedList>(request));
     std::vector<contract::Pause::Watched> all;
     for (const auto& [topic, ends, firsts] : response.topics) all.push_back({topic, ends, firsts});
     return all;
@@ -170,7 +169,7 @@ Result<std::string> RemoteNode::refresh_views(std::vector<std::string> names) {
     }
     ipc::RefreshViews request;
     request.names = std::move(names);
-    auto response = pin_partition<ipc::RefreshedViews>(request);
+    auto response = call_node<ipc::RefreshedViews>(request);
     hooks_.waits.end();
     if (!response) return std::unexpected(std::move(response).error());
     return std::move(response->round);
@@ -179,25 +178,25 @@ Result<std::string> RemoteNode::refresh_views(std::vector<std::string> names) {
 Result<void> RemoteNode::check_module(std::string_view bytecode) {
     ipc::CheckModule request;
     request.bytecode = as_bytes(bytecode);
-    DLOG_TRY(pin_partition<ipc::Done>(request));
+    DLOG_TRY(call_node<ipc::Done>(request));
     return {};
 }
 
 Result<std::vector<contract::Role>> RemoteNode::roles() {
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::RoleList>(ipc::ListRoles()));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::RoleList>(ipc::ListRoles()));
     if (told.roles.empty()) return std::unexpected(unexpected_response());
     return ipc::roles_in(told);
 }
 
 Result<std::vector<contract::TablePrivileges>> RemoteNode::grants() {
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::PrivilegeList>(ipc::ListGrants()));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::PrivilegeList>(ipc::ListGrants()));
     return ipc::privileges_in(told).tables;
 }
 
 Result<contract::UserPrivileges> RemoteNode::privileges_of(const std::string& role) {
     ipc::ListPrivileges question;
     question.role = role.substr(0, kRoleBytesMax);
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::PrivilegeList>(question));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::PrivilegeList>(question));
     return ipc::privileges_in(told);
 }
 
@@ -207,7 +206,7 @@ Result<std::vector<contract::Error>> RemoteNode::stage_access(
     question.text = as_bytes(change.text);
     question.earlier_count = change.earlier_count;
     question.seen_tables = change.seen_tables;
-    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::WarningList>(question));
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::WarningList>(question));
     std::vector<contract::Error> warnings;
     for (const auto& one : told.warnings) {
         warnings.push_back({.sqlstate = one.sqlstate, .message = one.message, .hint = one.hint});
@@ -218,7 +217,7 @@ Result<std::vector<contract::Error>> RemoteNode::stage_access(
 Result<void> RemoteNode::commit_access(std::int32_t count) {
     ipc::CommitAccess question;
     question.count = count;
-    DLOG_TRY(pin_partition<ipc::Done>(question));
+    DLOG_TRY(call_node<ipc::Done>(question));
     return {};
 }
 

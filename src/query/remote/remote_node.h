@@ -62,7 +62,7 @@ class RemoteNode final : public contract::Node {
   private:
     /// The node accepts one request per session at a time. `Message` must own all its data.
     template <class Message>
-    [[nodiscard]] contract::Result<Message> pin_partition(const ipc::ToNode& question);
+    [[nodiscard]] contract::Result<Message> call_node(const ipc::ToNode& question);
 
     NodeLink& link_;
     const std::int64_t session_;
