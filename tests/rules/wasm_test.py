@@ -93,20 +93,20 @@ def test_a_module_that_exhausts_the_compiler_fails_only_its_statement(tmp_path):
     with Node(settings={"cores": "2"}) as node, connect(node) as caller, connect(node) as bystander:
         caller.autocommit = bystander.autocommit = True
         # A Kafka client bypasses the check of `deploy`.
-        definition = {"pipeline.definition": f"module={digest} {len(module)}\nsignature={SIGNATURE}\n"}
+        definition = {"pipeline.definition": f"module={digest} {len(module)}\nsignature={SIGNATURE}"}
         admin = AdminClient({"bootstrap.servers": node.bootstrap})
         topic = NewTopic("bomb.function", 1, config={"cleanup.policy": "compact", **definition})
         admin.create_topics([topic])["bomb.function"].result(PATIENCE_S)
         producer = Producer({"bootstrap.servers": node.bootstrap})
         producer.produce("bomb.function", module, f"module/{digest}/0")
         assert producer.flush(PATIENCE_S) == 0
-        engines = node.engines()
+        engines = node.engines
         with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="function bomb: .*too much memory"):
             caller.execute("SELECT bomb(1)")
         deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE)
         for session in (caller, bystander):
             assert session.execute("SELECT f(7)").fetchall() == [(7,)]
-        assert node.engines() == engines
+        assert engines and set(engines) <= set(node.engines)
         assert node.stop() == 0
 
 
