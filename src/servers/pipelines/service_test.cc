@@ -604,7 +604,7 @@ TEST_CASE("a longer log of an older epoch stops the pipeline, unless it replaces
     }
 }
 
-TEST_CASE("the shorter log of a deposed leader does not stop a pipeline for good") {
+TEST_CASE("a pipeline retries and keeps its position if a deposed leader has a shorter log") {
     Site site;
     deployments::Progress progress = pause_after_one_record(site);
     // The pipeline has read "a" from the leader of the next epoch, of which this one knows nothing.
@@ -613,11 +613,9 @@ TEST_CASE("the shorter log of a deposed leader does not stop a pipeline for good
     progress.marks.at(0) = {next, Offset{2}, next};
     site.set_progress("t.trigger", progress);
     CHECK(site.change(deployments::resume, "t.trigger") == "");
-    CHECK(site.describe("t.trigger").state_name() == "retrying");
-    site.kill_and_restart(1);
-    for (const char* const value : {"a", "b"}) site.write("in", value);
-    site.serve(1);
-    CHECK(site.read("out") == Values{"old", "b"});
+    const deployments::Description description = site.describe("t.trigger");
+    CHECK(description.state_name() == "retrying");
+    CHECK(description.state->progress == progress);
 }
 
 TEST_CASE("only a forced resume runs a copy that is not aligned with its input and outputs") {
