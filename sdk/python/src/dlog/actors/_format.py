@@ -1,0 +1,218 @@
+"""Names, limits and messages of docs/formats/actors.md, and the conversion between annotated types and JSON."""
+
+import dataclasses
+import enum
+import functools
+import json
+import logging
+import re
+import types
+import typing
+from collections.abc import Callable, Mapping
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from typing import Any, ClassVar, Protocol
+from uuid import UUID
+
+from .._encoding import require_aware, to_json
+from ..errors import RequestError, UnavailableError, UsageError
+
+KEY_BYTES_MAX = 1024
+STATE_BYTES_MAX = 1 << 20
+DEPTH_MAX = 32
+
+Convert = Callable[[Any], Any]
+logger = logging.getLogger("dlog.actors")
+
+
+class _Dataclass(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]
+
+
+Message = _Dataclass | Mapping[str, Any]
+"""A dataclass, whose class name is the message type, or a mapping such as `{"Pay": {"amount": 30}}`."""
+
+
+class ActorError(RequestError):
+    """An actor replied with an error. `code` is "rejected" or the code of the dead letter."""
+
+
+class RejectedError(ActorError):
+    """A handler raises this to reject a message, which discards its changes and is no failure. `ask` raises it too."""
+
+    def __init__(self, message: str, code: str | None = "rejected") -> None:
+        super().__init__(message, code)
+
+
+class MailboxFullError(UnavailableError):
+    """The shard's lag stayed at `max_lag` until the timeout. The message was not sent."""
+
+
+def check_name(name: str) -> str:
+    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,199}", name):
+        raise UsageError(f"invalid actor type {name!r}: use up to 200 letters, digits, '_', '-' and '.'")
+    return name
+
+
+def encode_actor_key(key: str) -> bytes:
+    if not isinstance(key, str) or "\0" in key or not 0 < len(data := key.encode()) <= KEY_BYTES_MAX:
+        raise UsageError(f"an actor's key must be a string of 1 to {KEY_BYTES_MAX} bytes without NUL, not {key!r:.80}")
+    return data
+
+
+def _reject_constant(name: str) -> None:
+    raise ValueError(f"{name} is not JSON")
+
+
+parse = json.JSONDecoder(parse_constant=_reject_constant).decode
+
+
+def check_depth(value: object, remaining: int = DEPTH_MAX) -> None:
+    if isinstance(value, Mapping | list | tuple):
+        if not remaining:
+            raise ValueError(f"the state is nested more than {DEPTH_MAX} levels deep")
+        for each in value.values() if isinstance(value, Mapping) else value:
+            check_depth(each, remaining - 1)
+
+
+def plain(value: Any) -> Any:
+    """Converts the dataclasses in a value that has no annotation, such as a handler's result."""
+    if value is None or isinstance(value, str | int | float):
+        return value
+    if dataclasses.is_dataclass(value):
+        return converter(type(value), True)(value)
+    if isinstance(value, Mapping):
+        return {key: plain(each) for key, each in value.items()}
+    if isinstance(value, list | tuple):
+        return [plain(each) for each in value]
+    return value.value if isinstance(value, enum.Enum) else value
+
+
+def encode_message(message: Message) -> bytes:
+    try:
+        if dataclasses.is_dataclass(message) and not isinstance(message, type):
+            return to_json({type(message).__name__: converter(type(message), True)(message)}).encode()
+        if isinstance(message, Mapping) and len(message) == 1:
+            return to_json(plain(message)).encode()
+    except ValueError as error:
+        raise UsageError(f"cannot encode the message: {error}") from error
+    raise UsageError(f'a message is a dataclass instance or a mapping like {{"Pay": {{...}}}}, not {message!r:.80}')
+
+
+def expect(value: Any, *kinds: type) -> Any:
+    """Compares exact types, because a bool must not pass for an int."""
+    if type(value) not in kinds:
+        raise ValueError(f"expected {kinds[0].__name__}, not {value!r:.60}")
+    return value
+
+
+def _decimal(value: Any) -> Decimal:
+    try:
+        if (number := Decimal(str(expect(value, Decimal, str, int, float)))).is_finite() and -99 < number.adjusted() < 99:
+            return number
+    except ArithmeticError:
+        pass
+    raise ValueError(f"expected a decimal number, not {value!r:.60}")
+
+
+def _datetime(value: Any) -> datetime:
+    moment = value if isinstance(value, datetime) else datetime.fromisoformat(expect(value, str))
+    try:
+        return require_aware(moment).astimezone(UTC)
+    except UsageError as error:
+        raise ValueError(str(error)) from None
+
+
+# These work in both directions, since `to_json` writes the results as strings.
+_SCALARS: dict[Any, Convert] = {
+    bool: lambda value: expect(value, bool),
+    int: lambda value: expect(value, int),
+    str: lambda value: expect(value, str),
+    float: lambda value: float(expect(value, float, int)),
+    Decimal: _decimal,
+    datetime: _datetime,
+    date: lambda value: value if type(value) is date else date.fromisoformat(expect(value, str)),
+    UUID: lambda value: value if isinstance(value, UUID) else UUID(expect(value, str)),
+}
+
+
+def without_none(hint: Any) -> Any:
+    """Returns T for `T | None`, and any other annotation unchanged."""
+    if typing.get_origin(hint) in (typing.Union, types.UnionType):
+        others = [each for each in typing.get_args(hint) if each is not type(None)]
+        if len(others) == 1:
+            return others[0]
+    return hint
+
+
+@functools.lru_cache(maxsize=1024)
+def converter(hint: Any, to_plain: bool) -> Convert:
+    """Returns a function from JSON values to the type, or the reverse. It raises ValueError for a mismatch."""
+    origin, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
+    if hint in _SCALARS:
+        return _SCALARS[hint]
+    if hint in (Any, object):
+        return plain if to_plain else lambda value: value
+    if (required := without_none(hint)) is not hint:
+        inner = converter(required, to_plain)
+        return lambda value: None if value is None else inner(value)
+    if origin is list:
+        item = converter(arguments[0] if arguments else Any, to_plain)
+        return lambda value: [item(each) for each in expect(value, list, tuple)]
+    if origin is dict and arguments[:1] in ((), (str,)):
+        item = converter(arguments[1] if arguments else Any, to_plain)
+        return lambda value: {expect(key, str): item(each) for key, each in expect(value, dict).items()}
+    if origin is typing.Literal:
+        return functools.partial(_one_of, arguments)
+    if isinstance(hint, type) and issubclass(hint, enum.Enum):
+        return (lambda value: hint(value).value) if to_plain else hint
+    if isinstance(hint, type) and dataclasses.is_dataclass(hint):
+        return _record_converter(hint, to_plain)
+    raise UsageError(
+        f"unsupported annotation {hint!r}: use bool, int, float, str, Decimal, datetime, date, UUID, an enum, "
+        "Literal, a dataclass, list[T], dict[str, T], T | None or Any"
+    )
+
+
+def _one_of(choices: tuple[Any, ...], value: Any) -> Any:
+    if value not in choices:
+        raise ValueError(f"expected one of {choices}, not {value!r:.60}")
+    return value
+
+
+def field_types(kind: type) -> dict[str, Any]:
+    try:
+        hints = typing.get_type_hints(kind)
+    except NameError as error:
+        raise UsageError(f"cannot resolve the annotations of {kind.__name__}: {error}") from error
+    return {field.name: hints[field.name] for field in dataclasses.fields(kind) if field.init}
+
+
+def convert_members(converters: Mapping[str, Convert], members: Mapping[str, Any]) -> dict[str, Any]:
+    """Ignores unknown members, so that a newer sender can add some."""
+    converted = {}
+    for name, convert in converters.items():
+        if name in members:
+            try:
+                converted[name] = convert(members[name])
+            except (ValueError, OverflowError) as error:
+                raise ValueError(f"{name}: {error}") from None
+    return converted
+
+
+def _record_converter(kind: type, to_plain: bool) -> Convert:
+    @functools.cache  # The fields are resolved on first use, because a dataclass can refer to itself.
+    def fields() -> dict[str, Convert]:
+        return {name: converter(hint, to_plain) for name, hint in field_types(kind).items()}
+
+    def encode(value: Any) -> Any:
+        expect(value, kind)
+        return convert_members(fields(), {name: getattr(value, name) for name in fields()})
+
+    def decode(value: Any) -> Any:
+        try:
+            return kind(**convert_members(fields(), expect(value, dict)))
+        except TypeError as error:
+            raise ValueError(str(error)) from None
+
+    return encode if to_plain else decode
