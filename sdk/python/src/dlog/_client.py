@@ -37,6 +37,8 @@ from ._tree import Tree, VerifiedLog, marker_leaves, record_leaves
 if TYPE_CHECKING:
     import polars
 
+    from .actors import Actor, ActorRef, Host
+    from .actors._caller import Caller
     from .tensors import Dataset
     from .tensors._connection import Connection
 
@@ -96,6 +98,7 @@ class Client(Resource):
         self._config = config
         self._log_keys = log_keys
         self._producers: set[Producer] = set()
+        self._callers: dict[str, Caller] = {}
         self._datasets: Connection | None = None
         self._sessions = Pool(self, lambda: Session(self, config))
         # A query cannot write, so it is always safe to abandon or retry.
@@ -290,6 +293,46 @@ class Client(Resource):
         from .tensors import Dataset
 
         return Dataset(self, name, bucket, create, chunk_bytes_max)
+
+    # Actors
+
+    def actor(self, type: str, key: str, *, max_lag: int | None = None) -> "ActorRef":
+        """Returns a reference to the actor with this key, which always exists. It sends no request.
+
+        With `max_lag`, sending waits while the actor's shard is that many offsets behind the end of its mailbox.
+        """
+        from .actors import ActorRef
+
+        return ActorRef(self, type, key, max_lag)
+
+    def host(
+        self,
+        actor: "type[Actor]",
+        name: str,
+        *,
+        partitions: int | None = None,
+        host_id: str | None = None,
+        session_timeout: float = 6,
+        concurrency: int = 32,
+        actors_max: int = 10_000,
+        idle_timeout: float = 60,
+    ) -> "Host":
+        """Runs actors in background threads until the host or the client is closed. It creates what is missing.
+
+        Args:
+            actor: A subclass of `dlog.actors.Actor`.
+            name: The actor type, which is also the name of its mailbox topic.
+            partitions: The number of shards of a new type, 8 by default. An existing type must have this number.
+            host_id: The name in the table TYPE_shards. Defaults to "HOSTNAME:PID".
+            session_timeout: Seconds after which the shards of an unresponsive host move to others.
+            concurrency: The most handlers that run at once in each shard.
+            actors_max: The most actors that each shard keeps in memory, apart from those with work to do.
+            idle_timeout: Seconds after which an unused actor leaves memory.
+        """
+        from .actors._host import Host, Options
+
+        options = Options(partitions, host_id, session_timeout, concurrency, actors_max, idle_timeout)
+        return Host(self, actor, name, options)
 
     # Queries
 

@@ -71,6 +71,7 @@ class Output(NamedTuple):
     key: bytes | None
     value: bytes | None
     headers: HeaderList | None
+    is_message: bool = False
 
 
 class Context:
@@ -109,12 +110,17 @@ class Context:
     def tell(self, type: str, key: str, message: Message) -> None:
         """Sends a message exactly once. Messages from one actor to another arrive in order."""
         headers: HeaderList = [("actor-sender", self.address.encode())]
-        self._outputs.append(Output(check_name(type), -1, encode_actor_key(key), encode_message(message), headers))
+        value = encode_message(message)
+        self._outputs.append(Output(check_name(type), -1, encode_actor_key(key), value, headers, is_message=True))
 
     def emit(self, topic: str, value: Value, key: Key | bytes | None = None, *, headers: Headers | None = None) -> None:
         """Writes a record to an existing topic exactly once. A mapping is written as JSON."""
-        data = None if key is None else key_bytes(key)
-        self._outputs.append(Output(check_name(topic), -1, data, encode_value(value), encode_headers(headers)))
+        if not _format.TOPIC.fullmatch(topic) or topic in (f"{self.type}_state", f"{self.type}_shards"):
+            raise UsageError(f"cannot emit to {topic!r}: the name is invalid, or only the host writes to that topic")
+        data, pairs = None if key is None else key_bytes(key), encode_headers(headers)
+        if not all(isinstance(name, str) and name.isprintable() for name, _ in pairs):
+            raise UsageError("a header's name must be printable text")
+        self._outputs.append(Output(topic, -1, data, encode_value(value), pairs))
 
     def set_timer(self, name: str, when: float | timedelta | datetime, message: Message) -> None:
         """Sends this actor a message once, after a delay (a number is seconds) or at a time.

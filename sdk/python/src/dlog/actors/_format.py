@@ -20,6 +20,8 @@ from ..errors import RequestError, UnavailableError, UsageError
 KEY_BYTES_MAX = 1024
 STATE_BYTES_MAX = 1 << 20
 DEPTH_MAX = 32
+TOPIC = re.compile(r"[A-Za-z0-9_.-]{1,249}")
+_RESERVED = re.compile(r"^__|^\.|(_state|_shards|\.dead|\.replies)$|\.replies\.")
 
 Convert = Callable[[Any], Any]
 logger = logging.getLogger("dlog.actors")
@@ -48,9 +50,17 @@ class MailboxFullError(UnavailableError):
     """The shard's lag stayed at `max_lag` until the timeout. The message was not sent."""
 
 
+def is_type_name(name: str) -> bool:
+    """The names of a type's other topics are excluded, so that a forged address cannot reach them."""
+    return isinstance(name, str) and len(name) <= 200 and bool(TOPIC.fullmatch(name)) and not _RESERVED.search(name)
+
+
 def check_name(name: str) -> str:
-    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,199}", name):
-        raise UsageError(f"invalid actor type {name!r}: use up to 200 letters, digits, '_', '-' and '.'")
+    if not is_type_name(name):
+        raise UsageError(
+            f"invalid actor type {name!r}: use up to 200 letters, digits, '_', '-' and '.', "
+            "and do not end with _state, _shards, .dead or .replies"
+        )
     return name
 
 
@@ -108,7 +118,9 @@ def expect(value: Any, *kinds: type) -> Any:
 
 def _decimal(value: Any) -> Decimal:
     try:
-        if (number := Decimal(str(expect(value, Decimal, str, int, float)))).is_finite() and -99 < number.adjusted() < 99:
+        if (
+            number := Decimal(str(expect(value, Decimal, str, int, float)))
+        ).is_finite() and -99 < number.adjusted() < 99:
             return number
     except ArithmeticError:
         pass

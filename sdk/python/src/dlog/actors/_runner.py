@@ -1,0 +1,465 @@
+"""The I/O of one shard: a thread that runs its rounds, and worker threads that run its handlers."""
+
+import contextlib
+import ctypes
+import dataclasses
+import queue
+import random
+import re
+import threading
+import time
+from collections.abc import Collection
+from typing import TYPE_CHECKING, Any
+
+from confluent_kafka import KafkaError, KafkaException
+
+from .. import errors
+from .._consumer import Consumer
+from .._kafka import translate, translating
+from .._producer import TransactionalProducer
+from .._resource import Resource
+from .._sql import identifier
+from ._actor import Behavior
+from ._format import logger, parse
+from ._shard import Commit, Job, Progress, Settings, Shard, Suspicion, blame, encode_progress
+from ._topics import RECORD_BYTES_MAX, describe
+
+if TYPE_CHECKING:
+    from .._client import Client
+
+# A round waits this long for its handlers. Slower ones commit in a later round.
+_ROUND_S = 0.01
+# An idle shard wakes at this interval to notice that it must stop.
+_IDLE_S = 0.25
+_PLACED = "NOT starts_with(coalesce(_error, ''), 'the key belongs in partition ')"
+_PRODUCER = {
+    "linger.ms": 0,
+    "allow.auto.create.topics": False,
+    "topic.metadata.propagation.max.ms": 1000,
+    "delivery.report.only.error": False,
+    "message.max.bytes": RECORD_BYTES_MAX,
+    "batch.size": 256 << 10,
+}
+_CONSUMER = {"enable.partition.eof": True, "queued.max.messages.kbytes": 4096, "queued.min.messages": 2000}
+
+# While a handler may be ending the process, the careful shards take turns, so that only its attempts are counted.
+_careful_turn = threading.Lock()
+
+
+def now_ms() -> int:
+    return time.time_ns() // 1_000_000
+
+
+class HandlerTimeout(BaseException):
+    """Interrupts a handler that has timed out, when it next runs Python code."""
+
+
+class _ShardError(errors.Error):
+    """The shard cannot run until an operator repairs something."""
+
+
+class _RejectionError(errors.Error):
+    """The broker has rejected a transaction, which is therefore not committed."""
+
+    def __init__(self, commit: Commit, cause: errors.Error, topics: Collection[str], is_whole_topic: bool) -> None:
+        super().__init__(str(cause), cause.code)
+        self.commit, self.topics, self.is_whole_topic = commit, topics, is_whole_topic
+
+
+class Workers:
+    """Runs a machine's jobs. One thread runs them back to back, and more are woken only if that takes long."""
+
+    def __init__(self, shard: Shard, behavior: Behavior, concurrency: int) -> None:
+        self.lock = threading.Lock()  # It guards the machine and the members of this class.
+        self._shard = shard
+        self._behavior = behavior
+        self._concurrency = concurrency
+        self._wake: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self._drained: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self._threads: dict[Job, int] = {}
+        self._idle = self.busy = 0
+        self._is_stopped = False
+        self._failure: Exception | None = None
+
+    def run(self) -> None:
+        """Returns when no job is left to start, or after the time of a round."""
+        with self.lock:
+            if self._failure:
+                raise self._failure
+            if not self._shard.has_work():
+                return
+            while not self._drained.empty():
+                self._drained.get()
+            for _ in range(min(max(1, self.busy), self._concurrency - self.busy)):
+                if self._idle:
+                    self._idle -= 1
+                else:
+                    threading.Thread(target=self._work, name="dlog-actor", daemon=True).start()
+                self.busy += 1
+                self._wake.put(True)
+        self.wait(_ROUND_S)
+
+    def wait(self, timeout: float) -> None:
+        with contextlib.suppress(queue.Empty):
+            self._drained.get(timeout=timeout)
+
+    def _work(self) -> None:
+        try:
+            while self._wake.get() and self._drain():
+                pass
+        except HandlerTimeout:
+            pass
+        except Exception as error:
+            self._failure = error
+
+    def _drain(self) -> bool:
+        """Returns False if the thread must end."""
+        job = outcome = None
+        while True:
+            with self.lock:
+                if job and self._threads.pop(job, None) is None:
+                    return False
+                if self._is_stopped:
+                    return False
+                now = now_ms()
+                if job and outcome:
+                    self._shard.finish(now, job, outcome)
+                if (job := self._shard.next_job(now)) is None:
+                    self.busy -= 1
+                    self._idle += 1
+                    self._drained.put(None)
+                    return True
+                self._threads[job] = threading.get_ident()
+            outcome = self._behavior.run(job.context, job.state, job.text, job.restart)
+
+    def interrupt(self, job: Job) -> None:
+        """Gives up the job's thread. The caller holds the lock. Python cannot interrupt a call that blocks in C."""
+        if (thread := self._threads.pop(job, None)) is not None:
+            self.busy -= 1
+            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(HandlerTimeout))
+
+    def _expire(self, job: Job) -> None:
+        with self.lock:
+            self.interrupt(job)
+
+    def stop(self) -> None:
+        """Running handlers continue until their deadlines, without effect."""
+        with self.lock:
+            if self._is_stopped:
+                return
+            self._is_stopped = True
+            for _ in range(self._idle):
+                self._wake.put(False)
+            for job in self._threads:
+                timer = threading.Timer((job.deadline - now_ms()) / 1000, self._expire, [job])
+                timer.daemon = True
+                with contextlib.suppress(RuntimeError):  # Python 3.12 starts no threads at exit.
+                    timer.start()
+
+
+class Runner:
+    """Runs one shard until it is stopped, and starts it again after each failure."""
+
+    def __init__(self, client: "Client", settings: Settings, behavior: Behavior, concurrency: int) -> None:
+        self.next_offset: int | None = None
+        self.mailbox_id: str | None = None
+        self.must_restart = False
+        self.stopping = threading.Event()
+        self.is_lost = False
+        self._client = client
+        self._settings = settings
+        self._behavior = behavior
+        self._concurrency = concurrency
+        self._state, self._shards = f"{settings.type}_state", f"{settings.type}_shards"
+        self._suspicion = Suspicion()
+        self._rejection: _RejectionError | None = None
+        self._has_started = self._has_turn = False
+        self._version = -1
+        self._failures = 0
+        self._partitions: dict[str, int] = {}
+        self.thread = threading.Thread(target=self._run, name=f"dlog-shard-{settings.shard}", daemon=True)
+        self.thread.start()
+
+    def _run(self) -> None:
+        name = f"{self._settings.type}/{self._settings.shard}"
+        while not self.stopping.is_set():
+            try:
+                with Resource(self._client) as connections:
+                    self._activate(connections)
+                continue
+            except _RejectionError as rejection:
+                logger.info("a transaction of shard %s was rejected: %s", name, rejection)
+                self._rejection, delay = rejection, 0.01
+            except errors.FencedError:
+                # The group has probably moved the shard. The delay lets this host find out before it fences back.
+                logger.warning("another host has taken shard %s", name)
+                delay = 2
+            except Exception as error:
+                if self._client._closed:
+                    return
+                is_expected = isinstance(error, errors.Error)
+                logger.error("shard %s has failed and will restart: %s", name, error, exc_info=not is_expected)
+                delay = 2 if isinstance(error, _ShardError) else 0.1
+            self._failures += 1
+            self.stopping.wait(min(delay * 2 ** min(self._failures - 1, 10), 10) * random.uniform(0.5, 1))
+
+    def _activate(self, connections: Resource) -> None:
+        """Fences the earlier host before it reads anything, so that no commit can follow the read."""
+        settings, config = self._settings, self._client._config
+        self.must_restart, self._partitions = False, {}
+        producer = TransactionalProducer(connections, config, f"{settings.type}.shard.{settings.shard}", _PRODUCER)
+        progress = self._read_progress()
+        try:
+            self._review_rejection()
+            end = self._check_mailbox(progress)
+        except _ShardError as error:
+            progress.host, progress.status, progress.error = settings.host, "failed", str(error)
+            self._write(producer, Commit({}, [], set(), progress.next_offset, encode_progress(progress)))
+            raise
+        progress.starts += not self._has_started and progress.status == "running"
+        shard = Shard(settings, progress, self._suspicion, end)
+        consumer = Consumer(connections, config, None, _CONSUMER)
+        consumer._assign(settings.type, {settings.shard: progress.next_offset})
+        workers = Workers(shard, self._behavior, self._concurrency)
+        try:
+            self._commit(producer, shard, workers)
+            self._has_started = True
+            while not (self.stopping.is_set() or self.must_restart):
+                self._round(producer, consumer, shard, workers)
+            workers.stop()
+            if self.stopping.is_set() and not self.is_lost:
+                shard.release()
+                self._commit(producer, shard, workers)
+        finally:
+            workers.stop()
+            self._end_turn()
+
+    def _read_rows(self, table: str, keys: list[str]) -> dict[str, tuple[int, str, str | None]]:
+        condition, argument = ("= $1", keys[0]) if len(keys) == 1 else ("IN (SELECT unnest($1::VARCHAR[]))", keys)
+        query = f"SELECT _key, _offset, dlog_row(_dlog_table, _rest), _error FROM {identifier(table)} AS _dlog_table"
+        rows = self._client._look_up(f"{query} WHERE _key {condition} AND {_PLACED}", argument)
+        return {key: (offset, text, error) for key, offset, text, error in rows}
+
+    def _read_progress(self) -> Progress:
+        key = str(self._settings.shard)
+        self._version, text, error = self._read_rows(self._shards, [key]).get(key, (-1, "{}", None))
+        if error:
+            raise _ShardError(f"row {key} of {self._shards!r} is invalid: {error}")
+        members = parse(text)
+        names = [field.name for field in dataclasses.fields(Progress)]
+        return Progress(**{name: members[name] for name in names if members.get(name) is not None})
+
+    def _review_rejection(self) -> None:
+        """The broker uses one error code for a failed condition and for a rule, so the rows have to tell."""
+        if (rejection := self._rejection) is None:
+            return
+        commit, name = rejection.commit, self._settings.type
+        rows = self._read_rows(self._state, list(commit.rows)) if self._state in rejection.topics else None
+        self._rejection = None
+        if rows is not None and any(rows.get(key, (-1,))[0] != version for key, (version, _) in commit.rows.items()):
+            return
+        if rejection.code == "INVALID_RECORD" and self._shards in rejection.topics:
+            return
+        own = {self._state, self._shards, f"{name}.dead", f"{name}.replies"}
+        is_misconfigured = rejection.is_whole_topic and not own.isdisjoint(rejection.topics)
+        if is_misconfigured or not blame(
+            self._suspicion, commit, str(rejection), rejection.topics, rejection.is_whole_topic
+        ):
+            raise _ShardError(str(rejection))
+        self._failures = 0
+
+    def _check_mailbox(self, progress: Progress) -> int:
+        """Returns the end of the mailbox."""
+        name, shard, admin = self._settings.type, self._settings.shard, self._client.admin
+        partitions, self.mailbox_id = describe(self._client, name)
+        if partitions != self._settings.shards:
+            raise _ShardError(f"the mailbox {name!r} now has {partitions} partitions, so keys map to other shards")
+        first, end = admin.offsets(name, "beginning")[shard], admin._high_watermark(name, shard)
+        # A topic has another id in a mirror or in a restored cluster, but the same offsets.
+        is_same_cluster = (progress.mailbox_id or "").partition("/")[0] == self.mailbox_id.partition("/")[0]
+        if is_same_cluster and progress.mailbox_id != self.mailbox_id:
+            problem = "has been deleted and created again"
+        elif not first <= progress.next_offset <= end:
+            problem = f"has the offsets {first} to {end}, but the shard is at {progress.next_offset}"
+        else:
+            progress.mailbox_id = self.mailbox_id
+            return end
+        raise _ShardError(
+            f"partition {shard} of the mailbox {name!r} {problem}, so messages may be lost. To accept that, run: "
+            f"UPDATE {identifier(self._shards)} SET next_offset = {first}, mailbox_id = NULL WHERE shard = {shard}"
+        )
+
+    def _round(self, producer: TransactionalProducer, consumer: Consumer, shard: Shard, workers: Workers) -> None:
+        with workers.lock:
+            capacity = shard.capacity()
+            timeout = 0 if shard.has_work() else min(_ROUND_S if workers.busy else _IDLE_S, _until(shard))
+            if shard.has_uncommitted():
+                timeout = 0
+        if capacity:
+            records = _poll(consumer, capacity, timeout)
+        else:
+            records = []
+            workers.wait(timeout)
+        with workers.lock:
+            for record in records:
+                _deliver(shard, record)
+            for job in shard.tick(now_ms()):
+                workers.interrupt(job)
+        self._load(shard, workers)
+        if shard.is_careful and not self._has_turn:
+            self._has_turn = _careful_turn.acquire(timeout=_IDLE_S)
+            if not self._has_turn:
+                return
+        workers.run()
+        self._commit(producer, shard, workers)
+        if self._has_turn:
+            with workers.lock:
+                if not (shard.is_careful and (workers.busy or shard.is_attempting or shard.has_uncommitted())):
+                    self._end_turn()
+
+    def _end_turn(self) -> None:
+        if self._has_turn:
+            self._has_turn = False
+            _careful_turn.release()
+
+    def _load(self, shard: Shard, workers: Workers) -> None:
+        with workers.lock:
+            limit = shard.scan_limit(now_ms())
+        if limit:
+            source = f"{identifier(self._state)} WHERE _partition = {self._settings.shard} AND _error IS NULL"
+            query = f"SELECT _key, actor_due FROM {source} AND actor_due IS NOT NULL ORDER BY 2 LIMIT {limit}"
+            due = self._client._look_up(query)
+        with workers.lock:
+            if limit:
+                shard.scanned(now_ms(), due, limit)
+            keys = shard.missing()
+        if keys:
+            rows = self._read_rows(self._state, keys)
+            with workers.lock:
+                shard.load(now_ms(), keys, rows)
+
+    def _commit(self, producer: TransactionalProducer, shard: Shard, workers: Workers) -> None:
+        with workers.lock:
+            commit = shard.prepare(now_ms())
+        if commit is not None:
+            offsets = self._write(producer, commit)
+            with workers.lock:
+                shard.committed(commit, offsets)
+            self.next_offset = commit.next_offset
+            if commit.owners:
+                self._failures = 0
+
+    def _count_partitions(self, commit: Commit, topic: str) -> int:
+        if topic not in self._partitions:
+            if len(self._partitions) > 1000:
+                self._partitions.clear()
+            try:
+                self._partitions[topic] = describe(self._client, topic)[0]
+            except (errors.RequestError, errors.PermissionDeniedError) as error:
+                raise _RejectionError(commit, error, [topic], True) from error
+        return self._partitions[topic]
+
+    def _check_recipients(self, commit: Commit) -> None:
+        """An address may be forged, and must not make this host write to a topic that is no mailbox."""
+        for name in {output.topic for _, output in commit.outputs if output.is_message}:
+            try:
+                self._count_partitions(commit, f"{name}_shards")
+            except _RejectionError as error:
+                cause = errors.NotFoundError(f"{name!r} is not an actor type: {error}", error.code)
+                raise _RejectionError(commit, cause, [name], False) from error
+
+    def _write(self, producer: TransactionalProducer, commit: Commit) -> dict[str, int]:
+        """Writes one transaction, and returns the offsets of its rows."""
+        counts = {topic: self._count_partitions(commit, topic) for topic in {out.topic for _, out in commit.outputs}}
+        self._check_recipients(commit)
+        kafka: Any = producer.kafka
+        reports: list[tuple[KafkaError | None, Any]] = []
+        shard, topic = self._settings.shard, None
+
+        def report(error: KafkaError | None, record: Any) -> None:
+            reports.append((error, record))
+
+        def send(topic: str, value: bytes | None, key: bytes | None, partition: int, headers: Any) -> None:
+            while True:
+                try:
+                    kafka.produce(topic, value, key, partition, on_delivery=report, headers=headers)
+                    return
+                except BufferError:
+                    kafka.poll(_ROUND_S)
+
+        with translating("begin a transaction"):
+            kafka.begin_transaction()
+        try:
+            send(self._shards, commit.progress, b"%d" % shard, 0, [("dlog-expect", b"%d" % self._version)])
+            topic = self._state
+            for name, (version, value) in commit.rows.items():
+                send(topic, value, name.encode(), shard, [("dlog-expect", b"%d" % version)])
+            for _, (topic, partition, key, value, headers, _) in commit.outputs:
+                send(topic, value, key, partition if partition < 0 else partition % counts[topic], headers)
+            topic = None
+            kafka.commit_transaction(self._client._config.timeout)
+        except KafkaException as error:
+            kafka.poll(0)
+            raise self._explain(commit, error.args[0], topic, reports) from error
+        offsets = {}
+        for _, record in reports:
+            if (topic := record.topic()) == self._state:
+                offsets[record.key().decode()] = record.offset()
+            elif topic == self._shards:
+                self._version = record.offset()
+        return offsets
+
+    def _explain(
+        self, commit: Commit, error: KafkaError, topic: str | None, reports: list[tuple[KafkaError | None, Any]]
+    ) -> errors.Error:
+        """Only a record's own rejection may be blamed on a message, never an outage or an unknown outcome."""
+        failed = [(each, record.topic()) for each, record in reports if each and each.code() in _REJECTIONS]
+        if not failed and error.code() in _REJECTIONS:
+            failed = [(error, topic)]
+        if not failed:
+            return translate(error, "commit a round", writes=True)
+        first = failed[0][0]
+        topics = {name for each, name in failed if name and each.code() == first.code()}
+        is_forbidden = first.code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
+        if is_forbidden and (named := re.search(r"topic\(s\) ([\w., -]+?):", error.str())):
+            topics = set(named[1].split(", "))
+        cause = translate(first, f"write to {', '.join(sorted(topics)) or 'a topic'}")
+        return _RejectionError(commit, cause, topics, is_forbidden and bool(topics))
+
+
+_REJECTIONS = {
+    KafkaError.INVALID_RECORD,
+    KafkaError.INVALID_MSG,
+    KafkaError.INVALID_TIMESTAMP,
+    KafkaError.MSG_SIZE_TOO_LARGE,
+    KafkaError.RECORD_LIST_TOO_LARGE,
+    KafkaError.POLICY_VIOLATION,
+    KafkaError.TOPIC_EXCEPTION,
+    KafkaError.TOPIC_AUTHORIZATION_FAILED,
+}
+
+
+def _until(shard: Shard) -> float:
+    return max(0, shard.wake_at() - now_ms()) / 1000
+
+
+def _poll(consumer: Consumer, limit: int, timeout: float) -> list[Any]:
+    kafka = consumer.kafka
+    with translating("read the mailbox"):
+        # With a timeout, consume() would wait for a full batch.
+        if (first := kafka.poll(timeout)) is None:
+            return []
+        return [first, *kafka.consume(limit - 1, 0)] if limit > 1 else [first]
+
+
+def _deliver(shard: Shard, record: Any) -> None:
+    if (error := record.error()) is None:
+        try:
+            headers = record.headers() or []
+        except (UnicodeError, SystemError):
+            headers = None
+        shard.receive(record.offset(), record.key(), record.value(), headers)
+    elif error.code() == KafkaError._PARTITION_EOF:
+        shard.reached(record.offset())
+    elif error.code() != KafkaError.GROUP_AUTHORIZATION_FAILED:  # This consumer never uses its group.
+        raise translate(error, "read the mailbox")

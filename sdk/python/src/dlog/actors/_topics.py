@@ -1,0 +1,126 @@
+"""Creates and inspects the topics of an actor type."""
+
+import contextlib
+import time
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from confluent_kafka import IsolationLevel, TopicCollection
+from confluent_kafka.admin import OffsetSpec
+
+from .. import errors
+from .._sql import identifier, literal
+from ._format import check_name
+
+if TYPE_CHECKING:
+    from .._client import Client
+
+SHARDS_DEFAULT = 8
+SHARDS_MAX = 128
+# A row holds the state, the timers and the queue, and escaping can expand the last two.
+RECORD_BYTES_MAX = 16 << 20
+
+# A mirror copies the topics that have a schema at one snapshot with the tables. Records are not validated against it.
+_MAILBOX_SCHEMA = '"$Spawn" JSON'
+_STATE_COLUMNS = "actor_id TEXT PRIMARY KEY, actor_version INTEGER, actor_due BIGINT, actor_runtime JSON"
+_SHARD_COLUMNS = (
+    "shard INTEGER PRIMARY KEY, next_offset BIGINT, host TEXT, status TEXT, error TEXT, starts INTEGER, "
+    "restarts BIGINT, dead_letters BIGINT, active INTEGER, mailbox_id TEXT"
+)
+
+
+def describe(client: "Client", topic: str) -> tuple[int, str]:
+    """Returns the number of partitions and "CLUSTER_ID/TOPIC_ID"."""
+    admin = client.admin
+    (found,) = admin._request(f"describe topic {topic!r}", admin.kafka.describe_topics, TopicCollection([topic]))
+    return len(found.partitions), f"{client._config.known.cluster_id}/{found.topic_id}"
+
+
+def _change(client: "Client", statement: str) -> None:
+    """Runs idempotent DDL, which conflicts with that of other hosts and with their open transactions."""
+    deadline = time.monotonic() + client._config.timeout
+    while True:
+        try:
+            client.execute(statement)
+            return
+        except (errors.ConflictError, errors.AlreadyExistsError, errors.OutcomeUnknownError):
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.1)
+
+
+def _await_partitions(client: "Client", topic: str) -> int:
+    """Another node may learn of a new topic a moment later."""
+    deadline = time.monotonic() + client._config.timeout
+    while time.monotonic() < deadline:
+        with contextlib.suppress(errors.NotFoundError):
+            return describe(client, topic)[0]
+        time.sleep(0.1)
+    return describe(client, topic)[0]
+
+
+def create_type(client: "Client", name: str, partitions: int | None = None) -> int:
+    """Creates the missing topics of an actor type, so that it can receive messages before it has a host.
+
+    Returns the number of shards, which is `partitions`, or else that of the existing mailbox, or else 8. It cannot be
+    changed later. Raises UsageError if existing topics do not fit.
+    """
+    check_name(name)
+    if partitions is not None and not 1 <= partitions <= SHARDS_MAX:
+        raise errors.UsageError(f"an actor type has 1 to {SHARDS_MAX} partitions, not {partitions}")
+    existing = set(client.admin.topics())
+    if name not in existing:
+        settings = {"schema": _MAILBOX_SCHEMA}
+        client.admin.create_topic(name, partitions=partitions or SHARDS_DEFAULT, settings=settings, exist_ok=True)
+    shards = _await_partitions(client, name)
+    if shards != (partitions or shards) or shards > SHARDS_MAX:
+        raise errors.UsageError(f"the mailbox {name!r} has {shards} partitions; expected {partitions or '128 at most'}")
+    if "compact" in client.admin.settings(name).get("cleanup.policy", ""):
+        raise errors.UsageError(f"{name!r} is compacted, so it would lose messages; choose another name for the type")
+    large = {"max.message.bytes": RECORD_BYTES_MAX}
+    logs: dict[str, Mapping[str, str | int]] = {
+        f"{name}.replies": {"retention.ms": 3_600_000},
+        f"{name}.dead": {"retention.ms": -1, "retention.bytes": -1, "schema": _MAILBOX_SCHEMA, **large},
+    }
+    for topic in sorted(logs.keys() - existing):
+        client.admin.create_topic(topic, partitions=shards, settings=logs[topic], exist_ok=True)
+    tables = {f"{name}_state": (_STATE_COLUMNS, shards), f"{name}_shards": (_SHARD_COLUMNS, 1)}
+    for table, (columns, count) in tables.items():
+        if table not in existing:
+            options = f'partitions = {count}, "max.message.bytes" = {literal(str(RECORD_BYTES_MAX))}'
+            _change(client, f"CREATE TABLE IF NOT EXISTS {identifier(table)} ({columns}) WITH ({options})")
+        if (found := _await_partitions(client, table)) != count:
+            raise errors.UsageError(f"{table!r} has {found} partitions, but the actor type {name!r} needs {count}")
+    return shards
+
+
+def add_columns(client: "Client", name: str, columns: Mapping[str, str]) -> None:
+    table = identifier(f"{name}_state")
+    present = {row[0]: row[1] for row in client._look_up(f"DESCRIBE {table}")}
+    spellings = {"TEXT": "VARCHAR", "TIMESTAMPTZ": "TIMESTAMP WITH TIME ZONE"}
+    if "actor_runtime" not in present:
+        raise errors.UsageError(f"the table {table} does not belong to an actor type; choose another name")
+    for column, kind in columns.items():
+        # Rows are loaded through the columns, so another type would convert the values.
+        if present.get(column, kind) not in (kind, spellings.get(kind)):
+            raise errors.UsageError(
+                f"the field {column!r} needs a column of type {kind}, but {table} has {present[column]}; "
+                "give the field a new name and convert it in upgrade(), or alter the column"
+            )
+        if column not in present and column.lower() in map(str.lower, present):
+            raise errors.UsageError(f"the field {column!r} differs only in case from a column of {table}")
+    if missing := [column for column in columns if column not in present]:
+        additions = ", ".join(f"ADD COLUMN IF NOT EXISTS {identifier(each)} {columns[each]}" for each in missing)
+        _change(client, f"ALTER TABLE {table} {additions}")
+
+
+def mailbox_lag(client: "Client", name: str) -> dict[int, int]:
+    """Maps each shard to the number of mailbox offsets that it has not passed.
+
+    Transaction markers count until the shard passes them, within about a second. Messages in the queue of a slow or
+    failing actor do not count.
+    """
+    positions = dict(client._look_up(f"SELECT shard, next_offset FROM {identifier(f'{name}_shards')}"))
+    shards = list(range(describe(client, name)[0]))
+    ends = client.admin._list_offsets(name, shards, OffsetSpec.latest(), IsolationLevel.READ_UNCOMMITTED)
+    return {shard: max(0, end - (positions.get(shard) or 0)) for shard, end in ends.items()}

@@ -1,0 +1,220 @@
+"""Python hosts and callers on a real node."""
+
+import threading
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from decimal import Decimal
+
+import dlog
+import pytest
+from dlog.actors import Actor, ActorError, MailboxFullError, RejectedError, Supervision, create_type, handler
+from waiting import eventually
+
+
+@dataclass
+class Add:
+    amount: int
+
+
+@dataclass
+class Pay:
+    amount: int
+    to: str
+
+
+class Account(Actor, supervision=Supervision(attempts=2, backoff=0.01)):
+    balance: int = 0
+
+    @handler
+    def add(self, message: Add) -> int:
+        self.balance += message.amount
+        return self.balance
+
+    @handler
+    def pay(self, message: Pay) -> None:
+        self.balance -= message.amount
+        self.context.tell(self.context.type, message.to, Add(message.amount))
+        if self.balance < 0:
+            raise RejectedError("insufficient funds")
+
+    def on_message(self, type, body):
+        if type == "Get":
+            return self.balance
+        self.balance += 1000
+        if type == "Later":
+            self.context.set_timer("later", body, Add(1))
+        elif type == "Emit":
+            self.context.emit(body["topic"], {"text": "x" * body["size"]})
+        elif type == "Delete":
+            self.context.delete()
+        else:
+            raise RuntimeError("boom")
+        return None
+
+
+GET = {"Get": {}}
+
+
+def balances(client, name):
+    return dict(client._look_up(f"SELECT actor_id, balance FROM {name}_state"))
+
+
+def dead_letters(client, name):
+    return [(record, dict(record.headers())) for record in client.consume(f"{name}.dead")]
+
+
+def error_of(reference, message):
+    with pytest.raises(ActorError) as caught:
+        reference.ask(message)
+    return caught.value.code, str(caught.value)
+
+
+def test_state_messages_and_timers_commit_together_and_outlive_the_host(client, name):
+    ann, bob = client.actor(name, "ann"), client.actor(name, "bob")
+    with client.host(Account, name, partitions=2):
+        assert ann.ask(Add(100)) == 100
+        assert balances(client, name) == {"ann": 100}
+        ann.tell(Pay(30, "bob"))
+        assert error_of(ann, Pay(71, "bob")) == ("rejected", "insufficient funds")
+        eventually(lambda: balances(client, name), equals={"ann": 70, "bob": 30})
+        client.execute(f"UPDATE {name}_state SET balance = 5 WHERE actor_id = 'bob'")
+        assert bob.ask(GET) == 5
+        bob.ask({"Later": 0.5})
+    assert client._look_up(f"SELECT DISTINCT status FROM {name}_shards") == [("released",)]
+    with client.host(Account, name):
+        eventually(lambda: balances(client, name), equals={"ann": 70, "bob": 1006})
+        bob.ask({"Delete": {}})
+        assert balances(client, name) == {"ann": 70}
+    assert dead_letters(client, name) == []
+
+
+def test_bad_messages_become_dead_letters_and_the_actor_continues(client, name):
+    ann = client.actor(name, "ann")
+    with client.host(Account, name, partitions=2):
+        add = b'{"Add":{"amount":1}}'
+        client.produce(name, b"\xff", "ann")
+        client.produce(name, b"[" * 100_000, "ann")
+        client.produce(name, add)
+        for topic in (f"{name}_state", f"{name}.replies.missing"):
+            client.produce(name, add, "ann", headers={"actor-request": "1", "actor-reply-to": topic})
+        client.produce(name, add, "ann", partition=1 - dlog.partition_for("ann", 2))
+        assert error_of(ann, {"Add": {"amount": "1"}})[0] == "undecodable"
+        assert error_of(ann, {"Throw": {}}) == ("failed", "RuntimeError: boom")
+        eventually(lambda: ann.ask(GET), equals=1)
+        codes = ["bad-reply-address"] * 2 + ["failed"] + ["undecodable"] * 4
+        eventually(lambda: sorted(h["actor-error-code"].decode() for _, h in dead_letters(client, name)), equals=codes)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("fault", ["missing", "large", "huge", "rule", "state rule"])
+def test_output_that_the_broker_rejects_fails_only_its_message(client, name, fault):
+    create_type(client, name, 1)
+    topic = f"{name}-out"
+    client.admin.create_topic(topic, partitions=1)
+    if "rule" in fault:
+        target, rule = (topic, "size(value.text) < 5") if fault == "rule" else (f"{name}_state", "value.balance < 5000")
+        client.admin.alter_settings(target, {"rule": rule})
+    bad = {
+        "missing": {"Emit": {"topic": f"{name}-missing", "size": 1}},
+        "large": {"Emit": {"topic": topic, "size": 2 << 20}},
+        "huge": {"Emit": {"topic": topic, "size": 20 << 20}},
+        "rule": {"Emit": {"topic": topic, "size": 9}},
+        "state rule": Add(9000),
+    }[fault]
+    good = {"Emit": {"topic": topic, "size": 1}}
+    messages = [("ann", good), ("bob", good), ("ann", bad), ("bob", good), ("ann", good)]
+    futures = [client.actor(name, key).request(message) for key, message in messages]
+    with client.host(Account, name):
+        assert [getattr(each.exception(), "code", None) for each in futures] == [None, None, "failed", None, None]
+    assert balances(client, name) == {"ann": 2000, "bob": 2000}
+    assert (len(list(client.consume(topic))), len(dead_letters(client, name))) == (4, 1)
+
+
+@pytest.mark.full
+def test_a_handler_that_never_returns_or_asks_fails_while_others_continue(client, name):
+    release = threading.Event()
+
+    class Stuck(Actor, supervision=Supervision(attempts=1, timeout=3)):
+        def on_message(self, type, body):
+            if type == "Block":
+                release.wait()
+            if type == "Ask":
+                client.actor(name, "other").ask(GET)
+            while type == "Spin":
+                pass
+
+    with client.host(Stuck, name, partitions=1):
+        stuck = [client.actor(name, kind).request({kind: {}}) for kind in ("Block", "Spin")]
+        assert "a handler cannot call ActorRef.ask" in error_of(client.actor(name, "ann"), {"Ask": {}})[1]
+        assert all("did not return within 3 s" in str(each.exception()) for each in stuck)
+        assert client.actor(name, "Block").ask(GET) is None
+    release.set()
+
+
+@dataclass
+class Line:
+    price: Decimal
+    at: datetime
+
+
+@pytest.mark.full
+def test_state_is_upgraded_and_newer_or_damaged_state_is_kept(client, name):
+    line = Line(Decimal("0.10"), datetime(2030, 1, 1, tzinfo=UTC))
+
+    class Newer(Actor, version=2):
+        cents: int = 0
+        price: Decimal = line.price
+        at: datetime | None = line.at
+        lines: list[Line] = field(default_factory=lambda: [line])
+
+        @classmethod
+        def upgrade(cls, version, fields):
+            return {"cents": fields["balance"] * 100, "at": line.at}
+
+        def on_message(self, type, body):
+            return [self.cents, (self.price, self.at, self.lines) == (line.price, line.at, [line])]
+
+    ann, bob = client.actor(name, "ann"), client.actor(name, "bob")
+    with client.host(Account, name, partitions=1):
+        ann.ask(Add(3))
+    for _ in range(2):
+        with client.host(Newer, name):
+            assert ann.ask(GET) == [300, True]
+    client.produce(f"{name}_state", {"balance": "many"}, "bob")
+    with client.host(Account, name):
+        assert "the state has version 2" in error_of(ann, GET)[1]
+        assert "row is invalid" in error_of(bob, Add(1))[1]
+        client.produce(f"{name}_state", {"balance": 7}, "bob")
+        assert bob.ask(GET) == 7
+    assert client._look_up(f"SELECT actor_version, cents FROM {name}_state WHERE actor_id = 'ann'") == [(2, 300)]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("loss", ["created again", "has the offsets"])
+def test_a_shard_fails_if_its_mailbox_has_lost_messages(client, name, loss):
+    ann = client.actor(name, "ann")
+    with client.host(Account, name, partitions=1):
+        ann.ask(Add(1))
+    if loss == "created again":
+        client.admin.delete_topic(name)
+        create_type(client, name, 1)
+    else:
+        ann.tell(Add(100))
+        client.execute(f"TRUNCATE {name}")
+    client.produce(name, {"Add": {"amount": 2}}, "ann")
+    with client.host(Account, name):
+        error = eventually(lambda: client._look_up(f"SELECT error FROM {name}_shards WHERE status = 'failed'"))[0][0]
+        assert loss in error and balances(client, name) == {"ann": 1}
+        client.execute(error.partition("run: ")[2])
+        eventually(lambda: balances(client, name), equals={"ann": 3})
+
+
+def test_a_caller_waits_while_the_mailbox_is_full(client, name):
+    create_type(client, name, 1)
+    ann = client.actor(name, "ann", max_lag=2)
+    ann.tell(Add(1))
+    ann.tell(Add(1))
+    with pytest.raises(MailboxFullError, match="lags by 2"):
+        ann.tell(Add(1), timeout=0)
+    with client.host(Account, name):
+        assert ann.ask(Add(1)) == 3
