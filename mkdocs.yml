@@ -53,6 +53,7 @@ nav:
           - cdc.md
           - triggers.md
           - wasm.md
+          - actors.md
           - flink-and-streams.md
           - columns.md
           - iceberg.md
@@ -116,6 +117,7 @@ nav:
           - formats/resume-token.md
           - formats/serde.md
           - formats/pipelines.md
+          - formats/actors.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
           - decisions/0002-loop.md
@@ -174,4 +176,5 @@ nav:
           - decisions/0055-acl-conditions.md
           - decisions/0056-webassembly.md
           - decisions/0057-pipelines.md
+          - decisions/0058-actors.md
   - FAQ: faq.md

@@ -1,14 +1,23 @@
 """Python hosts and callers on a real node."""
 
+import asyncio
+import doctest
+import os
+import re
+import subprocess
+import sys
 import threading
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
 
 import dlog
+import dlog.aio
 import pytest
 from dlog.actors import Actor, ActorError, MailboxFullError, RejectedError, Supervision, create_type, handler
-from waiting import eventually
+from dlog.testing import Node
+from node import BINARY, ROOT, node_environment
+from waiting import PATIENCE_S, eventually
 
 
 @dataclass
@@ -209,6 +218,7 @@ def test_a_shard_fails_if_its_mailbox_has_lost_messages(client, name, loss):
         eventually(lambda: balances(client, name), equals={"ann": 3})
 
 
+@pytest.mark.full
 def test_a_caller_waits_while_the_mailbox_is_full(client, name):
     create_type(client, name, 1)
     ann = client.actor(name, "ann", max_lag=2)
@@ -218,3 +228,98 @@ def test_a_caller_waits_while_the_mailbox_is_full(client, name):
         ann.tell(Add(1), timeout=0)
     with client.host(Account, name):
         assert ann.ask(Add(1)) == 3
+
+
+def test_the_examples_of_the_guide_print_what_it_shows(node):
+    guide = (ROOT / "docs/actors.md").read_text()
+    text = re.sub(r"(?m)^```.*", "", guide).replace('"127.0.0.1:9092"', f'"{node.address}", timeout={PATIENCE_S}')
+    examples = doctest.DocTestParser().get_doctest(text, {}, "guide", "docs/actors.md", 0)
+    result = doctest.DocTestRunner(verbose=False, optionflags=doctest.FAIL_FAST).run(examples)
+    assert (result.failed, result.attempted) == (0, guide.count("\n>>> "))
+
+
+@pytest.mark.full
+def test_asyncio_callers_share_a_reply_topic_of_their_own(node, client, name):
+    async def main():
+        async with await dlog.aio.connect(node.address, timeout=PATIENCE_S) as own:
+            await own.host(Account, name, partitions=2)
+            await own.admin.create_topic(f"{name}.replies.own", partitions=1)
+            ann = own.actor(name, "ann", reply_to=f"{name}.replies.own")
+            return await asyncio.gather(*(ann.ask(Add(1)) for _ in range(50)))
+
+    assert sorted(asyncio.run(main())) == list(range(1, 51))
+    assert list(client.consume(f"{name}.replies")) == []
+    assert client._look_up(f"SELECT DISTINCT status FROM {name}_shards WHERE next_offset > 0") == [("released",)]
+
+
+FRAGILE_HOST = """
+import os, sys, dlog
+from dlog.actors import Actor, Supervision
+
+class Fragile(Actor, supervision=Supervision(attempts=1)):
+    count: int = 0
+
+    def on_message(self, type, body):
+        if type == "Exit":
+            os._exit(9)
+        self.count += 1
+        return self.count
+
+dlog.connect(sys.argv[1], timeout=int(sys.argv[3])).host(Fragile, sys.argv[2], session_timeout=3).wait()
+"""
+
+
+@pytest.mark.full
+def test_a_message_that_ends_the_process_becomes_a_dead_letter(name):
+    with Node({"group.min.session.timeout.ms": 1000}, program=BINARY, timeout=PATIENCE_S) as node:
+        client = node.connect(timeout=PATIENCE_S)
+        create_type(client, name, 1)
+        futures = [client.actor(name, "ann").request({kind: {}}) for kind in ("Count", "Exit", "Count")]
+        command = [sys.executable, "-c", FRAGILE_HOST, node.address, name, str(PATIENCE_S)]
+        environment = node_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)}
+        for _ in range(4):
+            assert subprocess.run(command, env=environment, timeout=PATIENCE_S).returncode == 9
+        with subprocess.Popen(command, env=environment) as process:
+            try:
+                assert (futures[0].result(), futures[2].result()) == (1, 2)
+                assert "process ended" in str(futures[1].exception())
+                eventually(lambda: client._look_up(f"SELECT starts FROM {name}_shards"), equals=[(0,)])
+            finally:
+                process.kill()
+
+
+def run_dlog(*arguments):
+    subprocess.run([BINARY, *arguments], check=True, env=node_environment(), timeout=PATIENCE_S)
+
+
+@pytest.mark.full
+def test_a_host_needs_only_the_documented_acls_and_survives_forbidden_output(own_node):
+    client = own_node.connect(timeout=PATIENCE_S)
+    create_type(client, "bank", 1)
+    client.execute("ALTER TABLE bank_state ADD COLUMN balance BIGINT")
+    for topic in ("visible", "hidden"):
+        client.admin.create_topic(topic, partitions=1)
+    allow = ["acl", "add", "--bootstrap", f"unix:{own_node.directory}/data/dlog.sock", "--allow", "ANONYMOUS"]
+    run_dlog(*allow, "--operation=read", "--operation=write", "--operation=describe-configs", "--topic=bank*")
+    run_dlog(*allow, "--operation=read", "--group=bank.hosts", "--topic=visible")
+    run_dlog(*allow, "--operation=write", "--transactional-id=bank.shard.*")
+    messages = [Add(1), {"Emit": {"topic": "visible", "size": 1}}, {"Emit": {"topic": "hidden", "size": 1}}, Add(1)]
+    futures = [client.actor("bank", "ann").request(message) for message in messages]
+    with client.host(Account, "bank"):
+        assert [getattr(each.exception(), "code", None) for each in futures] == [None, "failed", "failed", None]
+    assert futures[-1].result() == 2
+
+
+@pytest.mark.full
+def test_hosts_continue_on_a_mirror_after_a_failover(own_node):
+    source = own_node.connect(timeout=PATIENCE_S)
+    with source.host(Account, "bank", partitions=1):
+        source.actor("bank", "ann").ask(Add(10))
+        source.actor("bank", "ann").ask(Pay(3, "bob"))
+    source.actor("bank", "ann").tell(Add(100))
+    with Node(program=BINARY, timeout=PATIENCE_S) as standby:
+        run_dlog("mirror", "--from", own_node.address, "--to", standby.address, "--once")
+        run_dlog("mirror", "failover", "--to", standby.address, "--force", "--yes")
+        target = standby.connect(timeout=PATIENCE_S)
+        with target.host(Account, "bank"):
+            assert [target.actor("bank", key).ask(GET) for key in ("ann", "bob")] == [107, 3]

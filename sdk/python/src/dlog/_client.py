@@ -98,7 +98,7 @@ class Client(Resource):
         self._config = config
         self._log_keys = log_keys
         self._producers: set[Producer] = set()
-        self._callers: dict[str, Caller] = {}
+        self._callers: dict[str, Caller] = {}  # By reply topic.
         self._datasets: Connection | None = None
         self._sessions = Pool(self, lambda: Session(self, config))
         # A query cannot write, so it is always safe to abandon or retry.
@@ -296,14 +296,15 @@ class Client(Resource):
 
     # Actors
 
-    def actor(self, type: str, key: str, *, max_lag: int | None = None) -> "ActorRef":
+    def actor(self, type: str, key: str, *, max_lag: int | None = None, reply_to: str | None = None) -> "ActorRef":
         """Returns a reference to the actor with this key, which always exists. It sends no request.
 
         With `max_lag`, sending waits while the actor's shard is that many offsets behind the end of its mailbox.
+        `reply_to` is an existing topic "TYPE.replies.NAME" to use instead of the shared "TYPE.replies".
         """
         from .actors import ActorRef
 
-        return ActorRef(self, type, key, max_lag)
+        return ActorRef(self, type, key, max_lag, reply_to)
 
     def host(
         self,

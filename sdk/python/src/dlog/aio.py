@@ -18,7 +18,7 @@ import pyarrow as pa
 
 import dlog
 
-from . import _frames, _resource, _sql
+from . import _frames, _resource, _sql, actors
 
 __all__ = [
     "Admin",
@@ -273,6 +273,20 @@ class Table(_Wrapper[dlog.Table]):
     watch = _wrapped(dlog.Table.watch, Watch)
 
 
+class ActorRef(_Wrapper[actors.ActorRef]):
+    """See `dlog.actors.ActorRef`."""
+
+    tell = _threaded(actors.ActorRef.tell)
+
+    async def ask(self, message: actors.Message, timeout: float | None = None) -> Any:
+        """Occupies no thread while it waits for the reply."""
+        return await asyncio.wrap_future(await _run(self.sync.request, message, timeout))
+
+
+class Host(_Closing[actors.Host]):
+    """See `dlog.actors.Host`. Its handlers run in its own threads, not in the event loop."""
+
+
 class Facts(_Wrapper[dlog.Facts]):
     """See `dlog.Facts`."""
 
@@ -315,6 +329,7 @@ class Client(_Closing[dlog.Client]):
     entity_at = _threaded(dlog.Client.entity_at)
     history = _threaded(dlog.Client.history)
     dataset = _threaded(dlog.Client.dataset)  # The dataset's own methods block, but its stores are asynchronous.
+    host = _wrapped(dlog.Client.host, Host)
     execute = _wrapped(dlog.Client.execute, Result)
     query_sql = _wrapped(dlog.Client.query_sql, Result)
     query_cypher = _wrapped(dlog.Client.query_cypher, Result)
@@ -330,6 +345,9 @@ class Client(_Closing[dlog.Client]):
 
     async def write(self, topic: str, frame: "_frames.Frame | Result", *, key: _frames.Columns = None) -> int:
         return await _run(self.sync.write, topic, _blocking(frame), key=key)
+
+    def actor(self, type: str, key: str, *, max_lag: int | None = None, reply_to: str | None = None) -> ActorRef:
+        return ActorRef(self.sync.actor(type, key, max_lag=max_lag, reply_to=reply_to))
 
     @property
     def admin(self) -> Admin:

@@ -17,6 +17,7 @@ from .._kafka import translate, translating
 from .._producer import Producer
 from .._resource import WAKE_INTERVAL_S, Resource
 from ._actor import reject_blocking_call
+from ._cell import is_reply_topic
 from ._format import (
     ActorError,
     MailboxFullError,
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
 class Caller(Resource):
     """What a client's references to one actor type share: the mailbox's lag, and one reader of the replies."""
 
-    def __init__(self, client: "Client", name: str) -> None:
+    def __init__(self, client: "Client", name: str, reply_to: str) -> None:
         try:
             self._shards = describe(client, name)[0]
         except errors.NotFoundError as error:
@@ -46,6 +47,8 @@ class Caller(Resource):
         super().__init__(client)
         self._client = client
         self._name = name
+        self._reply_to = reply_to
+        self._headers = [] if reply_to == f"{name}.replies" else [("actor-reply-to", reply_to.encode())]
         self._lock = threading.Lock()
         self._lags: dict[int, int] = {}  # The last measurement, plus the messages that have been sent since.
         self._pending: dict[bytes, tuple[Future[Any], float]] = {}
@@ -72,7 +75,7 @@ class Caller(Resource):
         """Starts reading at the end of the reply topic before the first request is sent."""
         with self._lock, contextlib.ExitStack() as on_failure:
             if self._producer is None:
-                config, topic = self._client._config, f"{self._name}.replies"
+                config, topic = self._client._config, self._reply_to
                 consumer = on_failure.enter_context(Consumer(self, config, None, {"auto.offset.reset": "earliest"}))
                 consumer._assign(topic, self._client.admin.offsets(topic))
                 self._producer = Producer(self, config, {"linger.ms": 0, "allow.auto.create.topics": False})
@@ -88,9 +91,10 @@ class Caller(Resource):
         future.set_running_or_notify_cancel()  # A message cannot be recalled.
         self._pending[request] = (future, deadline)
         report = functools.partial(self._report, request)
+        headers = [("actor-request", request), *self._headers]
         try:
             with translating(f"send to {self._name!r}"):
-                kafka.produce(self._name, value, key, on_delivery=report, headers=[("actor-request", request)])
+                kafka.produce(self._name, value, key, on_delivery=report, headers=headers)
             self._check()
         except BaseException as error:
             self._pending.pop(request, None)
@@ -151,10 +155,13 @@ class ActorRef:
     if the lag does not fall in that time.
     """
 
-    def __init__(self, client: "Client", type: str, key: str, max_lag: int | None) -> None:
+    def __init__(self, client: "Client", type: str, key: str, max_lag: int | None, reply_to: str | None) -> None:
         if max_lag is not None and max_lag < 1:
             raise errors.UsageError(f"max_lag must be at least 1, not {max_lag}")
         self.type = check_name(type)
+        self._reply_to = reply_to or f"{type}.replies"
+        if not is_reply_topic(type, self._reply_to):
+            raise errors.UsageError(f"reply_to must start with '{type}.replies.', but is {reply_to!r}")
         self.key = key
         self._key = encode_actor_key(key)
         self._client = client
@@ -168,9 +175,9 @@ class ActorRef:
         client = self._client
         client._check()
         deadline = time.monotonic() + (client._config.timeout if timeout is None else timeout)
-        if (caller := client._callers.get(self.type)) is None:
-            created = Caller(client, self.type)
-            if (caller := client._callers.setdefault(self.type, created)) is not created:
+        if (caller := client._callers.get(self._reply_to)) is None:
+            created = Caller(client, self.type, self._reply_to)
+            if (caller := client._callers.setdefault(self._reply_to, created)) is not created:
                 created.close()
         if self._max_lag is not None:
             caller.admit(self._key, self._max_lag, deadline)
