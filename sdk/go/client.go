@@ -37,6 +37,7 @@ type Client struct {
 	writers           freeList[*writer]
 	tableWriters      freeList[*writer]
 	transactors       freeList[*TransactionalProducer]
+	callers           sync.Map // It maps the name of an actor type to its *caller.
 	lifetime          context.Context
 	cancel            context.CancelFunc
 	closing           sync.Once

@@ -36,7 +36,8 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrAlreadyExists means that the name of the topic, table or user is taken.
 	ErrAlreadyExists = errors.New("already exists")
-	// ErrRejected means that the node rejected a statement, record or request for another reason.
+	// ErrRejected means that the node rejected a statement, record or request for another reason, or that an
+	// actor did not accept a message.
 	ErrRejected = errors.New("rejected")
 	// ErrCannotResume means that a subscription would have a gap. Discard its rows, and subscribe without a token.
 	ErrCannotResume = errors.New("cannot resume")
@@ -53,7 +54,7 @@ var (
 // context.Canceled, a *kerr.Error or a *pgconn.PgError.
 type Error struct {
 	Kind     error    // One of the Err variables.
-	Code     string   // The SQLSTATE, Kafka error name or HTTP status, if there is one.
+	Code     string   // The SQLSTATE, Kafka error name, HTTP status or actor's error code, if there is one.
 	Position Position // The written record, if Kind is ErrReceiptUnavailable.
 	message  string
 	cause    error

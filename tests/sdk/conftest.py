@@ -3,6 +3,7 @@
 import subprocess
 
 import pytest
+from dlog.actors import Actor, RejectedError
 from node import ROOT, node_environment
 from sdk_fixtures import client, name, node, own_node
 from waiting import PATIENCE_S
@@ -28,3 +29,20 @@ def run(node):
         return done.stdout.decode()
 
     return run
+
+
+@pytest.fixture
+def counters(own_node):
+    """Hosts the actor type that the Go and Java guides call."""
+
+    class Counter(Actor):
+        count: int = 0
+
+        def on_message(self, type, body):
+            self.count += body["amount"]
+            if self.count < 0:
+                raise RejectedError("the count cannot be negative")
+            return self.count
+
+    with own_node.connect(timeout=PATIENCE_S).host(Counter, "counters", partitions=1):
+        yield

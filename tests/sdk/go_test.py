@@ -31,7 +31,7 @@ def test_vet_and_gofmt_are_clean():
     assert execute(f"{goroot}/bin/gofmt", "-l", GO, *others, cwd=GO) == ""
 
 
-def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path):
+def test_the_examples_of_the_guide_print_what_it_shows(own_node, counters, tmp_path):
     program, *fragments, test = re.findall(r"(?s)```go\n(.*?)```", GUIDE)
     assert program == (ROOT / "examples/go/quickstart.go").read_text()
     config = f'Address: "{own_node.address}"'

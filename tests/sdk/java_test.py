@@ -36,7 +36,7 @@ def test_the_set_up_fetches_the_versions_that_the_client_declares():
     assert set() < dependencies(JAVA / "pom.xml") <= dependencies(ROOT / "tools/setup/sdk.pom.xml")
 
 
-def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path):
+def test_the_examples_of_the_guide_print_what_it_shows(own_node, counters, tmp_path):
     program, *fragments, test = re.findall(r"(?s)```java\n(.*?)```", GUIDE)
     assert program == (ROOT / "examples/java/QuickStart.java").read_text()
     end = "        }\n    }\n}\n"

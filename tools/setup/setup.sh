@@ -186,7 +186,7 @@ full | bench)
     ;;
 esac
 [ "$level" != full ] || install_jars unpack keycloak
-[ "$level" != full ] || install_jars copy spark sql-frameworks debezium
+[ "$level" != full ] || install_jars copy spark sql-frameworks debezium tck
 [[ ! $level =~ full|bench ]] || install_npm
 [ "$level" != bench ] || install_jars copy models
 if [ "$level" = ml ]; then

@@ -75,12 +75,32 @@ public final class Cursor<T> implements Iterator<T>, Iterable<T>, AutoCloseable 
         return subscriber -> {
             var pump = new Pump(Objects.requireNonNull(subscriber));
             if (subscribed.getAndSet(true)) {
-                new Cursor<T>(() -> { throw new DLogException.Usage("the cursor already has a subscriber"); }, () -> {})
-                        .publisher().subscribe(subscriber);
+                reject(subscriber, new DLogException.Usage("the cursor already has a subscriber"));
             } else {
                 daemon(pump::run);
             }
         };
+    }
+
+    /**
+     * Returns a publisher for any number of subscribers, each of which gets the {@link #publisher} of a new cursor. The
+     * cursor is opened in the background before onSubscribe, and an exception of {@code open} goes to onError.
+     */
+    public static <T> Flow.Publisher<T> publisherOf(Supplier<Cursor<T>> open) {
+        return subscriber -> {
+            Objects.requireNonNull(subscriber);
+            daemon(() -> {
+                try {
+                    open.get().publisher().subscribe(subscriber);
+                } catch (RuntimeException error) {
+                    reject(subscriber, error);
+                }
+            });
+        };
+    }
+
+    private static <T> void reject(Flow.Subscriber<T> subscriber, RuntimeException error) {
+        new Cursor<T>(() -> { throw error; }, () -> {}).publisher().subscribe(subscriber);
     }
 
     private static void daemon(Runnable task) {

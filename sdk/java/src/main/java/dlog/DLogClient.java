@@ -108,6 +108,7 @@ public final class DLogClient implements AutoCloseable {
     private final BlockingDeque<Session> readers = new LinkedBlockingDeque<>(IDLE_MAX);
     private final BlockingDeque<Writer> writers = new LinkedBlockingDeque<>(IDLE_MAX);
     private final BlockingDeque<TransactionalProducer> transactors = new LinkedBlockingDeque<>(IDLE_MAX);
+    private final Map<String, Caller> callers = new ConcurrentHashMap<>();
     private volatile boolean closed;
 
     /** Returns a builder whose defaults reach a local node. */
@@ -287,6 +288,12 @@ public final class DLogClient implements AutoCloseable {
 
     /** Returns a table of facts, which its first transaction creates. The usual name is "facts". */
     public Facts facts(String name) { return new Facts(this, name); }
+
+    /** Returns a handle without contacting a node. The key must be 1 to 1,024 bytes of UTF-8 without NUL. */
+    public Actor actor(String type, String key) {
+        Errors.check(type != null && !type.isEmpty(), "the actor type is empty");
+        return new Actor(callers.computeIfAbsent(type, name -> new Caller(this, name)), key);
+    }
 
     private Session borrow(BlockingDeque<Session> pool) {
         checkOpen();

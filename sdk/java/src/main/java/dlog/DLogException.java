@@ -7,7 +7,7 @@ public abstract sealed class DLogException extends RuntimeException {
 
     DLogException(String message) { super(message); }
 
-    /** Returns the SQLSTATE, the HTTP status or the simple name of Kafka's exception, or else an empty string. */
+    /** Returns the SQLSTATE, HTTP status, actor's error code or simple name of Kafka's exception, or else "". */
     public String code() { return code; }
 
     DLogException with(String code, Throwable cause) {
@@ -61,7 +61,7 @@ public abstract sealed class DLogException extends RuntimeException {
         AlreadyExists(String message) { super(message); }
     }
 
-    /** The node rejected a statement, record or request for another reason. */
+    /** The node rejected a statement, record or request for another reason, or an actor did not accept a message. */
     public static final class Rejected extends DLogException {
         Rejected(String message) { super(message); }
     }

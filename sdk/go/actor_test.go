@@ -1,0 +1,73 @@
+package dlog_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"dlog"
+)
+
+// The test plays the host, to send replies that a real one would not. tests/actors uses real hosts.
+func TestAnAskGetsOnlyItsOwnCommittedReply(t *testing.T) {
+	client, ctx := connect(t), t.Context()
+	ann := client.Actor("cells", "ann")
+	is(t, ann.Ask(ctx, "Get", nil, nil), dlog.ErrNotFound)
+	equal(t, must(client.Admin().Topics(ctx)), nil)
+	for _, topic := range []string{"cells", "cells.replies", "cells_shards"} {
+		is(t, ann.Ask(ctx, "Get", nil, nil), dlog.ErrNotFound)
+		is(t, client.Admin().CreateTopic(ctx, topic, dlog.TopicConfig{Partitions: 3}), nil)
+	}
+	for _, key := range []string{"", "\x00", "\xff", strings.Repeat("k", 1025)} {
+		is(t, errorOf(client.Actor("cells", key).Tell(ctx, "Get", nil)), dlog.ErrUsage)
+	}
+	mailbox := puller(t, must(client.NewConsumer(ctx, dlog.ConsumerConfig{Topics: []string{"cells"}})).Records(ctx))
+	equal(t, must(ann.Tell(ctx, "Get", nil)).Partition, dlog.PartitionFor([]byte("ann"), 3))
+	equal(t, string(must(mailbox()).Value), `{"Get":{}}`)
+
+	reply := func(request *dlog.Record, value string, abort error) {
+		is(t, client.Transact(ctx, func(tx *dlog.Tx) error {
+			record := &dlog.Record{Topic: "cells.replies", Key: request.Headers[0].Value, Value: []byte(value)}
+			return errors.Join(tx.Send(record), tx.Flush(), abort)
+		}), abort)
+	}
+	results := make([]map[string]int, 4)
+	var group sync.WaitGroup
+	for number := range results {
+		group.Go(func() { ann.Ask(ctx, "Echo", number, &results[number]) })
+	}
+	for range results {
+		request := must(mailbox())
+		reply(request, `{"ok":{"Echo":-1}}`, errors.New("aborted"))
+		reply(request, fmt.Sprintf(`{"ok":%s}`, request.Value), nil)
+	}
+	group.Wait()
+	equal(t, results, []map[string]int{{"Echo": 0}, {"Echo": 1}, {"Echo": 2}, {"Echo": 3}})
+
+	outcome := make(chan error)
+	ask := func(ctx context.Context) *dlog.Record {
+		go func() { outcome <- ann.Ask(ctx, "Get", nil, new(int)) }()
+		return must(mailbox())
+	}
+	for value, kind := range map[string]error{
+		`{"ok":null}`: nil, `{"ok":"text"}`: dlog.ErrUsage, `{}`: dlog.ErrOutcomeUnknown, `[`: dlog.ErrOutcomeUnknown,
+	} {
+		reply(ask(ctx), value, nil)
+		is(t, <-outcome, kind)
+	}
+	reply(ask(ctx), `{"error":{"code":"failed","message":"division by zero"}}`, nil)
+	failure := (<-outcome).(*dlog.Error)
+	equal(t, []any{failure.Kind, failure.Code}, []any{dlog.ErrRejected, "failed"})
+
+	impatient, cancel := context.WithCancel(ctx)
+	ask(impatient)
+	cancel()
+	is(t, <-outcome, dlog.ErrOutcomeUnknown)
+	ask(ctx)
+	client.Close()
+	is(t, <-outcome, dlog.ErrOutcomeUnknown)
+	is(t, ann.Ask(ctx, "Get", nil, nil), dlog.ErrUsage)
+}
