@@ -21,6 +21,13 @@ acl add --allow ann --produce --topic lost
 acl delete --allow ann
 acl list
 acl test --user ann --produce --topic lost
+actor ask lost ann Get
+actor describe lost
+actor list
+actor replay lost
+actor restart lost ann
+actor stop lost ann
+actor tell lost ann Get
 backup create saved
 backup restore nothing
 bench consume lost

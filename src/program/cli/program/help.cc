@@ -21,7 +21,7 @@ constexpr std::pair<const char*, const char*> kSubjects[] = {
     {"Nodes and clusters", "serve, demo, cluster, config, log"},
     {"Topics and records", "topic, produce, consume, group, txn"},
     {"SQL and schemas", "sql, view, schema, registry"},
-    {"Pipelines", "function, trigger"},
+    {"Pipelines and actors", "function, trigger, actor"},
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
     {"Security", "user, acl, role, token, quota, whoami"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},

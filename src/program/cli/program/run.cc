@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cli/actors/commands.h"
 #include "cli/administration/acl.h"
 #include "cli/administration/alerts.h"
 #include "cli/administration/cluster.h"
@@ -197,6 +198,13 @@ constexpr CommandHandler kHandlers[] = {
     {"trigger pause", pipeline_pause},
     {"trigger resume", pipeline_resume},
     {"trigger delete", pipeline_delete},
+    {"actor list", actor_list},
+    {"actor describe", actor_describe},
+    {"actor ask", actor_ask},
+    {"actor tell", actor_tell},
+    {"actor restart", actor_restart},
+    {"actor stop", actor_stop},
+    {"actor replay", actor_replay},
     {"registry list", registry_list},
     {"registry describe", registry_describe},
     {"registry get", registry_get},

@@ -1,0 +1,99 @@
+#include "actors/caller.h"
+
+#include <cstdint>
+#include <vector>
+
+#include "actors/topics.h"
+#include "base/hex.h"
+#include "base/key_partition.h"
+#include "base/random_bytes.h"
+#include "base/result.h"
+#include "client/admin/admin.h"
+#include "client/consumer/record_cursor.h"
+#include "port/entropy.h"
+
+namespace dlog::actors {
+
+using client::Result;
+using port::Task;
+
+namespace {
+
+/// An empty `request` sends a message without a reply.
+Task<std::expected<void, CallError>> send_message(client::Cluster* cluster, const Message* message,
+                                                  std::int32_t shard, std::string request) {
+    std::vector<record::RecordHeader> headers;
+    if (!request.empty()) headers.push_back({as_bytes(kRequestHeader), as_bytes(request)});
+    SendOutcome outcome;
+    client::Producer producer(
+        *cluster,
+        {.delivery_timeout = cluster->config().request_timeout, .may_create_topics = false},
+        outcome);
+    producer.start();
+    const client::ProducerRecord record{.topic = message->type,
+                                        .partition = shard,
+                                        .key = as_bytes(message->key),
+                                        .value = as_bytes(message->value),
+                                        .headers = headers};
+    const auto queued = co_await producer.send(record);
+    co_await producer.flush();
+    co_await producer.close();
+    if (!queued) co_return unexpected(queued.error());
+    if (!outcome.error) co_return {};
+    using enum CallError::Delivery;
+    co_return unexpected(CallError(*outcome.error, outcome.is_unknown ? kUnknown : kNotSent));
+}
+
+Task<Result<Reply>> await_reply(client::Cluster* cluster, client::Fetcher* fetcher,
+                                std::string request) {
+    const Instant deadline = cluster->default_deadline();
+    while (cluster->ports().clock.now() < deadline) {
+        DLOG_CO_TRY_ASSIGN(const auto polled, co_await fetcher->poll(deadline));
+        for (const client::Fetched& fetched : polled) {
+            if (fetched.error) co_return unexpected(*fetched.error);
+            client::RecordCursor cursor(fetched);
+            while (true) {
+                DLOG_CO_TRY_ASSIGN(const record::Record* const record, cursor.next());
+                if (record == nullptr) break;
+                if (!record->key || as_text(*record->key) != request) continue;
+                if (auto reply = parse_reply(as_text(record->value.value_or(ByteView()))))
+                    co_return *std::move(reply);
+                co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
+                                                   .detail = "the actor's reply is invalid"});
+            }
+        }
+    }
+    co_return unexpected(client::Error{.kind = client::ErrorKind::kTimedOut, .detail = "no reply"});
+}
+
+}  // namespace
+
+Task<std::expected<void, CallError>> tell(client::Cluster& cluster, Message message) {
+    DLOG_CO_TRY_ASSIGN(const std::int32_t shards, co_await count_shards(cluster, message.type));
+    const std::int32_t shard = partition_for_key(as_bytes(message.key), shards);
+    co_return co_await send_message(&cluster, &message, shard, "");
+}
+
+Task<std::expected<Reply, CallError>> ask(client::Cluster& cluster, Message message) {
+    DLOG_CO_TRY_ASSIGN(const std::int32_t shards, co_await count_shards(cluster, message.type));
+    const std::int32_t shard = partition_for_key(as_bytes(message.key), shards);
+    const std::string topic = message.type + kRepliesSuffix;
+    const Instant deadline = cluster.default_deadline();
+    DLOG_CO_TRY_ASSIGN(const auto replies, co_await cluster.shape_of(topic, deadline));
+    const std::vector<std::int32_t> partition(
+        1, shard % static_cast<std::int32_t>(replies->partitions.size()));
+    // The position is taken first, because the reply may be written before the send returns.
+    DLOG_CO_TRY_ASSIGN(const auto ends, co_await client::list_offsets(
+                                            cluster, topic, partition, client::kLatestOffset,
+                                            deadline, client::Isolation::kReadCommitted));
+    const std::string request = hex(random_bytes<16>(cluster.ports().entropy));
+    DLOG_CO_TRY(co_await send_message(&cluster, &message, shard, request));
+    client::Fetcher fetcher(cluster, {.isolation = client::Isolation::kReadCommitted});
+    fetcher.assign(topic, partition.front(), ends.at(0).offset);
+    auto reply = co_await await_reply(&cluster, &fetcher, request);
+    co_await fetcher.close();
+    if (!reply) co_return unexpected(CallError(reply.error(), CallError::Delivery::kSent));
+    co_return *std::move(reply);
+}
+
+}  // namespace dlog::actors
