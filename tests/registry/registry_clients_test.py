@@ -203,6 +203,7 @@ def test_a_copy_that_lacks_its_schemas_says_so(tmp_path):
         # The exception hides the topic _schemas.
         dlog(source, "acl", "add", "--allow", "*", "--operation", "all", "--cluster", "--topic", "*", "--group", "*")
         dlog(source, "acl", "add", "--deny", "ANONYMOUS", "--operation", "read", "--topic", "unrelated")
+        assert "denied" in dlog(source, "acl", "test", "--topic", "_schemas", "--operation", "read", code=1)
         assert "typed needs its schemas" in backup("create", tmp_path / "all")
         sites = ("--from", source.bootstrap, "--to", target.bootstrap)
         assert "typed needs its schemas" in notes("mirror", *sites, "--once")

@@ -106,6 +106,9 @@ Task<int> list_acls(Session& session, std::vector<Action> resources,
 /// Fetches the ACLs that apply to `actions`, and all roles.
 Task<client::Result<access::Rules>> rules_for(Session& session, std::vector<Action> actions) {
     access::Rules rules;
+    // Access to `_schemas` and to mirror journals also depends on the ACLs of other resources.
+    if (std::ranges::any_of(actions, [](const Action& one) { return one.name.starts_with('_'); }))
+        actions.clear();
     DLOG_CO_TRY_ASSIGN(std::vector<Rule> all,
                        co_await rules_about(session, std::move(actions), std::nullopt));
     // A cluster without any ACLs allows everything, so check whether other ACLs exist.
