@@ -54,6 +54,7 @@ nav:
           - triggers.md
           - wasm.md
           - actors.md
+          - actor-patterns.md
           - flink-and-streams.md
           - columns.md
           - iceberg.md
