@@ -54,6 +54,8 @@ class Account(Actor, supervision=Supervision(attempts=2, backoff=0.01)):
             self.context.set_timer("later", body, Add(1))
         elif type == "Emit":
             self.context.emit(body["topic"], {"text": "x" * body["size"]})
+        elif type == "Tell":
+            self.context.tell(body, "ann", GET)
         elif type == "Delete":
             self.context.delete()
         else:
@@ -115,7 +117,7 @@ def test_bad_messages_become_dead_letters_and_the_actor_continues(client, name):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("fault", ["missing", "large", "huge", "rule", "state rule"])
+@pytest.mark.parametrize("fault", ["missing", "large", "huge", "rule", "state rule", "no mailbox"])
 def test_output_that_the_broker_rejects_fails_only_its_message(client, name, fault):
     create_type(client, name, 1)
     topic = f"{name}-out"
@@ -129,6 +131,7 @@ def test_output_that_the_broker_rejects_fails_only_its_message(client, name, fau
         "huge": {"Emit": {"topic": topic, "size": 20 << 20}},
         "rule": {"Emit": {"topic": topic, "size": 9}},
         "state rule": Add(9000),
+        "no mailbox": {"Tell": topic},
     }[fault]
     good = {"Emit": {"topic": topic, "size": 1}}
     messages = [("ann", good), ("bob", good), ("ann", bad), ("bob", good), ("ann", good)]
@@ -158,6 +161,19 @@ def test_a_handler_that_never_returns_or_asks_fails_while_others_continue(client
         assert all("did not return within 3 s" in str(each.exception()) for each in stuck)
         assert client.actor(name, "Block").ask(GET) is None
     release.set()
+
+
+@pytest.mark.full
+def test_a_message_waits_for_an_open_transaction_on_its_row(client, name, caplog):
+    ann = client.actor(name, "ann")
+    with client.host(Account, name, partitions=1):
+        ann.ask(Add(1))
+        with client.transaction() as transaction:
+            transaction.send(f"{name}_state", {"balance": 50}, "ann")
+            transaction.flush()
+            future = ann.request(Add(1))
+            eventually(lambda: future.done() or caplog.text.count("restarts after a conflict") >= 4)
+        assert future.result() == 51
 
 
 @dataclass

@@ -4,6 +4,7 @@ import dataclasses
 import inspect
 import math
 import threading
+import traceback
 import typing
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -306,7 +307,7 @@ class Behavior:
             return Outcome("rejected", str(error))
         except BaseException as error:  # SystemExit would otherwise end the worker thread silently.
             _format.logger.warning("%s failed on message %s", context.address, context.message_id, exc_info=True)
-            return Outcome("failed", f"{type(error).__name__}: {error}")
+            return Outcome("failed", "".join(traceback.format_exception_only(error)).strip())
         finally:
             _running.is_handler = False
 

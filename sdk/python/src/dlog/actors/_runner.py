@@ -173,7 +173,7 @@ class Runner:
         self._state, self._shards = f"{settings.type}_state", f"{settings.type}_shards"
         self._suspicion = Suspicion()
         self._rejection: _RejectionError | None = None
-        self._has_started = self._has_turn = False
+        self._has_started = self._has_turn = self._is_row_suspect = False
         self._version = -1
         self._failures = 0
         self._partitions: dict[str, int] = {}
@@ -188,7 +188,7 @@ class Runner:
                     self._activate(connections)
                 continue
             except _RejectionError as rejection:
-                logger.info("a transaction of shard %s was rejected: %s", name, rejection)
+                logger.warning("shard %s restarts after a conflict or a rejected record: %s", name, rejection)
                 self._rejection, delay = rejection, 0.01
             except errors.FencedError:
                 # The group has probably moved the shard. The delay lets this host find out before it fences back.
@@ -249,16 +249,27 @@ class Runner:
         names = [field.name for field in dataclasses.fields(Progress)]
         return Progress(**{name: members[name] for name in names if members.get(name) is not None})
 
+    def _may_be_conflict(self, rejection: _RejectionError) -> bool:
+        """The broker uses one error code for a failed condition and for a rule, so the table has to tell."""
+        if self._shards in rejection.topics or self._state not in rejection.topics:
+            return self._shards in rejection.topics
+        admin, shard, expected = self._client.admin, self._settings.shard, rejection.commit.rows
+        if admin.offsets(self._state)[shard] < admin._high_watermark(self._state, shard):
+            return True  # Another client's transaction is open, and may have written one of the keys.
+        rows = self._read_rows(self._state, list(expected))
+        if any(rows.get(key, (-1,))[0] != version for key, (version, _) in expected.items()):
+            return True
+        # Such a transaction may just have been aborted, so only a repeated rejection counts.
+        self._is_row_suspect = not self._is_row_suspect
+        return self._is_row_suspect
+
     def _review_rejection(self) -> None:
-        """The broker uses one error code for a failed condition and for a rule, so the rows have to tell."""
         if (rejection := self._rejection) is None:
             return
         commit, name = rejection.commit, self._settings.type
-        rows = self._read_rows(self._state, list(commit.rows)) if self._state in rejection.topics else None
+        is_conflict = rejection.code == "INVALID_RECORD" and self._may_be_conflict(rejection)
         self._rejection = None
-        if rows is not None and any(rows.get(key, (-1,))[0] != version for key, (version, _) in commit.rows.items()):
-            return
-        if rejection.code == "INVALID_RECORD" and self._shards in rejection.topics:
+        if is_conflict:
             return
         own = {self._state, self._shards, f"{name}.dead", f"{name}.replies"}
         is_misconfigured = rejection.is_whole_topic and not own.isdisjoint(rejection.topics)
@@ -347,7 +358,7 @@ class Runner:
                 shard.committed(commit, offsets)
             self.next_offset = commit.next_offset
             if commit.owners:
-                self._failures = 0
+                self._failures, self._is_row_suspect = 0, False
 
     def _count_partitions(self, commit: Commit, topic: str) -> int:
         if topic not in self._partitions:

@@ -117,6 +117,10 @@ def _bounded(text: str) -> str:
     return text[:1024].encode(errors="replace")[:1024].decode(errors="ignore").replace("\0", " ") or "no reason"
 
 
+def _text_in(body: Mapping[str, Any], name: str) -> str | None:
+    return _bounded(body[name]) if isinstance(body.get(name), str) else None
+
+
 class Shard:
     """The actors of one mailbox partition.
 
@@ -506,7 +510,7 @@ class Shard:
             self._signal(cell, cause, [cell.supervisor], "$Failed", {"error": error})
 
     def _supervise(self, now: int, cell: Cell, envelope: Envelope, name: str, body: dict[str, Any]) -> None:
-        sender, error = envelope.sender, _bounded(str(body.get("error") or name))
+        sender, error = envelope.sender, _text_in(body, "error") or name
         is_from_above = sender is None or sender == cell.supervisor
         if name == "$Spawn":
             try:
@@ -527,7 +531,7 @@ class Shard:
         elif name == "$Restart":
             # Actors can spawn each other, so a restart would otherwise circle forever.
             address = f"{self._settings.type}/{cell.key}"
-            origin = _bounded(str(body["origin"])) if "origin" in body else None
+            origin = _text_in(body, "origin")
             if is_from_above and origin != _bounded(address):
                 cell.stopped, cell.failures = False, []
                 self._restart(cell, error)
