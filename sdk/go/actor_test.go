@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dlog"
 )
@@ -70,4 +71,41 @@ func TestAnAskGetsOnlyItsOwnCommittedReply(t *testing.T) {
 	client.Close()
 	is(t, <-outcome, dlog.ErrOutcomeUnknown)
 	is(t, ann.Ask(ctx, "Get", nil, nil), dlog.ErrUsage)
+}
+
+func TestAHandleRecoversAfterItsTypeIsRecreated(t *testing.T) {
+	if testing.Short() {
+		t.Skip("franz-go takes seconds to give up on a deleted topic")
+	}
+	node := start(t, nil)
+	client, ctx := node.Connect(), t.Context()
+	ann := client.Actor("cells", "ann")
+	for range 2 {
+		host := node.Connect()
+		topics := []string{"cells", "cells.replies", "cells_shards"}
+		for _, topic := range topics {
+			is(t, host.Admin().CreateTopic(ctx, topic, dlog.TopicConfig{}), nil)
+		}
+		requests := must(host.NewConsumer(ctx, dlog.ConsumerConfig{Topics: topics[:1]})).Records(ctx)
+		go func() {
+			for request, err := range requests {
+				if err == nil {
+					host.Produce(ctx, &dlog.Record{Topic: topics[1], Key: request.Headers[0].Value, Value: []byte(`{"ok":1}`)})
+				}
+			}
+		}()
+		for deadline := time.Now().Add(patience); ; {
+			attempt, cancel := context.WithTimeout(ctx, 2*time.Second)
+			err := ann.Ask(attempt, "Get", nil, nil)
+			if cancel(); err == nil || time.Now().After(deadline) {
+				is(t, err, nil)
+				break
+			}
+			t.Log(err)
+		}
+		host.Close()
+		for _, topic := range topics {
+			is(t, client.Admin().DeleteTopic(ctx, topic), nil)
+		}
+	}
 }

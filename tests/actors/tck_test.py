@@ -28,5 +28,6 @@ def test_the_publisher_passes_every_required_and_optional_test(tmp_path):
     assert sorted(each.get("name").removeprefix("untested_spec")[:3] for each in untested) == UNTESTED_RULES
     # The TCK reports an optional test that fails as skipped, so only a pass is accepted.
     others = [each for each in methods if each not in untested]
-    assert {each.get("name"): each.findtext(".//full-stacktrace") for each in others if each.get("status") != "PASS"} == {}
+    failed = [each for each in others if each.get("status") != "PASS"]
+    assert not failed, "\n".join(f"{each.get('name')}: {each.findtext('.//full-stacktrace')}" for each in failed)
     assert len([each for each in others if not each.get("is-config")]) == 31 + 1  # The TCK's, and one of our own.
