@@ -2,12 +2,14 @@
 
 import concurrent.futures
 import json
+import os
+import runpy
 import subprocess
 
 import pytest
 from dlog import partition_for
 from dlog.actors import Actor, RejectedError, Supervision, create_type
-from node import BINARY
+from node import BINARY, ROOT
 from waiting import PATIENCE_S, eventually
 
 ESCAPES = "\x1b[2J\x9b\n"
@@ -88,6 +90,9 @@ def test_errors_say_what_to_do_and_create_no_topic(actor, client, name):
     create_type(client, name, 1)
     for words in (["", "Get"], ["ann", "$Stop"], ["ann", '{"Get":{}}'], ["ann", "Add", '1,"Get":2']):
         actor("ask", name, *words, code=2)
+    for row in (b"not JSON", b'{"actor_version":"x"}', b'{"actor_runtime":5}'):
+        client.produce(f"{name}_state", row, "bob")
+        assert "is invalid" in actor("describe", name, "bob", code=1)
     error = eventually(
         lambda: actor("ask", name, "ann", "Get", code=None, timeout_ms=1000), until=lambda text: "no reply" in text
     )
@@ -125,3 +130,17 @@ def test_concurrent_replays_and_an_expired_position_repeat_no_dead_letter(actor,
     assert actor("replay", name, "--json") == {"replayed": 0}
     eventually(lambda: sorted(record.key().decode() for record in client.consume(name)), equals=sorted(keys))
     assert all(dict(record.headers()) == kept for record in client.consume(name))
+
+
+@pytest.mark.full
+def test_the_commands_of_the_guide_do_what_it_says(own_node, tmp_path):
+    console = runpy.run_path(str(ROOT / "tests/docs/console.py"))
+    section = (ROOT / "docs/actors.md").read_text().partition("## Command line")[2]
+    steps = console["steps"](section.partition("-->")[2].partition("\n## ")[0])
+    assert steps
+    environment = os.environ | {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "DLOG_BOOTSTRAP": own_node.address}
+    with own_node.connect(timeout=PATIENCE_S).host(Counter, "counters", partitions=1, host_id="app-1") as host:
+        eventually(lambda: host.shards)
+        for command, expected in steps:
+            printed = console["run"](command, tmp_path, environment)
+            assert console["matches"](expected, printed), f"$ {command}\n{printed}"

@@ -3,15 +3,18 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <variant>
 
 #include "actors/topics.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/key_partition.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "base/time_text.h"
 #include "client/admin/groups.h"
 #include "client/key_reader.h"
+#include "client/sql_session.h"
 
 namespace dlog::actors {
 
@@ -59,6 +62,28 @@ Task<Result<std::vector<client::KeyEntry>>> read_rows(client::Cluster* cluster, 
                                                       std::vector<std::string> keys) {
     client::KeyReader reader(*cluster, std::move(table));
     co_return co_await reader.get(std::move(keys), std::nullopt, cluster->default_deadline());
+}
+
+/// Returns why the actor's record does not fit its table, or an empty string. SQL reads the values
+/// of such a row as NULL.
+Task<Result<std::string>> read_row_error(client::Cluster* cluster, std::string table,
+                                         std::string key) {
+    DLOG_CO_TRY_ASSIGN(const auto session,
+                       co_await client::SqlSession::open(cluster, cluster->default_deadline(),
+                                                         cluster->config().request_timeout));
+    const std::vector<std::optional<std::string>> values(1, key);
+    DLOG_CO_TRY(co_await session->ask(
+        "SELECT _error FROM " + in_quotes(table, '"') + " WHERE _key = $1", values));
+    for (std::string error;;) {
+        DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
+        if (std::holds_alternative<client::SqlReady>(message)) co_return error;
+        if (const auto* const failure = std::get_if<client::SqlFailure>(&message))
+            co_return unexpected(client::error_of(*failure));
+        const auto* const row = std::get_if<client::SqlRow>(&message);
+        if (row == nullptr || row->values.empty() || !row->values[0]) continue;
+        // A record in another partition is not the actor's row.
+        if (!row->values[0]->starts_with(kWrongPartitionError)) error = *row->values[0];
+    }
 }
 
 /// Describes all shards, or only that of `key`.
@@ -180,10 +205,15 @@ Task<Result<ActorDescription>> describe_actor(client::Cluster& cluster, std::str
     DLOG_CO_TRY_ASSIGN(const auto entries, co_await read_rows(&cluster, type + kStateSuffix, keys));
     if (entries.empty()) co_return actor;
     actor.row = parse_actor_row(entries.front().value);
-    if (actor.row) co_return actor;
-    co_return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused,
-                      .detail = "the actor's row in " + type + kStateSuffix + " is not JSON"});
+    DLOG_CO_TRY_ASSIGN(std::string error,
+                       co_await read_row_error(&cluster, type + kStateSuffix, key));
+    if (!actor.row || !Members(entries.front().value).json("actor_runtime", "{}").starts_with('{'))
+        error = "it or its actor_runtime is not a JSON object";
+    if (error.empty()) co_return actor;
+    co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
+                                       .detail = "the actor's row in " + type + kStateSuffix +
+                                                 " is invalid: " + error +
+                                                 "; `--history` shows its earlier states"});
 }
 
 Task<Result<std::deque<Change>>> read_history(client::Cluster& cluster, std::string type,
