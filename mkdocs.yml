@@ -54,6 +54,8 @@ nav:
           - cdc.md
           - triggers.md
           - wasm.md
+          - actors.md
+          - actor-patterns.md
           - flink-and-streams.md
           - columns.md
           - iceberg.md
@@ -117,6 +119,7 @@ nav:
           - formats/resume-token.md
           - formats/serde.md
           - formats/pipelines.md
+          - formats/actors.md
           - formats/tunnel.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
@@ -176,5 +179,6 @@ nav:
           - decisions/0055-acl-conditions.md
           - decisions/0056-webassembly.md
           - decisions/0057-pipelines.md
-          - decisions/0060-wireguard-tunnel.md
+          - decisions/0058-actors.md
+          - decisions/0059-wireguard-tunnel.md
   - FAQ: faq.md
