@@ -2,7 +2,7 @@
 //
 // A peer with a key exchange is configured in the data device only while it has a fresh key. No session without such a
 // key can therefore exist, and removing the peer from the device closes its tunnel. ML-KEM runs in a second device on
-// the next UDP port, which carries nothing else. Decision 0060 gives the reasons.
+// the next UDP port, which carries nothing else. Decision 0059 gives the reasons.
 package link
 
 import (
