@@ -1,16 +1,17 @@
 """The classes that applications use to define an actor, and the execution of one handler."""
 
 import dataclasses
+import functools
 import inspect
 import math
 import threading
 import traceback
-import typing
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
 from decimal import Decimal
 from typing import Any, ClassVar, Literal, NamedTuple, TypeVar, dataclass_transform
+from uuid import UUID
 
 from .._encoding import Key, Value, encode_value, from_milliseconds, key_bytes, to_json, to_milliseconds
 from .._producer import Headers, encode_headers
@@ -29,6 +30,7 @@ _COLUMN_TYPES = {
     Decimal: "DECIMAL(38,9)",
     datetime: "TIMESTAMPTZ",
     date: "DATE",
+    UUID: "UUID",
 }
 _running = threading.local()
 
@@ -45,6 +47,8 @@ class Supervision:
         backoff: The delay before the second attempt. It doubles for each further one, up to `backoff_max`.
         backoff_max: See `backoff`.
         timeout: An attempt fails if its handler runs for longer.
+        stall: Once an actor has only failed for this long, the messages that do not fit its queue become dead letters
+            instead of delaying the shard's other actors. `math.inf` keeps them in order at any cost.
     """
 
     strategy: Literal["one_for_one", "one_for_all", "rest_for_one"] = "one_for_one"
@@ -54,6 +58,7 @@ class Supervision:
     backoff: float = 0.1
     backoff_max: float = 30
     timeout: float = 30
+    stall: float = 10
 
     def __post_init__(self) -> None:
         if self.strategy not in ("one_for_one", "one_for_all", "rest_for_one"):
@@ -62,6 +67,8 @@ class Supervision:
             raise UsageError("attempts must be at least 1, and intensity between 0 and 1000")
         if not all(0 <= each < 1e9 for each in (self.period, self.backoff, self.backoff_max, self.timeout)):
             raise UsageError("period, backoff, backoff_max and timeout must be finite and not negative")
+        if not self.stall > 0:
+            raise UsageError(f"stall must be positive, not {self.stall}")
 
 
 class Output(NamedTuple):
@@ -166,13 +173,23 @@ def handler(method: Method) -> Method:
 @dataclass_transform(kw_only_default=True, field_specifiers=(field,))
 class _Fields:
     def __init_subclass__(cls) -> None:
+        if "__init__" in vars(cls):
+            raise UsageError(
+                f"{cls.__name__} cannot define __init__, because each message gets a new instance. "
+                "Declare the state as fields with defaults, such as `balance: int = 0`"
+            )
+        declared = {name: each for name, each in vars(cls).items() if isinstance(each, dataclasses.Field)}
         dataclass(cls, kw_only=True)
+        # The call removes the default factories from the class, where an explicit @dataclass would look for them.
+        for name, each in declared.items():
+            if each.default is dataclasses.MISSING:
+                setattr(cls, name, each)
 
 
 class Actor(_Fields):
     """The base class of actors. A subclass is a dataclass, whose fields are the state and the columns of TYPE_state.
 
-    Each field needs a default. Each message gets a new instance, so other attributes do not last. Example:
+    Each field needs a default. Each message gets a new instance, so setting another attribute is an error. Example:
 
         class Account(Actor, version=1, supervision=Supervision(attempts=5)):
             balance: int = 0
@@ -194,7 +211,9 @@ class Actor(_Fields):
     @property
     def context(self) -> Context:
         """The current message's metadata, and the methods that send messages and set timers."""
-        context: Context = self.__dict__["_context"]
+        context: Context | None = self.__dict__.get("_context")
+        if context is None:
+            raise UsageError("self.context exists only while a host runs a handler")
         return context
 
     def on_message(self, type: str, body: Any) -> Any:
@@ -238,21 +257,26 @@ class Behavior:
         for name in hints:
             if name.lower().startswith(("actor_", "_")) or hasattr(Actor, name):
                 raise UsageError(f"{kind.__name__} cannot have a field {name!r}: the name is reserved")
-        self.columns = {name: _COLUMN_TYPES.get(_format.without_none(hint), "JSON") for name, hint in hints.items()}
+        _check_class(kind)
+        self.columns = {name: _column_type(_format.without_none(hint)) for name, hint in hints.items()}
         self._nullable = {name for name, hint in hints.items() if hint is Any or _format.without_none(hint) is not hint}
         self._decoders = {name: converter(hint, False) for name, hint in hints.items()}
+        self._decoders |= {name: _column_decimal for name, column in self.columns.items() if "DECIMAL" in column}
         self._encoders = {name: converter(hint, True) for name, hint in hints.items()}
         self._handlers: dict[str, tuple[Callable[..., Any], _format.Convert]] = {}
-        for name, method in inspect.getmembers(kind, lambda member: hasattr(member, "_is_handler")):
+        # A method that overrides a handler is a handler too.
+        marked = {name for base in kind.__mro__ for name, each in vars(base).items() if hasattr(each, "_is_handler")}
+        for name in sorted(marked):
+            method = getattr(kind, name)
             parameters = list(inspect.signature(method).parameters)
-            message = typing.get_type_hints(method).get(parameters[1]) if len(parameters) == 2 else None
+            message = _format.annotations_of(method).get(parameters[1]) if len(parameters) == 2 else None
             is_dataclass = isinstance(message, type) and dataclasses.is_dataclass(message)
-            if message is None or not is_dataclass or inspect.iscoroutinefunction(method):
+            _check_not_async(method)
+            if message is None or not is_dataclass:
                 raise UsageError(f"declare the handler as `def {name}(self, message: T)`, where T is a dataclass")
             if message.__name__ in self._handlers:
                 raise UsageError(f"{kind.__name__} has two handlers for {message.__name__}")
-            for hint in _format.field_types(message).values():
-                converter(hint, False)
+            _format.check_fields(message, set())
             self._handlers[message.__name__] = (method, converter(message, False))
         try:
             self.initial = self._store(kind(), {})
@@ -266,18 +290,25 @@ class Behavior:
             raise ValueError(f"the state has version {version}, but this host only knows {self._kind._version}")
         for older in range(version, self._kind._version):
             members = self._kind.upgrade(older, members)
-        # SQL does not distinguish a missing member from null. Both mean None, or else the field's default.
+        # A missing member and null both mean None, or else the field's default.
         present = {name: members.get(name) for name in self._decoders}
         present = {name: value for name, value in present.items() if value is not None or name in self._nullable}
         return self._kind(**_format.convert_members(self._decoders, present)), members
 
     def _store(self, actor: Actor, members: dict[str, Any]) -> str:
+        for name in vars(actor).keys() - self.columns.keys() - {"_context"}:
+            if not isinstance(getattr(self._kind, name, None), functools.cached_property):
+                raise UsageError(
+                    f"{self._kind.__name__}.{name} is not a field, so its value would be lost. "
+                    "Declare it in the class with an annotation and a default, or use a local variable"
+                )
         members.update(_format.convert_members(self._encoders, {name: getattr(actor, name) for name in self.columns}))
         for name, column in self.columns.items():
             if (value := members[name]) is not None and not _fits(value, column):
                 raise ValueError(f"{name}: {value!r:.60} does not fit a column of type {column}")
         members["actor_version"] = self._kind._version
-        state = to_json(members)
+        # In a JSON column, a null member would be JSON's null, for which IS NULL is false.
+        state = to_json({name: value for name, value in members.items() if value is not None})
         if len(state.encode()) > _format.STATE_BYTES_MAX:
             raise ValueError(f"the state exceeds {_format.STATE_BYTES_MAX} bytes")
         if state.count("[") + state.count("{") > _format.DEPTH_MAX:
@@ -287,7 +318,7 @@ class Behavior:
     def run(self, context: Context, state: str | None, value: str, restart: str | None) -> Outcome:
         """Runs one attempt on a copy of the state, and leaves its effects in `context`. It does not raise."""
         try:
-            ((name, body),) = _format.parse(value).items()
+            ((name, body),) = _format.parse_message(value).items()
             method, decode = self._handlers.get(name, (None, None))
             if decode is None and self._kind.on_message is Actor.on_message:
                 return Outcome("unknown-message", f"{context.type} handles {sorted(self._handlers)}, not {name!r:.80}")
@@ -310,6 +341,38 @@ class Behavior:
             return Outcome("failed", "".join(traceback.format_exception_only(error)).strip())
         finally:
             _running.is_handler = False
+
+
+def _check_class(kind: type[Actor]) -> None:
+    _format.check_fields(kind, set())
+    for method in (kind.on_message, kind.on_restart, kind.upgrade):
+        _check_not_async(method)
+    for base in kind.__mro__:
+        for name, value in vars(base).items():
+            is_declared = name in inspect.get_annotations(base) or name.isupper() or name.startswith("__")
+            if isinstance(value, list | dict | set) and not is_declared:
+                raise UsageError(
+                    f"{kind.__name__}.{name} has no annotation, so all actors would share it and it would not be "
+                    "stored. Declare a field with `field(default_factory=...)`, or a constant with ClassVar"
+                )
+
+
+def _check_not_async(method: Callable[..., Any]) -> None:
+    if inspect.iscoroutinefunction(method):
+        raise UsageError(f"{method.__qualname__} cannot be `async def`; it runs in a thread, and may block")
+
+
+def _column_type(hint: Any) -> str:
+    choices = _format.choice_types(hint)
+    return _COLUMN_TYPES.get(choices.pop() if len(choices) == 1 else hint, "JSON")
+
+
+def _column_decimal(value: Any) -> Decimal | None:
+    """The column does not keep trailing zeros. Dropping them always makes a handler independent of eviction."""
+    if value is None:
+        return None
+    text = format(converter(Decimal, False)(value), "f")
+    return Decimal(text.rstrip("0") if "." in text else text)
 
 
 def _fits(value: Any, column: str) -> bool:

@@ -5,6 +5,7 @@ import enum
 import functools
 import json
 import logging
+import math
 import re
 import types
 import typing
@@ -74,7 +75,22 @@ def _reject_constant(name: str) -> None:
     raise ValueError(f"{name} is not JSON")
 
 
+class _Rounded(float):
+    """A JSON number with more digits than a float has. A Decimal field gets all of them."""
+
+    exact: Decimal
+
+
+def _number(text: str) -> float:
+    number = float(text)
+    if repr(number) != text and (exact := Decimal(text)) != Decimal(repr(number)):
+        number = _Rounded(number)
+        number.exact = exact
+    return number
+
+
 parse = json.JSONDecoder(parse_constant=_reject_constant).decode
+parse_message = json.JSONDecoder(parse_constant=_reject_constant, parse_float=_number).decode
 
 
 def check_depth(value: object, remaining: int = DEPTH_MAX) -> None:
@@ -117,7 +133,32 @@ def expect(value: Any, *kinds: type) -> Any:
     return value
 
 
+def _json_value(value: Any) -> Any:
+    """Without an annotation, any other value would silently come back with another type."""
+    if isinstance(value, dict):
+        return {_json_key(key): _json_value(each) for key, each in value.items()}
+    if isinstance(value, list):
+        return [_json_value(each) for each in value]
+    if value is None or isinstance(value, str | int | float):
+        return value
+    raise ValueError(f"Any holds only None, bool, int, float, str, list and dict, not {value!r:.60}")
+
+
+def _json_key(key: Any) -> str:
+    if not isinstance(key, str):
+        raise ValueError(f"a dict's key must be a str, not {key!r:.60}")
+    return key
+
+
+def _float(value: Any) -> float:
+    if not math.isfinite(number := float(value if isinstance(value, float) else expect(value, float, int))):
+        raise ValueError(f"JSON has no number {number}; use `float | None`")
+    return number
+
+
 def _decimal(value: Any) -> Decimal:
+    if isinstance(value, _Rounded):
+        value = value.exact
     try:
         if (
             number := Decimal(str(expect(value, Decimal, str, int, float)))
@@ -141,7 +182,7 @@ _SCALARS: dict[Any, Convert] = {
     bool: lambda value: expect(value, bool),
     int: lambda value: expect(value, int),
     str: lambda value: expect(value, str),
-    float: lambda value: float(expect(value, float, int)),
+    float: _float,
     Decimal: _decimal,
     datetime: _datetime,
     date: lambda value: value if type(value) is date else date.fromisoformat(expect(value, str)),
@@ -165,7 +206,7 @@ def converter(hint: Any, to_plain: bool) -> Convert:
     if hint in _SCALARS:
         return _SCALARS[hint]
     if hint in (Any, object):
-        return plain if to_plain else lambda value: value
+        return _json_value if to_plain else lambda value: value
     if (required := without_none(hint)) is not hint:
         inner = converter(required, to_plain)
         return lambda value: None if value is None else inner(value)
@@ -174,7 +215,9 @@ def converter(hint: Any, to_plain: bool) -> Convert:
         return lambda value: [item(each) for each in expect(value, list, tuple)]
     if origin is dict and arguments[:1] in ((), (str,)):
         item = converter(arguments[1] if arguments else Any, to_plain)
-        return lambda value: {expect(key, str): item(each) for key, each in expect(value, dict).items()}
+        return lambda value: {_json_key(key): item(each) for key, each in expect(value, dict).items()}
+    if not choice_types(hint) <= {str, int, float, bool}:
+        raise UsageError(f"each value of {hint!r} must be a str, an int, a float or a bool")
     if origin is typing.Literal:
         return functools.partial(_one_of, arguments)
     if isinstance(hint, type) and issubclass(hint, enum.Enum):
@@ -187,18 +230,48 @@ def converter(hint: Any, to_plain: bool) -> Convert:
     )
 
 
+def choice_types(hint: Any) -> set[type]:
+    """Returns the types of the values of an enum or a Literal, and an empty set for any other annotation."""
+    if isinstance(hint, type) and issubclass(hint, enum.Enum):
+        return {type(member.value) for member in hint}
+    return set(map(type, typing.get_args(hint))) if typing.get_origin(hint) is typing.Literal else set()
+
+
+def check_fields(kind: type, seen: set[type]) -> None:
+    """Raises UsageError for an unsupported annotation at any depth, which would otherwise fail each message."""
+    seen.add(kind)
+    for name, hint in field_types(kind).items():
+        try:
+            converter(hint, False)
+        except UsageError as error:
+            raise UsageError(f"{kind.__name__}.{name}: {error}") from None
+        parts = [hint]
+        for part in parts:
+            parts += typing.get_args(part)
+            if isinstance(part, type) and dataclasses.is_dataclass(part) and part not in seen:
+                check_fields(part, seen)
+
+
 def _one_of(choices: tuple[Any, ...], value: Any) -> Any:
     if value not in choices:
         raise ValueError(f"expected one of {choices}, not {value!r:.60}")
     return value
 
 
-def field_types(kind: type) -> dict[str, Any]:
+def annotations_of(owner: Any) -> dict[str, Any]:
     try:
-        hints = typing.get_type_hints(kind)
+        return typing.get_type_hints(owner)
     except NameError as error:
-        raise UsageError(f"cannot resolve the annotations of {kind.__name__}: {error}") from error
-    return {field.name: hints[field.name] for field in dataclasses.fields(kind) if field.init}
+        raise UsageError(
+            f"cannot resolve the annotations of {owner.__qualname__}: {error}. Define or import it at module level"
+        ) from error
+
+
+def field_types(kind: type) -> dict[str, Any]:
+    hints, fields = annotations_of(kind), dataclasses.fields(kind)
+    if skipped := [field.name for field in fields if not field.init]:
+        raise UsageError(f"{kind.__name__}.{skipped[0]} has init=False, so it cannot be restored; use a property")
+    return {field.name: hints[field.name] for field in fields}
 
 
 def convert_members(converters: Mapping[str, Convert], members: Mapping[str, Any]) -> dict[str, Any]:
@@ -226,6 +299,6 @@ def _record_converter(kind: type, to_plain: bool) -> Convert:
         try:
             return kind(**convert_members(fields(), expect(value, dict)))
         except TypeError as error:
-            raise ValueError(str(error)) from None
+            raise ValueError(re.sub(r"\.__init__\(\) missing .* arguments?:", " needs", str(error))) from None
 
     return encode if to_plain else decode
