@@ -41,6 +41,9 @@ class Caller(Resource):
     def __init__(self, client: "Client", name: str, reply_to: str) -> None:
         try:
             self._shards = describe(client, name)[0]
+            # This topic distinguishes a mailbox from other topics. A caller needs no privilege on it.
+            with contextlib.suppress(errors.PermissionDeniedError):
+                describe(client, f"{name}_shards")
         except errors.NotFoundError as error:
             message = f"the actor type {name!r} does not exist; start a host, or call dlog.actors.create_type()"
             raise errors.NotFoundError(message, error.code) from error
