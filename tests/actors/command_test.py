@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import operator
 import os
 import runpy
 import subprocess
@@ -55,19 +56,21 @@ def test_an_actor_is_called_described_stopped_and_replayed(actor, client, name):
         ann = actor("describe", name, "ann", "--json")
         assert (ann["state"], ann["runtime"]["stopped"], ann["shard"]["host"]) == ({"total": 3}, True, "here")
         actor("restart", name, "ann")
+        # A reply can be visible before its transaction's dead letter, but the next transaction waits for both.
+        assert actor("ask", name, "ann", "Get") == "3\n"
         assert actor("replay", name) == "replayed 1 dead letter\n"
         assert actor("replay", name) == "replayed 0 dead letters\n"
         assert actor("ask", name, "ann", "Get") == "7\n"
         eventually(lambda: actor("describe", name, "--json")["status"], equals="running")
-    described = actor("describe", name, "--json")
-    assert [described[key] for key in ("status", "hosts", "lag", "dead_letters")] == ["unassigned", 0, 0, 1]
+    summary = operator.itemgetter("status", "hosts", "lag", "dead_letters")
+    eventually(lambda: summary(actor("describe", name, "--json")), equals=("unassigned", 0, 0, 1))
 
 
 @pytest.mark.full
 def test_history_timers_and_untrusted_text_are_shown_safely(actor, client, name):
     key = f"it's \"{ESCAPES}"
     with client.host(Counter, name, partitions=2):
-        for message, amount in (("Get", 0), ("Add", 1), ("Get", 0), ("Add", 2)):
+        for message, amount in (("Get", 0), ("Add", 1), ("Get", 0), ("Add", 2), ("Get", 0)):
             actor("ask", name, key, message, json.dumps({"amount": amount}))
         history = actor("describe", name, key, "--history", "--json")
         assert [change["state"] for change in history] == [{"total": 0}, {"total": 1}, {"total": 3}]
@@ -78,7 +81,7 @@ def test_history_timers_and_untrusted_text_are_shown_safely(actor, client, name)
         assert json.loads(actor("ask", name, key, "Echo", json.dumps([ESCAPES, 10**30]))) == [ESCAPES, 10**30]
         assert actor("ask", name, key, "Reject", json.dumps(ESCAPES), code=1).count("\n") == 1
         assert actor("ask", name, key, "Throw", "--json", code=1)["error"]["code"] == "failed"
-        assert actor("replay", name, "--json") == {"replayed": 1}
+        assert eventually(lambda: actor("replay", name, "--json")["replayed"]) == 1
         eventually(lambda: actor("describe", name, "--json")["dead_letters"], equals=2)
 
 
