@@ -8,12 +8,13 @@ updates. Each run ends without faults, and must then reach a state in which ever
 import collections
 import json
 import logging
+import math
 import random
 from dataclasses import field
 
 import pytest
 from dlog import partition_for
-from dlog.actors import Actor, RejectedError, Supervision, _shard
+from dlog.actors import Actor, RejectedError, Supervision, _cell, _shard
 from dlog.actors._actor import Behavior
 from dlog.actors._shard import Progress, Settings, Shard, Suspicion, blame
 
@@ -150,7 +151,7 @@ class Driver:
             self.shard = shard
 
 
-class Account(Actor, supervision=Supervision(attempts=6, backoff=0.02, timeout=1)):
+class Account(Actor, supervision=Supervision(attempts=6, backoff=0.02, timeout=1, stall=math.inf)):
     balance: int = 100
     seen: list[int] = field(default_factory=list)
 
@@ -213,8 +214,9 @@ def run_bank(seed):
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 400), marks=pytest.mark.full)], ids=str)
 def test_each_message_has_one_effect_in_order_and_money_is_conserved(seeds, monkeypatch):
+    monkeypatch.setattr(_shard, "ENTRY_BYTES_MAX", 256 << 10)
     for seed in seeds:
-        monkeypatch.setattr(_shard, "QUEUE_LENGTH_MAX", 3 if seed % 2 else 256)
+        monkeypatch.setattr(_cell, "QUEUE_LENGTH_MAX", 3 if seed % 2 else 256)
         try:
             run_bank(seed)
         except Exception as error:

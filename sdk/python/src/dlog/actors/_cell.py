@@ -12,6 +12,8 @@ from ._format import KEY_BYTES_MAX, TOPIC, expect, is_type_name, parse
 
 QUEUE_LENGTH_MAX = 256
 QUEUE_BYTES_MAX = 256 << 10
+# One message alone in a queue may be larger, so that the shard can pass any that a default mailbox accepts.
+ENTRY_BYTES_MAX = 1280 << 10
 
 _REQUEST_ID = re.compile(r"[A-Za-z0-9-]{1,64}")
 _HEADERS = {"actor-request": "request", "actor-reply-to": "reply_to", "actor-sender": "sender", "actor-origin": "id"}
@@ -35,6 +37,11 @@ class Envelope:
     system: tuple[str, Any] | None = None
     fault: tuple[str, str] | None = None
 
+    @property
+    def owner(self) -> tuple[str, str]:
+        """Identifies the message in its shard. Its id cannot, because any sender can set actor-origin."""
+        return self.key, self.id if self.offset < 0 else str(self.offset)
+
     def all_headers(self) -> HeaderList:
         known = [(header, getattr(self, name)) for header, name in _HEADERS.items()]
         return [*self.headers, *((header, text.encode()) for header, text in known if text is not None)]
@@ -42,7 +49,8 @@ class Envelope:
     def to_json(self) -> dict[str, Any]:
         headers = [[name, None if data is None else base64.b64encode(data).decode()] for name, data in self.headers]
         members = {"id": self.id, "message": self.text, "request": self.request, "reply_to": self.reply_to}
-        return {name: each for name, each in (members | {"sender": self.sender, "headers": headers}).items() if each}
+        entry = {name: each for name, each in (members | {"sender": self.sender, "headers": headers}).items() if each}
+        return entry if self.offset < 0 else entry | {"offset": self.offset}
 
 
 def internal_message(key: str, identity: str, text: str) -> Envelope:
@@ -59,9 +67,11 @@ def open_envelope(actor_type: str, envelope: Envelope, headers: HeaderList | Non
     problem = "a header's name is not UTF-8" if headers is None else None
     envelope.size = len(envelope.value or b"") + len(envelope.id)
     for header, data in headers or ():
-        envelope.size += len(header) + len(data or b"") + 8
+        envelope.size += len(header.encode()) + len(data or b"") + 8
         if header not in _HEADERS:
-            envelope.headers.append((header, data))
+            # The broker acts on these headers, so it could reject a dead letter that has one.
+            if not header.startswith("dlog-"):
+                envelope.headers.append((header, data))
             continue
         try:
             text = (data or b"").decode()
@@ -116,6 +126,11 @@ class Cell:
     used_at: int = 0
     wake_at: int | None = None
     was_timer: bool = False
+    failing_ms: int = 0  # The time of the failed attempts and their backoff, since a success or an empty queue.
+
+    def has_room(self, envelope: Envelope) -> bool:
+        is_short = len(self.queue) < QUEUE_LENGTH_MAX and self.queue_bytes + envelope.size <= QUEUE_BYTES_MAX
+        return is_short or not self.queue
 
     def due(self, now: int) -> int | None:
         """Returns the time of the next work, if there is any."""
@@ -182,6 +197,7 @@ def load_cell(actor_type: str, key: str, version: int, row: str, error: str | No
 
 def _queued_message(actor_type: str, key: str, entry: dict[str, Any]) -> Envelope:
     envelope = internal_message(key, expect(entry["id"], str), expect(entry["message"], str))
+    envelope.offset = expect(entry.get("offset", -1), int)
     for name in entry.keys() & {"request", "reply_to", "sender"}:
         setattr(envelope, name, expect(entry[name], str))
     if envelope.reply_to is not None and not is_reply_topic(actor_type, envelope.reply_to):

@@ -8,7 +8,7 @@ import random
 import re
 import threading
 import time
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import KafkaError, KafkaException
@@ -22,7 +22,7 @@ from .._sql import identifier
 from ._actor import Behavior
 from ._format import logger, parse
 from ._shard import Commit, Job, Progress, Settings, Shard, Suspicion, blame, encode_progress
-from ._topics import RECORD_BYTES_MAX, describe
+from ._topics import RECORD_BYTES_MAX, UNTRUSTED, check_columns, describe, identify
 
 if TYPE_CHECKING:
     from .._client import Client
@@ -69,11 +69,12 @@ class _RejectionError(errors.Error):
 class Workers:
     """Runs a machine's jobs. One thread runs them back to back, and more are woken only if that takes long."""
 
-    def __init__(self, shard: Shard, behavior: Behavior, concurrency: int) -> None:
+    def __init__(self, shard: Shard, behavior: Behavior, concurrency: int, owner: Resource) -> None:
         self.lock = threading.Lock()  # It guards the machine and the members of this class.
         self._shard = shard
         self._behavior = behavior
         self._concurrency = concurrency
+        self._owner = owner
         self._wake: queue.SimpleQueue[bool] = queue.SimpleQueue()
         self._drained: queue.SimpleQueue[None] = queue.SimpleQueue()
         self._threads: dict[Job, int] = {}
@@ -119,7 +120,8 @@ class Workers:
             with self.lock:
                 if job and self._threads.pop(job, None) is None:
                     return False
-                if self._is_stopped:
+                # A handler that uses the application's client fails once that is closed, through no fault of its own.
+                if self._is_stopped or self._owner._closed:
                     return False
                 now = now_ms()
                 if job and outcome:
@@ -160,7 +162,10 @@ class Workers:
 class Runner:
     """Runs one shard until it is stopped, and starts it again after each failure."""
 
-    def __init__(self, client: "Client", settings: Settings, behavior: Behavior, concurrency: int) -> None:
+    def __init__(
+        self, client: "Client", settings: Settings, behavior: Behavior, concurrency: int, owner: Resource
+    ) -> None:
+        """`client` is the host's own, and `owner` is the application's."""
         self.next_offset: int | None = None
         self.mailbox_id: str | None = None
         self.must_restart = False
@@ -170,11 +175,13 @@ class Runner:
         self._settings = settings
         self._behavior = behavior
         self._concurrency = concurrency
+        self._owner = owner
         self._state, self._shards = f"{settings.type}_state", f"{settings.type}_shards"
         self._suspicion = Suspicion()
         self._rejection: _RejectionError | None = None
         self._has_started = self._has_turn = self._is_row_suspect = False
         self._version = -1
+        self._totals = (0, 0)
         self._failures = 0
         self._partitions: dict[str, int] = {}
         self.thread = threading.Thread(target=self._run, name=f"dlog-shard-{settings.shard}", daemon=True)
@@ -209,18 +216,21 @@ class Runner:
         self.must_restart, self._partitions = False, {}
         producer = TransactionalProducer(connections, config, f"{settings.type}.shard.{settings.shard}", _PRODUCER)
         progress = self._read_progress()
+        stored = dataclasses.replace(progress)
         try:
             self._review_rejection()
             end = self._check_mailbox(progress)
+            self._check_columns()
         except _ShardError as error:
             progress.host, progress.status, progress.error = settings.host, "failed", str(error)
-            self._write(producer, Commit({}, [], set(), progress.next_offset, encode_progress(progress)))
+            if progress != stored:  # A write could conflict with the operator's repair.
+                self._write(producer, Commit({}, [], set(), progress.next_offset, encode_progress(progress)))
             raise
         progress.starts += not self._has_started and progress.status == "running"
         shard = Shard(settings, progress, self._suspicion, end)
         consumer = Consumer(connections, config, None, _CONSUMER)
         consumer._assign(settings.type, {settings.shard: progress.next_offset})
-        workers = Workers(shard, self._behavior, self._concurrency)
+        workers = Workers(shard, self._behavior, self._concurrency, self._owner)
         try:
             self._commit(producer, shard, workers)
             self._has_started = True
@@ -273,6 +283,7 @@ class Runner:
             return
         own = {self._state, self._shards, f"{name}.dead", f"{name}.replies"}
         is_misconfigured = rejection.is_whole_topic and not own.isdisjoint(rejection.topics)
+        is_misconfigured |= rejection.code in _OUTAGES or self._shards in rejection.topics
         if is_misconfigured or not blame(
             self._suspicion, commit, str(rejection), rejection.topics, rejection.is_whole_topic
         ):
@@ -282,23 +293,44 @@ class Runner:
     def _check_mailbox(self, progress: Progress) -> int:
         """Returns the end of the mailbox."""
         name, shard, admin = self._settings.type, self._settings.shard, self._client.admin
-        partitions, self.mailbox_id = describe(self._client, name)
+        partitions, self.mailbox_id = identify(self._client, name)
         if partitions != self._settings.shards:
             raise _ShardError(f"the mailbox {name!r} now has {partitions} partitions, so keys map to other shards")
         first, end = admin.offsets(name, "beginning")[shard], admin._high_watermark(name, shard)
-        # A topic has another id in a mirror or in a restored cluster, but the same offsets.
-        is_same_cluster = (progress.mailbox_id or "").partition("/")[0] == self.mailbox_id.partition("/")[0]
-        if is_same_cluster and progress.mailbox_id != self.mailbox_id:
-            problem = "has been deleted and created again"
-        elif not first <= progress.next_offset <= end:
-            problem = f"has the offsets {first} to {end}, but the shard is at {progress.next_offset}"
+        if progress.mailbox_id == UNTRUSTED and progress.status == "failed" and progress.error:
+            raise _ShardError(progress.error)
+        # In a mirror or after a restore, all three topics have other ids, but the same offsets.
+        saved, current = (progress.mailbox_id or self.mailbox_id).split(), self.mailbox_id.split()
+        changes = [each not in saved for each in current]
+        position, advice = progress.next_offset, ""
+        if self._version < 0 and end > 0 and self._has_written_rows():
+            problem = f"has had a host, but its row in {self._shards!r} is missing"
+            position, advice = end, f" The statement skips all messages; next_offset = {first} repeats them."
+        elif not first <= position <= end:
+            problem, position = f"has the offsets {first} to {end}, but the shard is at {position}", first
+        elif len(saved) != len(current) or any(changes) != all(changes):
+            problem = "does not match its tables: only some of the three topics were restored or created again"
+            advice = f" If the mailbox is new, set next_offset = {first} instead."
         else:
             progress.mailbox_id = self.mailbox_id
             return end
+        progress.mailbox_id = UNTRUSTED  # The shard must not resume merely because the mailbox has grown.
         raise _ShardError(
-            f"partition {shard} of the mailbox {name!r} {problem}, so messages may be lost. To accept that, run: "
-            f"UPDATE {identifier(self._shards)} SET next_offset = {first}, mailbox_id = NULL WHERE shard = {shard}"
+            f"partition {shard} of the mailbox {name!r} {problem}, so messages or their effects may be lost.{advice} "
+            f"To accept that, run: UPDATE {identifier(self._shards)} SET next_offset = {position}, mailbox_id = NULL "
+            f"WHERE shard = {shard}"
         )
+
+    def _has_written_rows(self) -> bool:
+        """Rows that SQL has inserted before the first host need no actor_version."""
+        source = f"{identifier(self._state)} WHERE _partition = {self._settings.shard} AND actor_version IS NOT NULL"
+        return bool(self._client._look_up(f"SELECT 1 FROM {source} LIMIT 1"))
+
+    def _check_columns(self) -> None:
+        try:
+            check_columns(self._client, self._settings.type, self._behavior.columns)
+        except errors.UsageError as error:
+            raise _ShardError(str(error)) from error
 
     def _round(self, producer: TransactionalProducer, consumer: Consumer, shard: Shard, workers: Workers) -> None:
         with workers.lock:
@@ -313,7 +345,7 @@ class Runner:
             workers.wait(timeout)
         with workers.lock:
             for record in records:
-                _deliver(shard, record)
+                _deliver(shard, record, self._exists)
             for job in shard.tick(now_ms()):
                 workers.interrupt(job)
         self._load(shard, workers)
@@ -352,7 +384,11 @@ class Runner:
     def _commit(self, producer: TransactionalProducer, shard: Shard, workers: Workers) -> None:
         with workers.lock:
             commit = shard.prepare(now_ms())
+            totals = shard.progress.restarts, shard.progress.dead_letters
         if commit is not None:
+            if commit.owners and totals != self._totals:
+                self._check_columns()  # A failure that ALTER TABLE has caused is not the message's fault.
+            self._totals = totals
             offsets = self._write(producer, commit)
             with workers.lock:
                 shard.committed(commit, offsets)
@@ -369,6 +405,11 @@ class Runner:
             except (errors.RequestError, errors.PermissionDeniedError) as error:
                 raise _RejectionError(commit, error, [topic], True) from error
         return self._partitions[topic]
+
+    def _exists(self, topic: str) -> bool:
+        with contextlib.suppress(_RejectionError):
+            return self._count_partitions(Commit({}, [], set(), 0, b""), topic) > 0
+        return False
 
     def _check_recipients(self, commit: Commit) -> None:
         """An address may be forged, and must not make this host write to a topic that is no mailbox."""
@@ -410,7 +451,8 @@ class Runner:
             topic = None
             kafka.commit_transaction(self._client._config.timeout)
         except KafkaException as error:
-            kafka.poll(0)
+            with contextlib.suppress(KafkaException):  # A fenced producer raises its error again.
+                kafka.poll(0)
             raise self._explain(commit, error.args[0], topic, reports) from error
         offsets = {}
         for _, record in reports:
@@ -438,6 +480,8 @@ class Runner:
         return _RejectionError(commit, cause, topics, is_forbidden and bool(topics))
 
 
+# These mean a read-only topic (a mirror, or a restore in progress), a wrong clock or corruption, whatever the message.
+_OUTAGES = {"POLICY_VIOLATION", "INVALID_TIMESTAMP", "INVALID_MSG"}
 _REJECTIONS = {
     KafkaError.INVALID_RECORD,
     KafkaError.INVALID_MSG,
@@ -463,13 +507,13 @@ def _poll(consumer: Consumer, limit: int, timeout: float) -> list[Any]:
         return [first, *kafka.consume(limit - 1, 0)] if limit > 1 else [first]
 
 
-def _deliver(shard: Shard, record: Any) -> None:
+def _deliver(shard: Shard, record: Any, exists: Callable[[str], bool]) -> None:
     if (error := record.error()) is None:
         try:
             headers = record.headers() or []
         except (UnicodeError, SystemError):
             headers = None
-        shard.receive(record.offset(), record.key(), record.value(), headers)
+        shard.receive(record.offset(), record.key(), record.value(), headers, exists)
     elif error.code() == KafkaError._PARTITION_EOF:
         shard.reached(record.offset())
     elif error.code() != KafkaError.GROUP_AUTHORIZATION_FAILED:  # This consumer never uses its group.

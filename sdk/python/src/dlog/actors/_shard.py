@@ -12,33 +12,34 @@ After any failure the driver discards the machine. Only `Suspicion` passes to th
 import collections
 import heapq
 import itertools
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from .._encoding import partition_for, to_json
 from ._actor import Context, HeaderList, Outcome, Output, Supervision
 from ._cell import (
-    QUEUE_BYTES_MAX,
-    QUEUE_LENGTH_MAX,
+    ENTRY_BYTES_MAX,
     Cell,
     Envelope,
     internal_message,
+    is_reply_topic,
     load_cell,
     open_envelope,
     split_address,
 )
-from ._format import STATE_BYTES_MAX
+from ._format import STATE_BYTES_MAX, is_type_name
 
 WINDOW = 500
 CAREFUL_STARTS = 3
 _ROUND_BYTES = 4 << 20
+_DEAD_LETTER_BYTES = 15 << 20
 _SCAN_ROWS = 1000
 _SCAN_INTERVAL_MS = 60_000
 _SCAN_GAP_MS = 200
 _HORIZON_MS = 1000
 
-# The key and the id of a message.
+# See Envelope.owner.
 Owner = tuple[str, str]
 
 
@@ -184,13 +185,28 @@ class Shard:
             return 0
         return max(0, WINDOW - len(self._inbox))
 
-    def receive(self, offset: int, key: bytes | None, value: bytes | None, headers: HeaderList | None) -> None:
+    def receive(
+        self,
+        offset: int,
+        key: bytes | None,
+        value: bytes | None,
+        headers: HeaderList | None,
+        exists: Callable[[str], bool] = lambda _: True,
+    ) -> None:
+        """`exists` checks a topic that the sender has named, because a rejected transaction delays all actors."""
         if offset < self._read_to:
             raise AssertionError(f"received offset {offset} after {self._read_to}")
         settings = self._settings
         envelope = Envelope(f"{settings.type}/{settings.shard}/{offset}", key, value, offset)
         self._inbox.append(open_envelope(settings.type, envelope, headers))
         self._read_to = offset + 1
+        topic = envelope.request and envelope.reply_to
+        if topic and topic != self._replies and is_reply_topic(settings.type, topic) and not exists(topic):
+            envelope.fault = ("bad-reply-address", f"the topic {topic!r} does not exist, or is forbidden")
+        if envelope.system and envelope.system[0] == "$Spawn" and not envelope.fault:
+            parent = (envelope.sender or "").partition("/")[0]
+            if is_type_name(parent) and not exists(f"{parent}_shards"):
+                envelope.fault = ("undecodable", f"the sender's actor type {parent!r} does not exist, or is forbidden")
 
     def reached(self, offset: int) -> None:
         """There are only transaction markers and aborted records between the last record and `offset`."""
@@ -291,9 +307,9 @@ class Shard:
         envelope = self._inbox[0]
         if (cell := self._cells.get(envelope.key)) is None:
             return not self._is_local(envelope)
-        if not cell.queue or envelope.system or envelope.fault:
+        if envelope.system or envelope.fault or cell.has_room(envelope):
             return True
-        return len(cell.queue) < QUEUE_LENGTH_MAX and cell.queue_bytes + envelope.size <= QUEUE_BYTES_MAX
+        return cell.failing_ms >= self._policy.stall * 1000
 
     def next_job(self, now: int) -> Job | None:
         """Does the work that needs no handler, until it finds a handler to run."""
@@ -313,17 +329,17 @@ class Shard:
 
     def _touch(self, now: int, cell: Cell, envelope: Envelope) -> None:
         """Even an unchanged row is written, because only its condition shows that SQL has not updated it."""
-        self._owners.add((envelope.key, envelope.id))
+        self._owners.add(envelope.owner)
         self._dirty[cell.key] = cell
         cell.used_at = now
         self._cells.move_to_end(cell.key)
 
     def _pull(self, now: int) -> None:
         envelope = self._inbox.popleft()
-        self._owners.add((envelope.key, envelope.id))
+        self._owners.add(envelope.owner)
         self._probation_messages -= 1
         cell = self._cells.get(envelope.key)
-        verdict = self._suspicion.verdicts.get((envelope.key, envelope.id))
+        verdict = self._suspicion.verdicts.get(envelope.owner)
         if verdict and (verdict.times > 1 or envelope.fault or envelope.system or cell is None):
             self._dead_letter(envelope, *(envelope.fault or self._judge(envelope, verdict)), 1)
             if cell and not cell.queue and (cell.attempts or cell.running):
@@ -338,6 +354,8 @@ class Shard:
             self._dead_letter(envelope, "failed", cell.unreadable, 0)
             if all(each.key != cell.key for each in self._inbox):
                 del self._cells[cell.key]  # The next message finds out whether the row has been repaired.
+        elif not envelope.system and not cell.has_room(envelope):
+            self._dead_letter(envelope, "overflow", "the actor keeps failing, and its queue is full", 0)
         else:
             self._touch(now, cell, envelope)
             if envelope.system:
@@ -345,7 +363,7 @@ class Shard:
             else:
                 cell.queue.append(envelope)
                 cell.queue_bytes += envelope.size
-                self._held = envelope if envelope.size > QUEUE_BYTES_MAX else None
+                self._held = envelope if envelope.size > ENTRY_BYTES_MAX else None
             self._schedule(cell, now)
 
     def _advance(self, now: int, cell: Cell) -> Job | None:
@@ -354,7 +372,7 @@ class Shard:
             return None
         self._fire_timer(now, cell)
         envelope = cell.queue[0]
-        owner = (envelope.key, envelope.id)
+        owner = envelope.owner
         self._touch(now, cell, envelope)
         if verdict := self._suspicion.verdicts.get(owner):
             code, text = self._judge(envelope, verdict)
@@ -404,6 +422,8 @@ class Shard:
         self._touch(now, cell, envelope)
         if outcome.code == "ok" and (context._timers or context._children) and not self._adopt(cell, context):
             outcome = Outcome("failed", f"the actor's timers and children exceed {STATE_BYTES_MAX} bytes")
+        if outcome.code in ("ok", "rejected"):
+            cell.failing_ms = 0
         if outcome.code == "ok":
             cell.state = outcome.state
             self._round_bytes += len(outcome.state or "")
@@ -419,6 +439,7 @@ class Shard:
             self._reply(envelope, to_json({"error": {"code": "rejected", "message": _bounded(outcome.text)}}))
             self._complete(now, cell)
         elif outcome.code == "failed":
+            cell.failing_ms += now - context._now_ms
             self._fail(now, cell, outcome.text)
         else:
             self._give_up(now, cell, outcome.code, outcome.text, cell.attempts + 1)
@@ -441,6 +462,8 @@ class Shard:
         envelope = cell.queue.popleft()
         cell.queue_bytes -= envelope.size
         cell.completed += 1
+        if not cell.queue:
+            cell.failing_ms = 0
         if self._held is envelope:
             self._held = None
         self._reset_attempts(now, cell)
@@ -457,6 +480,7 @@ class Shard:
             return
         delay = min(self._policy.backoff * 2 ** min(cell.attempts - 1, 40), self._policy.backoff_max)
         cell.retry_at = now + int(delay * 1000)
+        cell.failing_ms += cell.retry_at - now
         self._schedule(cell, now)
 
     def _give_up(self, now: int, cell: Cell, code: str, text: str, attempts: int) -> None:
@@ -469,7 +493,10 @@ class Shard:
         return "bad-reply-address" if is_address else "failed", _bounded(f"the output was rejected: {verdict.reason}")
 
     def _dead_letter(self, envelope: Envelope, code: str, text: str, attempts: int) -> None:
-        text, owner = _bounded(text), (envelope.key, envelope.id)
+        if envelope.size + len(envelope.raw_key or b"") > _DEAD_LETTER_BYTES:
+            text = f"only offset {envelope.offset} of the mailbox has the message, which is too large to copy: {text}"
+            envelope = replace(envelope, raw_key=envelope.key.encode(), value=None, headers=[])
+        text, owner = _bounded(text), envelope.owner
         added = {"actor-error-code": code, "actor-error": text, "actor-attempts": str(attempts)}
         headers = [header for header in envelope.all_headers() if header[0] not in added]
         headers += [(name, each.encode()) for name, each in added.items()]
@@ -488,7 +515,7 @@ class Shard:
             self._send(envelope, Output(topic, self._settings.shard, envelope.request.encode(), text.encode(), None))
 
     def _send(self, cause: Envelope, output: Output) -> None:
-        self._outputs.append(((cause.key, cause.id), output))
+        self._outputs.append((cause.owner, output))
         self._round_bytes += len(output.value or b"") + 100
 
     # Supervision

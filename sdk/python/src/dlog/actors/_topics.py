@@ -10,6 +10,7 @@ from confluent_kafka.admin import OffsetSpec
 
 from .. import errors
 from .._sql import identifier, literal
+from .._table import _members
 from ._format import check_name
 
 if TYPE_CHECKING:
@@ -19,6 +20,8 @@ SHARDS_DEFAULT = 8
 SHARDS_MAX = 128
 # A row holds the state, the timers and the queue, and escaping can expand the last two.
 RECORD_BYTES_MAX = 16 << 20
+# This value of mailbox_id fails a shard until an operator clears it.
+UNTRUSTED = "untrusted"
 
 # A mirror copies the topics that have a schema at one snapshot with the tables. Records are not validated against it.
 _MAILBOX_SCHEMA = '"$Spawn" JSON'
@@ -34,6 +37,12 @@ def describe(client: "Client", topic: str) -> tuple[int, str]:
     admin = client.admin
     (found,) = admin._request(f"describe topic {topic!r}", admin.kafka.describe_topics, TopicCollection([topic]))
     return len(found.partitions), f"{client._config.known.cluster_id}/{found.topic_id}"
+
+
+def identify(client: "Client", name: str) -> tuple[int, str]:
+    """Returns the number of the mailbox's partitions, and the value of mailbox_id."""
+    found = [describe(client, name + suffix) for suffix in ("", "_state", "_shards")]
+    return found[0][0], " ".join(identity for _, identity in found)
 
 
 def _change(client: "Client", statement: str) -> None:
@@ -70,7 +79,9 @@ def create_type(client: "Client", name: str, partitions: int | None = None) -> i
         raise errors.UsageError(f"an actor type has 1 to {SHARDS_MAX} partitions, not {partitions}")
     existing = set(client.admin.topics())
     if name not in existing:
-        settings = {"schema": _MAILBOX_SCHEMA}
+        # With compression, a few small batches could expand beyond a host's memory, or its client's limit.
+        settings = {"schema": _MAILBOX_SCHEMA, "compression.type": "uncompressed"}
+        settings["max.decompressed.message.bytes"] = str(4 << 20)
         client.admin.create_topic(name, partitions=partitions or SHARDS_DEFAULT, settings=settings, exist_ok=True)
     shards = _await_partitions(client, name)
     if shards != (partitions or shards) or shards > SHARDS_MAX:
@@ -88,19 +99,33 @@ def create_type(client: "Client", name: str, partitions: int | None = None) -> i
     for table, (columns, count) in tables.items():
         if table not in existing:
             options = f'partitions = {count}, "max.message.bytes" = {literal(str(RECORD_BYTES_MAX))}'
+            # Otherwise a first key that looks like Kafka Connect's would make the table reject all others.
+            options += ", \"key.format\" = 'plain'"
             _change(client, f"CREATE TABLE IF NOT EXISTS {identifier(table)} ({columns}) WITH ({options})")
         if (found := _await_partitions(client, table)) != count:
             raise errors.UsageError(f"{table!r} has {found} partitions, but the actor type {name!r} needs {count}")
+    if f"{name}_shards" in existing and not {name, f"{name}_state"} <= existing:
+        # After a restore of only some topics, the new ones would otherwise pass for restored copies.
+        _change(client, f"UPDATE {identifier(f'{name}_shards')} SET mailbox_id = {literal(UNTRUSTED)}, error = NULL")
     return shards
 
 
-def add_columns(client: "Client", name: str, columns: Mapping[str, str]) -> None:
+def check_columns(client: "Client", name: str, columns: Mapping[str, str]) -> list[str]:
+    """Returns the fields that have no column. Raises UsageError if a column does not fit its field."""
     table = identifier(f"{name}_state")
-    present = {row[0]: row[1] for row in client._look_up(f"DESCRIBE {table}")}
+    schema = client.admin.settings(f"{name}_state").get("schema") or ""
+    # A field is a JSON member, which RENAME COLUMN does not change, and which a dropped column keeps reserved.
+    members = _members(schema)
+    present = {members.get(row[0], row[0]): row[1] for row in client._look_up(f"DESCRIBE {table}")}
     spellings = {"TEXT": "VARCHAR", "TIMESTAMPTZ": "TIMESTAMP WITH TIME ZONE"}
     if "actor_runtime" not in present:
         raise errors.UsageError(f"the table {table} does not belong to an actor type; choose another name")
     for column, kind in columns.items():
+        if members.get(column, column) != column:
+            raise errors.UsageError(
+                f"the field {column!r} does not match the column of {table}, whose values are in the JSON member "
+                f"{members[column]!r}; rename a field only in the class, with a new name and upgrade()"
+            )
         # Rows are loaded through the columns, so another type would convert the values.
         if present.get(column, kind) not in (kind, spellings.get(kind)):
             raise errors.UsageError(
@@ -109,7 +134,15 @@ def add_columns(client: "Client", name: str, columns: Mapping[str, str]) -> None
             )
         if column not in present and column.lower() in map(str.lower, present):
             raise errors.UsageError(f"the field {column!r} differs only in case from a column of {table}")
-    if missing := [column for column in columns if column not in present]:
+    return [column for column in columns if column not in present]
+
+
+def add_columns(client: "Client", name: str, columns: Mapping[str, str]) -> None:
+    table = identifier(f"{name}_state")
+    if missing := check_columns(client, name, columns):
+        schema = client.admin.settings(f"{name}_state").get("schema") or ""
+        if dropped := [each for each in missing if f"DROPPED MEMBER {literal(each)}" in schema]:
+            raise errors.UsageError(f"the column {dropped[0]!r} of {table} was dropped; give the field a new name")
         additions = ", ".join(f"ADD COLUMN IF NOT EXISTS {identifier(each)} {columns[each]}" for each in missing)
         _change(client, f"ALTER TABLE {table} {additions}")
 

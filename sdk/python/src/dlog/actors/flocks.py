@@ -15,11 +15,19 @@ from .._encoding import from_json, to_json
 from .._resource import WAKE_INTERVAL_S, Resource
 from .._sql import identifier
 from .._subscription import Subscription
-from ..errors import ConflictError, Error, OutcomeUnknownError, UnavailableError, UsageError
+from ..errors import (
+    ConflictError,
+    Error,
+    NotFoundError,
+    OutcomeUnknownError,
+    PermissionDeniedError,
+    UnavailableError,
+    UsageError,
+)
 from ._actor import Actor, Behavior, handler
-from ._format import RejectedError, check_name, logger
+from ._format import RejectedError, check_name, is_type_name, logger
 from ._host import Host
-from ._topics import _change
+from ._topics import _change, describe
 
 _LEASE_MS_MIN = 100
 _LEASE_MS_MAX = 86_400_000
@@ -90,6 +98,10 @@ class _Lease(Actor):
     def deployments(self, age_max_s: float) -> list[str]:
         raise NotImplementedError
 
+    def problem(self, name: str) -> Error | None:
+        """Returns the error with which the broker would reject a message to the actor type."""
+        return None
+
     @handler
     def join(self, message: Join) -> None:
         if not 0 < len(message.session) <= 64 or not _LEASE_MS_MIN <= message.lease_ms <= _LEASE_MS_MAX:
@@ -119,11 +131,14 @@ class _Lease(Actor):
     def leave(self, message: Leave) -> None:
         if self.session and message.session == self.session:
             self._end("left")
+        elif not self.session:
+            self.context.delete()  # Only members have a row.
 
     @handler
     def lapse(self, _: Lapse) -> None:
         """A timer overtakes the mailbox, so it must not end the lease itself: a renewal may be waiting there."""
         if self.expires_at is None:
+            self.context.delete()
             return
         lease = timedelta(milliseconds=self.lease_ms)
         if not self.overdue and self.context.now - self.expires_at > lease / 3:
@@ -138,6 +153,8 @@ class _Lease(Actor):
     def expire(self, message: Expire) -> None:
         if message.expires_at == self.expires_at and message.expires_at <= self.context.now:
             self._end("expired")
+        elif not self.session:
+            self.context.delete()
 
     def _extend(self, *, overdue: bool) -> None:
         # A host whose clock is behind its predecessor's must not shorten the lease.
@@ -148,9 +165,12 @@ class _Lease(Actor):
 
     def _notify(self, deployments: list[str], reason: Literal["left", "expired", "undeployed"]) -> None:
         context = self.context
-        for name in sorted({*self.deployed} - {*deployments}):
+        # A rejected message would fail the renewal too. A deleted type has no actors that could expect `Left`.
+        deployed = {name for name in self.deployed if not isinstance(self.problem(name), NotFoundError)}
+        deployments = [name for name in deployments if name in deployed or not self.problem(name)]
+        for name in sorted(deployed - {*deployments}):
             context.tell(name, context.key, Left(context.type, self.session, reason))
-        for name in sorted({*deployments} - {*self.deployed}):
+        for name in sorted({*deployments} - deployed):
             context.tell(name, context.key, Joined(context.type, self.session, self.data))
         self.deployed = deployments
 
@@ -171,6 +191,7 @@ class Flock:
         self._lock = threading.Lock()
         self._deployments: list[str] = []
         self._read_at = -math.inf
+        self._problems: dict[str, tuple[float, Error | None]] = {}
 
     def _create_table(self) -> None:
         _change(self._client, f"CREATE TABLE IF NOT EXISTS {self._table} (actor_type TEXT PRIMARY KEY)")
@@ -184,14 +205,34 @@ class Flock:
                 self._deployments, self._read_at = [row[0] for row in rows], started
             return self._deployments
 
+    def _check_type(self, name: str) -> Error | None:
+        checked_at, problem = self._problems.get(name, (-math.inf, None))
+        if (now := time.monotonic()) - checked_at < _DEPLOYMENTS_AGE_MAX_S:
+            return problem
+        try:
+            if not is_type_name(name):
+                raise NotFoundError("the name is invalid")
+            for topic in (name, f"{name}_shards"):
+                describe(self._client, topic)
+            problem = None
+        except Error as error:
+            logger.warning("cannot reach the type %r, which is deployed on the flock %s: %s", name, self.name, error)
+            if isinstance(error, NotFoundError | PermissionDeniedError):
+                problem = error
+        self._problems[name] = (now, problem)
+        return problem
+
     def host(self, **options: Any) -> Host:
         """Creates the flock if it is missing, and runs its leases. `options` are those of `Client.host`."""
         self._create_table()
-        read = self._read_deployments
+        read, check = self._read_deployments, self._check_type
 
         class Lease(_Lease):
             def deployments(self, age_max_s: float) -> list[str]:
                 return read(age_max_s)
+
+            def problem(self, name: str) -> Error | None:
+                return check(name)
 
         return self._client.host(Lease, self.name, **options)
 
