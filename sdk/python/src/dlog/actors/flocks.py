@@ -250,7 +250,7 @@ class Flock:
         return {member: None if data is None else from_json(data) for member, _, data in rows}
 
     def watch(self) -> Subscription:
-        """Subscribes to the rows `(member, session, data)`, where `data` is JSON text. Renewals are not changes.
+        """Subscribes to the rows `(member, session, data)`, where `data` is JSON or None. Renewals are not changes.
 
         A subscription reports states, so it can skip a short session. `deploy` reports every session.
         """
