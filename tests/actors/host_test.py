@@ -82,7 +82,8 @@ def error_of(reference, message):
 
 def test_state_messages_and_timers_commit_together_and_outlive_the_host(client, name):
     ann, bob = client.actor(name, "ann"), client.actor(name, "bob")
-    with client.host(Account, name, partitions=2):
+    # A host whose session expires during a stall of the machine would not release its shards.
+    with client.host(Account, name, partitions=2, session_timeout=120):
         assert ann.ask(Add(100)) == 100
         assert balances(client, name) == {"ann": 100}
         ann.tell(Pay(30, "bob"))
@@ -176,6 +177,30 @@ def test_a_message_waits_for_an_open_transaction_on_its_row(client, name, caplog
         assert future.result() == 51
 
 
+def test_a_caller_does_not_write_to_a_topic_that_is_no_mailbox(client, name):
+    client.admin.create_topic(name, partitions=1)
+    with pytest.raises(dlog.NotFoundError, match="actor type"):
+        client.actor(name, "ann").tell(GET)
+
+
+@pytest.mark.full
+def test_closing_the_client_does_not_fail_the_messages_whose_handlers_use_it(node, client, name):
+    own, started = node.connect(timeout=PATIENCE_S), threading.Event()
+
+    class Reader(Actor, supervision=Supervision(attempts=1, timeout=PATIENCE_S)):
+        def on_message(self, type, body):
+            started.set()
+            eventually(lambda: own._closed, interval_s=0.001)
+            own.execute("SELECT 1")
+
+    with own:
+        own.host(Reader, name, partitions=1)
+        future = client.actor(name, "ann").request(Add(1))
+        assert started.wait(PATIENCE_S)
+    with client.host(Account, name):
+        assert future.result() == 1
+
+
 @dataclass
 class Line:
     price: Decimal
@@ -230,7 +255,8 @@ def test_a_shard_fails_if_its_mailbox_has_lost_messages(client, name, loss):
     with client.host(Account, name):
         error = eventually(lambda: client._look_up(f"SELECT error FROM {name}_shards WHERE status = 'failed'"))[0][0]
         assert loss in error and balances(client, name) == {"ann": 1}
-        client.execute(error.partition("run: ")[2])
+        statement = error.partition("run: ")[2]
+        client.execute(statement.replace("= 1,", "= 0,") if loss == "created again" else statement)
         eventually(lambda: balances(client, name), equals={"ann": 3})
 
 
@@ -324,6 +350,16 @@ def test_a_host_needs_only_the_documented_acls_and_survives_forbidden_output(own
     with client.host(Account, "bank"):
         assert [getattr(each.exception(), "code", None) for each in futures] == [None, "failed", "failed", None]
     assert futures[-1].result() == 2
+
+
+@pytest.mark.full
+def test_a_caller_needs_no_privilege_on_the_tables(own_node):
+    client = own_node.connect(timeout=PATIENCE_S)
+    create_type(client, "bank", 1)
+    allow = ["acl", "add", "--bootstrap", f"unix:{own_node.directory}/data/dlog.sock", "--allow", "ANONYMOUS"]
+    run_dlog(*allow, "--operation=write", "--topic=bank")
+    client.actor("bank", "ann").tell(Add(1))
+    assert (client.admin.topics(), client.admin.offsets("bank")) == (["bank"], {0: 1})
 
 
 @pytest.mark.full

@@ -18,7 +18,7 @@ from ._actor import Actor, Behavior
 from ._format import logger
 from ._runner import Runner
 from ._shard import Settings
-from ._topics import add_columns, create_type, describe
+from ._topics import add_columns, create_type, identify
 
 _POLL_S = 0.25
 _OFFSET_INTERVAL_S = 1
@@ -49,6 +49,7 @@ class Host(Resource):
         self.name = name
         self._behavior = Behavior(actor)
         self._options = options
+        self._owner = client
         self._shard_count = create_type(client, name, options.partitions)
         add_columns(client, name, self._behavior.columns)
         self._runners: dict[int, Runner] = {}
@@ -110,7 +111,7 @@ class Host(Resource):
                 actors_max=options.actors_max,
                 idle_ms=int(options.idle_timeout * 1000),
             )
-            self._runners[shard] = Runner(self._client, settings, behavior, options.concurrency)
+            self._runners[shard] = Runner(self._client, settings, behavior, options.concurrency, self._owner)
 
     def _revoke(self, consumer: Any, partitions: list[TopicPartition]) -> None:
         self._stop([each.partition for each in partitions], is_lost=False)
@@ -135,6 +136,7 @@ class Host(Resource):
             logger.error("the host of %r has stopped: %s", self.name, error)
             self._failure = error
         finally:
+            self._stopping.set()
             try:
                 self._stop(self.shards, is_lost=False)
                 self._client.close()
@@ -144,7 +146,8 @@ class Host(Resource):
     def _serve(self) -> None:
         published: dict[int, int | None] = {}
         publish_at = check_at = 0.0
-        while not self._stopping.is_set():
+        # A client closes its hosts one after another, but all of them stop at once.
+        while not (self._stopping.is_set() or self._owner._closed):
             with translating(f"take part in the group {self.name}.hosts"):
                 event = self._group.kafka.poll(_POLL_S)
             if event is not None and (error := event.error()) is not None:
@@ -173,7 +176,7 @@ class Host(Resource):
     def _check_mailbox(self) -> None:
         """A consumer would continue at its old offset in a topic that was created again."""
         with contextlib.suppress(errors.Error):
-            partitions, mailbox_id = describe(self._client, self.name)
+            partitions, mailbox_id = identify(self._client, self.name)
             for runner in self._runners.values():
                 if partitions != self._shard_count or runner.mailbox_id not in (None, mailbox_id):
                     runner.must_restart = True

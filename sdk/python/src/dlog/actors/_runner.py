@@ -293,7 +293,10 @@ class Runner:
     def _check_mailbox(self, progress: Progress) -> int:
         """Returns the end of the mailbox."""
         name, shard, admin = self._settings.type, self._settings.shard, self._client.admin
-        partitions, self.mailbox_id = identify(self._client, name)
+        try:
+            partitions, self.mailbox_id = identify(self._client, name)
+        except errors.NotFoundError as error:
+            raise _ShardError(str(error)) from error
         if partitions != self._settings.shards:
             raise _ShardError(f"the mailbox {name!r} now has {partitions} partitions, so keys map to other shards")
         first, end = admin.offsets(name, "beginning")[shard], admin._high_watermark(name, shard)
