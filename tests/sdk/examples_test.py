@@ -42,4 +42,4 @@ def test_the_readme_lists_each_example():
 @pytest.mark.parametrize("command", ["check", "format --check"])
 def test_ruff_is_clean(run, command):
     settings = ["--no-cache", "--config", ROOT / "sdk/python/pyproject.toml"]
-    run(sys.executable, "-m", "ruff", *command.split(), *settings, *EXAMPLES, cwd=ROOT)
+    run(sys.executable, "-m", "ruff", *command.split(), *settings, "examples/python", cwd=ROOT)
