@@ -12,17 +12,17 @@ from dlog.actors.flocks import Flock, Joined, Left, _Lease, deploy, undeploy
 from waiting import PATIENCE_S, eventually
 
 
-class Bench:
+class Harness:
     """Runs one member's actor without a node, at given times. Its lease is 3,000 ms from time 0."""
 
     def __init__(self, *deployments):
         self.deployments, self.state, self.sent, self.mailbox = list(deployments), None, [], []
 
-        bench = self
+        harness = self
 
         class Lease(_Lease):
             def deployments(self, age_max_s):
-                return bench.deployments
+                return harness.deployments
 
         self.behavior = Behavior(Lease)
         assert self.handle(0, Join={"session": "s", "lease_ms": 3000}) == "ok"
@@ -42,47 +42,47 @@ class Bench:
 
 
 def test_a_renewal_that_waits_in_the_mailbox_prevents_expiry():
-    bench = Bench("twins")
-    bench.handle(3000, Lapse={})
-    assert bench.handle(60_000, Renew={"session": "s"}) == "ok"
-    bench.handle(70_000, **bench.mailbox.pop())
-    assert bench.sent == [("twins", "joined")]
+    harness = Harness("twins")
+    harness.handle(3000, Lapse={})
+    assert harness.handle(60_000, Renew={"session": "s"}) == "ok"
+    harness.handle(70_000, **harness.mailbox.pop())
+    assert harness.sent == [("twins", "joined")]
 
 
 def test_a_late_timer_grants_one_more_lease_but_not_two():
-    bench = Bench("twins")
-    bench.handle(60_000, Lapse={})
-    assert not bench.mailbox
-    bench.handle(120_000, Lapse={})
-    bench.handle(120_000, **bench.mailbox.pop())
-    assert bench.sent == [("twins", "joined"), ("twins", "expired")] and bench.state is None
-    assert bench.handle(120_001, Renew={"session": "s"}) == "rejected"
+    harness = Harness("twins")
+    harness.handle(60_000, Lapse={})
+    assert not harness.mailbox
+    harness.handle(120_000, Lapse={})
+    harness.handle(120_000, **harness.mailbox.pop())
+    assert harness.sent == [("twins", "joined"), ("twins", "expired")] and harness.state is None
+    assert harness.handle(120_001, Renew={"session": "s"}) == "rejected"
 
 
 def test_other_sessions_and_early_timers_cannot_end_a_lease():
-    bench = Bench("twins")
-    assert bench.handle(1, Join={"session": "other", "lease_ms": 3000}) == "rejected"
-    assert bench.handle(1, Renew={"session": "other"}) == "rejected"
-    bench.handle(1, Leave={"session": "other"})
-    bench.handle(1, Lapse={})
-    bench.handle(1, **bench.mailbox.pop())
-    assert bench.handle(2, Join={"session": "s", "lease_ms": 3000}) == "ok"
-    assert bench.sent == [("twins", "joined")]
+    harness = Harness("twins")
+    assert harness.handle(1, Join={"session": "other", "lease_ms": 3000}) == "rejected"
+    assert harness.handle(1, Renew={"session": "other"}) == "rejected"
+    harness.handle(1, Leave={"session": "other"})
+    harness.handle(1, Lapse={})
+    harness.handle(1, **harness.mailbox.pop())
+    assert harness.handle(2, Join={"session": "s", "lease_ms": 3000}) == "ok"
+    assert harness.sent == [("twins", "joined")]
 
 
 @pytest.mark.parametrize("change", [{"session": ""}, {"lease_ms": 0}, {"lease_ms": 2**62}, {"data": "x" * 20_000}])
 def test_an_invalid_join_is_rejected(change):
-    bench = Bench()
-    bench.handle(1, Leave={"session": "s"})
-    assert bench.handle(2, Join={"session": "s", "lease_ms": 3000, **change}) == "rejected"
+    harness = Harness()
+    harness.handle(1, Leave={"session": "s"})
+    assert harness.handle(2, Join={"session": "s", "lease_ms": 3000, **change}) == "rejected"
 
 
 def test_a_renewal_applies_the_changes_of_the_deployments_once():
-    bench = Bench("a")
-    bench.deployments = ["b"]
+    harness = Harness("a")
+    harness.deployments = ["b"]
     for message in ("Renew", "Renew", "Leave", "Leave"):
-        bench.handle(1, **{message: {"session": "s"}})
-    assert bench.sent == [("a", "joined"), ("a", "undeployed"), ("b", "joined"), ("b", "left")]
+        harness.handle(1, **{message: {"session": "s"}})
+    assert harness.sent == [("a", "joined"), ("a", "undeployed"), ("b", "joined"), ("b", "left")]
 
 
 class Diary(Actor):

@@ -7,7 +7,7 @@ from confluent_kafka import Producer
 from dlog import partition_for
 from dlog.actors import Actor, Supervision, create_type
 from dlog.actors.flocks import Flock, deploy
-from flocks_test import Bench, Diary
+from flocks_test import Diary, Harness
 from host_test import GET, Account, Add, dead_letters
 from shard_test import SHARDS, World
 from waiting import PATIENCE_S, eventually
@@ -82,9 +82,9 @@ def test_a_message_that_is_too_large_for_a_dead_letter_is_referred_to():
     "message", [{"Leave": {"session": "s"}}, {"Lapse": {}}, {"Expire": {"expires_at": "2000-01-01T00:00:00Z"}}]
 )
 def test_messages_for_a_stranger_leave_no_row_in_a_flock(message):
-    bench = Bench()
-    bench.handle(1, Leave={"session": "s"})
-    assert bench.handle(2, **message) == "ok" and bench.state is None
+    harness = Harness()
+    harness.handle(1, Leave={"session": "s"})
+    assert harness.handle(2, **message) == "ok" and harness.state is None
 
 
 @pytest.mark.full

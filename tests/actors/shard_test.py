@@ -16,7 +16,7 @@ import pytest
 from dlog import partition_for
 from dlog.actors import Actor, RejectedError, Supervision, _cell, _shard
 from dlog.actors._actor import Behavior
-from dlog.actors._shard import Progress, Settings, Shard, Suspicion, blame
+from dlog.actors._shard import FailureHistory, Progress, Settings, Shard, blame
 
 SHARDS = 2
 
@@ -93,13 +93,13 @@ class Driver:
         self.crash()
 
     def crash(self):
-        self.shard, self.suspicion, self.is_new = None, Suspicion(), True
+        self.shard, self.history, self.is_new = None, FailureHistory(), True
 
     def start(self):
         progress = Progress(**self.world.progress.get(self.number, {}))
         progress.starts += self.is_new and progress.status == "running"
         self.offset, self.jobs, self.is_new = progress.next_offset, [], False
-        self.shard = Shard(self.settings, progress, self.suspicion, len(self.world.mailbox[self.number]))
+        self.shard = Shard(self.settings, progress, self.history, len(self.world.mailbox[self.number]))
         self.world.apply(self.number, commit := self.shard.prepare(self.world.now))
         self.shard.committed(commit, {})
 
@@ -143,7 +143,7 @@ class Driver:
         if world.happens() or any(world.rows.get(key, (-1,))[0] != row[0] for key, row in commit.rows.items()):
             return
         if any(output.value == b"invalid" for _, output in commit.outputs):
-            assert blame(self.suspicion, commit, "a rule", {"out"}, False)
+            assert blame(self.history, commit, "a rule", {"out"}, False)
             return
         offsets = world.apply(self.number, commit)
         if not world.happens():

@@ -21,7 +21,7 @@ from .._resource import Resource
 from .._sql import identifier
 from ._actor import Behavior
 from ._format import logger, parse
-from ._shard import Commit, Job, Progress, Settings, Shard, Suspicion, blame, encode_progress
+from ._shard import Commit, FailureHistory, Job, Progress, Settings, Shard, blame, encode_progress
 from ._topics import RECORD_BYTES_MAX, UNTRUSTED, check_columns, describe, identify
 
 if TYPE_CHECKING:
@@ -42,8 +42,8 @@ _PRODUCER = {
 }
 _CONSUMER = {"enable.partition.eof": True, "queued.max.messages.kbytes": 4096, "queued.min.messages": 2000}
 
-# While a handler may be ending the process, the careful shards take turns, so that only its attempts are counted.
-_careful_turn = threading.Lock()
+# While a handler may be ending the process, the affected shards take turns, so that only its attempts are counted.
+_crash_loop_turn = threading.Lock()
 
 
 def now_ms() -> int:
@@ -177,7 +177,7 @@ class Runner:
         self._concurrency = concurrency
         self._owner = owner
         self._state, self._shards = f"{settings.type}_state", f"{settings.type}_shards"
-        self._suspicion = Suspicion()
+        self._history = FailureHistory()
         self._rejection: _RejectionError | None = None
         self._has_started = self._has_turn = self._is_row_suspect = False
         self._version = -1
@@ -227,7 +227,7 @@ class Runner:
                 self._write(producer, Commit({}, [], set(), progress.next_offset, encode_progress(progress)))
             raise
         progress.starts += not self._has_started and progress.status == "running"
-        shard = Shard(settings, progress, self._suspicion, end)
+        shard = Shard(settings, progress, self._history, end)
         consumer = Consumer(connections, config, None, _CONSUMER)
         consumer._assign(settings.type, {settings.shard: progress.next_offset})
         workers = Workers(shard, self._behavior, self._concurrency, self._owner)
@@ -285,7 +285,7 @@ class Runner:
         is_misconfigured = rejection.is_whole_topic and not own.isdisjoint(rejection.topics)
         is_misconfigured |= rejection.code in _OUTAGES or self._shards in rejection.topics
         if is_misconfigured or not blame(
-            self._suspicion, commit, str(rejection), rejection.topics, rejection.is_whole_topic
+            self._history, commit, str(rejection), rejection.topics, rejection.is_whole_topic
         ):
             raise _ShardError(str(rejection))
         self._failures = 0
@@ -352,21 +352,21 @@ class Runner:
             for job in shard.tick(now_ms()):
                 workers.interrupt(job)
         self._load(shard, workers)
-        if shard.is_careful and not self._has_turn:
-            self._has_turn = _careful_turn.acquire(timeout=_IDLE_S)
+        if shard.is_crash_looping and not self._has_turn:
+            self._has_turn = _crash_loop_turn.acquire(timeout=_IDLE_S)
             if not self._has_turn:
                 return
         workers.run()
         self._commit(producer, shard, workers)
         if self._has_turn:
             with workers.lock:
-                if not (shard.is_careful and (workers.busy or shard.is_attempting or shard.has_uncommitted())):
+                if not (shard.is_crash_looping and (workers.busy or shard.is_attempting or shard.has_uncommitted())):
                     self._end_turn()
 
     def _end_turn(self) -> None:
         if self._has_turn:
             self._has_turn = False
-            _careful_turn.release()
+            _crash_loop_turn.release()
 
     def _load(self, shard: Shard, workers: Workers) -> None:
         with workers.lock:

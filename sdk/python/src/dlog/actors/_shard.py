@@ -6,7 +6,7 @@ Its driver repeats these steps, and calls one method at a time:
 2. Take each `next_job`, run it, and `finish` it. Jobs may also run and finish during the other steps.
 3. `prepare` a commit, write it in one transaction, and report it as `committed`.
 
-After any failure the driver discards the machine. Only `Suspicion` passes to the next one.
+After any failure the driver discards the machine. Only `FailureHistory` passes to the next one.
 """
 
 import collections
@@ -31,7 +31,7 @@ from ._cell import (
 from ._format import STATE_BYTES_MAX, is_type_name
 
 WINDOW = 500
-CAREFUL_STARTS = 3
+CRASH_LOOP_STARTS = 3
 _ROUND_BYTES = 4 << 20
 _DEAD_LETTER_BYTES = 15 << 20
 _SCAN_ROWS = 1000
@@ -70,7 +70,7 @@ class Progress:
     mailbox_id: str | None = None
 
 
-class Verdict(NamedTuple):
+class Rejection(NamedTuple):
     """The broker has rejected the output of a message so many `times`."""
 
     times: int
@@ -79,17 +79,17 @@ class Verdict(NamedTuple):
 
 
 @dataclass
-class Suspicion:
+class FailureHistory:
     """What a host has learned from failed transactions.
 
     Attributes:
         isolate_until: Each commit covers one message up to this offset, to find the one that the broker rejects.
-        verdicts: The messages that become dead letters instead of running again.
+        rejections: The messages that become dead letters instead of running again.
         started: The message that this host has marked as running. Its mark does not mean that a host has died.
     """
 
     isolate_until: int | None = None
-    verdicts: dict[Owner, Verdict] = field(default_factory=dict)
+    rejections: dict[Owner, Rejection] = field(default_factory=dict)
     started: Owner | None = None
 
 
@@ -129,13 +129,13 @@ class Shard:
     the queue of a committed row, and never both.
     """
 
-    def __init__(self, settings: Settings, progress: Progress, suspicion: Suspicion, end_offset: int) -> None:
+    def __init__(self, settings: Settings, progress: Progress, history: FailureHistory, end_offset: int) -> None:
         """`end_offset` is the present end of the mailbox."""
         self.progress = progress
         progress.host, progress.status, progress.error = settings.host, "running", None
         self._settings = settings
         self._policy = settings.supervision
-        self._suspicion = suspicion
+        self._history = history
         self._replies = f"{settings.type}.replies"
         self._inbox: collections.deque[Envelope] = collections.deque()
         self._read_to = progress.next_offset
@@ -149,21 +149,21 @@ class Shard:
         self._owners: set[Owner] = set()
         self._settled: set[Owner] = set()
         self._round_bytes = 0
-        self._has_news = True
+        self._is_progress_dirty = True
         self._scan_at = self._scanned_at = self._sweep_at = -_SCAN_GAP_MS
         self._due_keys: list[str] = []
         self._has_scanned = False
         # The work that exists at the start may be what ended the earlier hosts, or what the broker has rejected.
-        self._probation_end = end_offset if suspicion.isolate_until is None else suspicion.isolate_until
+        self._probation_end = end_offset if history.isolate_until is None else history.isolate_until
         self._probation_messages = WINDOW
         self._probation_cells: list[tuple[Cell, int]] | None = None
         self._marked: Cell | None = None
         self._prefers_inbox = False
 
     @property
-    def is_careful(self) -> bool:
+    def is_crash_looping(self) -> bool:
         """Whether a handler may be ending the process, so that each attempt is committed before it runs."""
-        return self.progress.starts >= CAREFUL_STARTS
+        return self.progress.starts >= CRASH_LOOP_STARTS
 
     @property
     def is_attempting(self) -> bool:
@@ -171,7 +171,7 @@ class Shard:
 
     @property
     def _is_serial(self) -> bool:
-        return self.progress.starts >= CAREFUL_STARTS or self._suspicion.isolate_until is not None
+        return self.progress.starts >= CRASH_LOOP_STARTS or self._history.isolate_until is not None
 
     @property
     def _position(self) -> int:
@@ -287,7 +287,7 @@ class Shard:
                 victims.append(cell)
         for cell in victims:
             del self._cells[cell.key]
-            self._has_news = True
+            self._is_progress_dirty = True
             if (due := cell.due(now)) is not None:
                 self._scan_at = min(self._scan_at, due - _HORIZON_MS // 2)
         if len(self._alarms) > 2 * len(self._cells):
@@ -299,7 +299,7 @@ class Shard:
         return bool(self._marked or self._ready) or self._can_pull()
 
     def has_uncommitted(self) -> bool:
-        return self._has_news or bool(self._owners) or self._position != self.progress.next_offset
+        return self._is_progress_dirty or bool(self._owners) or self._position != self.progress.next_offset
 
     def _can_pull(self) -> bool:
         if not self._inbox or self._held:
@@ -315,7 +315,7 @@ class Shard:
         """Does the work that needs no handler, until it finds a handler to run."""
         while self.has_work():
             if (cell := self._marked) is not None:
-                if self._has_news:  # The mark is prepared, but not yet committed.
+                if self._is_progress_dirty:  # The mark is prepared, but not yet committed.
                     return None
                 self._marked = None
                 return self._start(now, cell)
@@ -339,9 +339,9 @@ class Shard:
         self._owners.add(envelope.owner)
         self._probation_messages -= 1
         cell = self._cells.get(envelope.key)
-        verdict = self._suspicion.verdicts.get(envelope.owner)
-        if verdict and (verdict.times > 1 or envelope.fault or envelope.system or cell is None):
-            self._dead_letter(envelope, *(envelope.fault or self._judge(envelope, verdict)), 1)
+        rejection = self._history.rejections.get(envelope.owner)
+        if rejection and (rejection.times > 1 or envelope.fault or envelope.system or cell is None):
+            self._dead_letter(envelope, *(envelope.fault or self._error_for(envelope, rejection)), 1)
             if cell and not cell.queue and (cell.attempts or cell.running):
                 self._touch(now, cell, envelope)
                 self._reset_attempts(now, cell)
@@ -374,17 +374,17 @@ class Shard:
         envelope = cell.queue[0]
         owner = envelope.owner
         self._touch(now, cell, envelope)
-        if verdict := self._suspicion.verdicts.get(owner):
-            code, text = self._judge(envelope, verdict)
-            if code == "failed" and verdict.times == 1:
+        if rejection := self._history.rejections.get(owner):
+            code, text = self._error_for(envelope, rejection)
+            if code == "failed" and rejection.times == 1:
                 self._restart_failed(cell, envelope, text)
             self._give_up(now, cell, code, text, cell.attempts + 1)
         elif cell.stopped:
             self._give_up(now, cell, "stopped", "the actor's supervisor has given up; restart it", cell.attempts)
-        elif cell.running and self._suspicion.started != owner:
+        elif cell.running and self._history.started != owner:
             self._fail(now, cell, "the host's process ended while the handler ran")
-        elif self.is_careful:
-            cell.running, self._marked, self._suspicion.started, self._has_news = True, cell, owner, True
+        elif self.is_crash_looping:
+            cell.running, self._marked, self._history.started, self._is_progress_dirty = True, cell, owner, True
         else:
             return self._start(now, cell)
         return None
@@ -487,10 +487,10 @@ class Shard:
         self._dead_letter(cell.queue[0], code, text, attempts)
         self._complete(now, cell)
 
-    def _judge(self, envelope: Envelope, verdict: Verdict) -> tuple[str, str]:
+    def _error_for(self, envelope: Envelope, rejection: Rejection) -> tuple[str, str]:
         is_custom = envelope.request and envelope.reply_to not in (None, self._replies)
-        is_address = is_custom and (envelope.reply_to in verdict.topics or verdict.times > 1)
-        return "bad-reply-address" if is_address else "failed", _bounded(f"the output was rejected: {verdict.reason}")
+        is_address = is_custom and (envelope.reply_to in rejection.topics or rejection.times > 1)
+        return "bad-reply-address" if is_address else "failed", _bounded(f"the output was rejected: {rejection.reason}")
 
     def _dead_letter(self, envelope: Envelope, code: str, text: str, attempts: int) -> None:
         if envelope.size + len(envelope.raw_key or b"") > _DEAD_LETTER_BYTES:
@@ -503,10 +503,10 @@ class Shard:
         topic = f"{self._settings.type}.dead"
         self._send(envelope, Output(topic, self._settings.shard, envelope.raw_key, envelope.value, headers))
         self.progress.dead_letters += 1
-        if verdict := self._suspicion.verdicts.get(owner):
+        if rejection := self._history.rejections.get(owner):
             self._settled.add(owner)
         # After a second rejection, the error reply itself may be at fault.
-        if code != "bad-reply-address" and not (verdict and verdict.times > 1):
+        if code != "bad-reply-address" and not (rejection and rejection.times > 1):
             self._reply(envelope, to_json({"error": {"code": code, "message": text}}))
 
     def _reply(self, envelope: Envelope, text: str) -> None:
@@ -601,8 +601,8 @@ class Shard:
             if cell.completed < target and (cell.queue or cell.key in self._ready) and self._cells.get(cell.key) is cell
         ]
         if not self._probation_cells:
-            self._has_news |= self.progress.starts > 0
-            self.progress.starts, self._suspicion.isolate_until = 0, None
+            self._is_progress_dirty |= self.progress.starts > 0
+            self.progress.starts, self._history.isolate_until = 0, None
 
     def release(self) -> None:
         """Abandons the running handlers without counting their attempts. The next commit is the last."""
@@ -610,11 +610,11 @@ class Shard:
             cell.running = False
             self._dirty[cell.key] = cell
         self._jobs, self._marked = {}, None
-        self.progress.status, self._has_news = "released", True
+        self.progress.status, self._is_progress_dirty = "released", True
 
     def prepare(self, now: int) -> Commit | None:
         progress = self.progress
-        if progress.starts or self._suspicion.isolate_until is not None:
+        if progress.starts or self._history.isolate_until is not None:
             self._check_probation(now)
         if not self.has_uncommitted():
             return None
@@ -631,17 +631,17 @@ class Shard:
         for key, (_, value) in commit.rows.items():
             self._cells[key].version = -1 if value is None else offsets[key]
         # A mark that was set during the transaction is still to be committed.
-        self._has_news = self._marked is not None and self._marked.key in self._dirty
+        self._is_progress_dirty = self._marked is not None and self._marked.key in self._dirty
         for owner in self._settled & commit.owners:
             self._settled.remove(owner)
-            self._suspicion.verdicts.pop(owner, None)
+            self._history.rejections.pop(owner, None)
 
 
 def encode_progress(progress: Progress) -> bytes:
     return to_json({name: value for name, value in vars(progress).items() if value is not None}).encode()
 
 
-def blame(suspicion: Suspicion, commit: Commit, reason: str, topics: Collection[str], is_whole_topic: bool) -> bool:
+def blame(history: FailureHistory, commit: Commit, reason: str, topics: Collection[str], is_whole_topic: bool) -> bool:
     """Notes that the broker has rejected records in `topics`, which may be empty if it did not name any.
 
     The broker rejects whole batches, so a message is only blamed if it is the sole candidate, or if `is_whole_topic`
@@ -651,10 +651,10 @@ def blame(suspicion: Suspicion, commit: Commit, reason: str, topics: Collection[
     if not candidates or not set(topics) <= {output.topic for _, output in commit.outputs}:
         candidates, is_whole_topic = commit.owners, False
     if len(candidates) > 1 and not is_whole_topic:
-        suspicion.isolate_until = commit.next_offset
+        history.isolate_until = commit.next_offset
         return True
-    suspicion.isolate_until = None
+    history.isolate_until = None
     for owner in candidates:
-        earlier = suspicion.verdicts.get(owner, Verdict(0, reason, ()))
-        suspicion.verdicts[owner] = Verdict(earlier.times + 1, earlier.reason, topics)
-    return any(suspicion.verdicts[owner].times <= 2 for owner in candidates)
+        earlier = history.rejections.get(owner, Rejection(0, reason, ()))
+        history.rejections[owner] = Rejection(earlier.times + 1, earlier.reason, topics)
+    return any(history.rejections[owner].times <= 2 for owner in candidates)
