@@ -8,14 +8,15 @@ updates. Each run ends without faults, and must then reach a state in which ever
 import collections
 import json
 import logging
+import math
 import random
 from dataclasses import field
 
 import pytest
 from dlog import partition_for
-from dlog.actors import Actor, RejectedError, Supervision, _shard
+from dlog.actors import Actor, RejectedError, Supervision, _cell, _shard
 from dlog.actors._actor import Behavior
-from dlog.actors._shard import Progress, Settings, Shard, Suspicion, blame
+from dlog.actors._shard import FailureHistory, Progress, Settings, Shard, blame
 
 SHARDS = 2
 
@@ -92,13 +93,13 @@ class Driver:
         self.crash()
 
     def crash(self):
-        self.shard, self.suspicion, self.is_new = None, Suspicion(), True
+        self.shard, self.history, self.is_new = None, FailureHistory(), True
 
     def start(self):
         progress = Progress(**self.world.progress.get(self.number, {}))
         progress.starts += self.is_new and progress.status == "running"
         self.offset, self.jobs, self.is_new = progress.next_offset, [], False
-        self.shard = Shard(self.settings, progress, self.suspicion, len(self.world.mailbox[self.number]))
+        self.shard = Shard(self.settings, progress, self.history, len(self.world.mailbox[self.number]))
         self.world.apply(self.number, commit := self.shard.prepare(self.world.now))
         self.shard.committed(commit, {})
 
@@ -142,7 +143,7 @@ class Driver:
         if world.happens() or any(world.rows.get(key, (-1,))[0] != row[0] for key, row in commit.rows.items()):
             return
         if any(output.value == b"invalid" for _, output in commit.outputs):
-            assert blame(self.suspicion, commit, "a rule", {"out"}, False)
+            assert blame(self.history, commit, "a rule", {"out"}, False)
             return
         offsets = world.apply(self.number, commit)
         if not world.happens():
@@ -150,7 +151,7 @@ class Driver:
             self.shard = shard
 
 
-class Account(Actor, supervision=Supervision(attempts=6, backoff=0.02, timeout=1)):
+class Account(Actor, supervision=Supervision(attempts=6, backoff=0.02, timeout=1, stall=math.inf)):
     balance: int = 100
     seen: list[int] = field(default_factory=list)
 
@@ -213,8 +214,9 @@ def run_bank(seed):
 
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 400), marks=pytest.mark.full)], ids=str)
 def test_each_message_has_one_effect_in_order_and_money_is_conserved(seeds, monkeypatch):
+    monkeypatch.setattr(_shard, "ENTRY_BYTES_MAX", 256 << 10)
     for seed in seeds:
-        monkeypatch.setattr(_shard, "QUEUE_LENGTH_MAX", 3 if seed % 2 else 256)
+        monkeypatch.setattr(_cell, "QUEUE_LENGTH_MAX", 3 if seed % 2 else 256)
         try:
             run_bank(seed)
         except Exception as error:

@@ -6,39 +6,40 @@ Its driver repeats these steps, and calls one method at a time:
 2. Take each `next_job`, run it, and `finish` it. Jobs may also run and finish during the other steps.
 3. `prepare` a commit, write it in one transaction, and report it as `committed`.
 
-After any failure the driver discards the machine. Only `Suspicion` passes to the next one.
+After any failure the driver discards the machine. Only `FailureHistory` passes to the next one.
 """
 
 import collections
 import heapq
 import itertools
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from .._encoding import partition_for, to_json
 from ._actor import Context, HeaderList, Outcome, Output, Supervision
 from ._cell import (
-    QUEUE_BYTES_MAX,
-    QUEUE_LENGTH_MAX,
+    ENTRY_BYTES_MAX,
     Cell,
     Envelope,
     internal_message,
+    is_reply_topic,
     load_cell,
     open_envelope,
     split_address,
 )
-from ._format import STATE_BYTES_MAX
+from ._format import STATE_BYTES_MAX, is_type_name
 
 WINDOW = 500
-CAREFUL_STARTS = 3
+CRASH_LOOP_STARTS = 3
 _ROUND_BYTES = 4 << 20
+_DEAD_LETTER_BYTES = 15 << 20
 _SCAN_ROWS = 1000
 _SCAN_INTERVAL_MS = 60_000
 _SCAN_GAP_MS = 200
 _HORIZON_MS = 1000
 
-# The key and the id of a message.
+# See Envelope.owner.
 Owner = tuple[str, str]
 
 
@@ -69,7 +70,7 @@ class Progress:
     mailbox_id: str | None = None
 
 
-class Verdict(NamedTuple):
+class Rejection(NamedTuple):
     """The broker has rejected the output of a message so many `times`."""
 
     times: int
@@ -78,17 +79,17 @@ class Verdict(NamedTuple):
 
 
 @dataclass
-class Suspicion:
+class FailureHistory:
     """What a host has learned from failed transactions.
 
     Attributes:
         isolate_until: Each commit covers one message up to this offset, to find the one that the broker rejects.
-        verdicts: The messages that become dead letters instead of running again.
+        rejections: The messages that become dead letters instead of running again.
         started: The message that this host has marked as running. Its mark does not mean that a host has died.
     """
 
     isolate_until: int | None = None
-    verdicts: dict[Owner, Verdict] = field(default_factory=dict)
+    rejections: dict[Owner, Rejection] = field(default_factory=dict)
     started: Owner | None = None
 
 
@@ -128,13 +129,13 @@ class Shard:
     the queue of a committed row, and never both.
     """
 
-    def __init__(self, settings: Settings, progress: Progress, suspicion: Suspicion, end_offset: int) -> None:
+    def __init__(self, settings: Settings, progress: Progress, history: FailureHistory, end_offset: int) -> None:
         """`end_offset` is the present end of the mailbox."""
         self.progress = progress
         progress.host, progress.status, progress.error = settings.host, "running", None
         self._settings = settings
         self._policy = settings.supervision
-        self._suspicion = suspicion
+        self._history = history
         self._replies = f"{settings.type}.replies"
         self._inbox: collections.deque[Envelope] = collections.deque()
         self._read_to = progress.next_offset
@@ -148,21 +149,21 @@ class Shard:
         self._owners: set[Owner] = set()
         self._settled: set[Owner] = set()
         self._round_bytes = 0
-        self._has_news = True
+        self._is_progress_dirty = True
         self._scan_at = self._scanned_at = self._sweep_at = -_SCAN_GAP_MS
         self._due_keys: list[str] = []
         self._has_scanned = False
         # The work that exists at the start may be what ended the earlier hosts, or what the broker has rejected.
-        self._probation_end = end_offset if suspicion.isolate_until is None else suspicion.isolate_until
+        self._probation_end = end_offset if history.isolate_until is None else history.isolate_until
         self._probation_messages = WINDOW
         self._probation_cells: list[tuple[Cell, int]] | None = None
         self._marked: Cell | None = None
         self._prefers_inbox = False
 
     @property
-    def is_careful(self) -> bool:
+    def is_crash_looping(self) -> bool:
         """Whether a handler may be ending the process, so that each attempt is committed before it runs."""
-        return self.progress.starts >= CAREFUL_STARTS
+        return self.progress.starts >= CRASH_LOOP_STARTS
 
     @property
     def is_attempting(self) -> bool:
@@ -170,7 +171,7 @@ class Shard:
 
     @property
     def _is_serial(self) -> bool:
-        return self.progress.starts >= CAREFUL_STARTS or self._suspicion.isolate_until is not None
+        return self.progress.starts >= CRASH_LOOP_STARTS or self._history.isolate_until is not None
 
     @property
     def _position(self) -> int:
@@ -184,13 +185,28 @@ class Shard:
             return 0
         return max(0, WINDOW - len(self._inbox))
 
-    def receive(self, offset: int, key: bytes | None, value: bytes | None, headers: HeaderList | None) -> None:
+    def receive(
+        self,
+        offset: int,
+        key: bytes | None,
+        value: bytes | None,
+        headers: HeaderList | None,
+        exists: Callable[[str], bool] = lambda _: True,
+    ) -> None:
+        """`exists` checks a topic that the sender has named, because a rejected transaction delays all actors."""
         if offset < self._read_to:
             raise AssertionError(f"received offset {offset} after {self._read_to}")
         settings = self._settings
         envelope = Envelope(f"{settings.type}/{settings.shard}/{offset}", key, value, offset)
         self._inbox.append(open_envelope(settings.type, envelope, headers))
         self._read_to = offset + 1
+        topic = envelope.request and envelope.reply_to
+        if topic and topic != self._replies and is_reply_topic(settings.type, topic) and not exists(topic):
+            envelope.fault = ("bad-reply-address", f"the topic {topic!r} does not exist, or is forbidden")
+        if envelope.system and envelope.system[0] == "$Spawn" and not envelope.fault:
+            parent = (envelope.sender or "").partition("/")[0]
+            if is_type_name(parent) and not exists(f"{parent}_shards"):
+                envelope.fault = ("undecodable", f"the sender's actor type {parent!r} does not exist, or is forbidden")
 
     def reached(self, offset: int) -> None:
         """There are only transaction markers and aborted records between the last record and `offset`."""
@@ -271,7 +287,7 @@ class Shard:
                 victims.append(cell)
         for cell in victims:
             del self._cells[cell.key]
-            self._has_news = True
+            self._is_progress_dirty = True
             if (due := cell.due(now)) is not None:
                 self._scan_at = min(self._scan_at, due - _HORIZON_MS // 2)
         if len(self._alarms) > 2 * len(self._cells):
@@ -283,7 +299,7 @@ class Shard:
         return bool(self._marked or self._ready) or self._can_pull()
 
     def has_uncommitted(self) -> bool:
-        return self._has_news or bool(self._owners) or self._position != self.progress.next_offset
+        return self._is_progress_dirty or bool(self._owners) or self._position != self.progress.next_offset
 
     def _can_pull(self) -> bool:
         if not self._inbox or self._held:
@@ -291,15 +307,15 @@ class Shard:
         envelope = self._inbox[0]
         if (cell := self._cells.get(envelope.key)) is None:
             return not self._is_local(envelope)
-        if not cell.queue or envelope.system or envelope.fault:
+        if envelope.system or envelope.fault or cell.has_room(envelope):
             return True
-        return len(cell.queue) < QUEUE_LENGTH_MAX and cell.queue_bytes + envelope.size <= QUEUE_BYTES_MAX
+        return cell.failing_ms >= self._policy.stall * 1000
 
     def next_job(self, now: int) -> Job | None:
         """Does the work that needs no handler, until it finds a handler to run."""
         while self.has_work():
             if (cell := self._marked) is not None:
-                if self._has_news:  # The mark is prepared, but not yet committed.
+                if self._is_progress_dirty:  # The mark is prepared, but not yet committed.
                     return None
                 self._marked = None
                 return self._start(now, cell)
@@ -313,19 +329,19 @@ class Shard:
 
     def _touch(self, now: int, cell: Cell, envelope: Envelope) -> None:
         """Even an unchanged row is written, because only its condition shows that SQL has not updated it."""
-        self._owners.add((envelope.key, envelope.id))
+        self._owners.add(envelope.owner)
         self._dirty[cell.key] = cell
         cell.used_at = now
         self._cells.move_to_end(cell.key)
 
     def _pull(self, now: int) -> None:
         envelope = self._inbox.popleft()
-        self._owners.add((envelope.key, envelope.id))
+        self._owners.add(envelope.owner)
         self._probation_messages -= 1
         cell = self._cells.get(envelope.key)
-        verdict = self._suspicion.verdicts.get((envelope.key, envelope.id))
-        if verdict and (verdict.times > 1 or envelope.fault or envelope.system or cell is None):
-            self._dead_letter(envelope, *(envelope.fault or self._judge(envelope, verdict)), 1)
+        rejection = self._history.rejections.get(envelope.owner)
+        if rejection and (rejection.times > 1 or envelope.fault or envelope.system or cell is None):
+            self._dead_letter(envelope, *(envelope.fault or self._error_for(envelope, rejection)), 1)
             if cell and not cell.queue and (cell.attempts or cell.running):
                 self._touch(now, cell, envelope)
                 self._reset_attempts(now, cell)
@@ -338,6 +354,8 @@ class Shard:
             self._dead_letter(envelope, "failed", cell.unreadable, 0)
             if all(each.key != cell.key for each in self._inbox):
                 del self._cells[cell.key]  # The next message finds out whether the row has been repaired.
+        elif not envelope.system and not cell.has_room(envelope):
+            self._dead_letter(envelope, "overflow", "the actor keeps failing, and its queue is full", 0)
         else:
             self._touch(now, cell, envelope)
             if envelope.system:
@@ -345,7 +363,7 @@ class Shard:
             else:
                 cell.queue.append(envelope)
                 cell.queue_bytes += envelope.size
-                self._held = envelope if envelope.size > QUEUE_BYTES_MAX else None
+                self._held = envelope if envelope.size > ENTRY_BYTES_MAX else None
             self._schedule(cell, now)
 
     def _advance(self, now: int, cell: Cell) -> Job | None:
@@ -354,19 +372,19 @@ class Shard:
             return None
         self._fire_timer(now, cell)
         envelope = cell.queue[0]
-        owner = (envelope.key, envelope.id)
+        owner = envelope.owner
         self._touch(now, cell, envelope)
-        if verdict := self._suspicion.verdicts.get(owner):
-            code, text = self._judge(envelope, verdict)
-            if code == "failed" and verdict.times == 1:
+        if rejection := self._history.rejections.get(owner):
+            code, text = self._error_for(envelope, rejection)
+            if code == "failed" and rejection.times == 1:
                 self._restart_failed(cell, envelope, text)
             self._give_up(now, cell, code, text, cell.attempts + 1)
         elif cell.stopped:
             self._give_up(now, cell, "stopped", "the actor's supervisor has given up; restart it", cell.attempts)
-        elif cell.running and self._suspicion.started != owner:
+        elif cell.running and self._history.started != owner:
             self._fail(now, cell, "the host's process ended while the handler ran")
-        elif self.is_careful:
-            cell.running, self._marked, self._suspicion.started, self._has_news = True, cell, owner, True
+        elif self.is_crash_looping:
+            cell.running, self._marked, self._history.started, self._is_progress_dirty = True, cell, owner, True
         else:
             return self._start(now, cell)
         return None
@@ -404,6 +422,8 @@ class Shard:
         self._touch(now, cell, envelope)
         if outcome.code == "ok" and (context._timers or context._children) and not self._adopt(cell, context):
             outcome = Outcome("failed", f"the actor's timers and children exceed {STATE_BYTES_MAX} bytes")
+        if outcome.code in ("ok", "rejected"):
+            cell.failing_ms = 0
         if outcome.code == "ok":
             cell.state = outcome.state
             self._round_bytes += len(outcome.state or "")
@@ -419,6 +439,7 @@ class Shard:
             self._reply(envelope, to_json({"error": {"code": "rejected", "message": _bounded(outcome.text)}}))
             self._complete(now, cell)
         elif outcome.code == "failed":
+            cell.failing_ms += now - context._now_ms
             self._fail(now, cell, outcome.text)
         else:
             self._give_up(now, cell, outcome.code, outcome.text, cell.attempts + 1)
@@ -441,6 +462,8 @@ class Shard:
         envelope = cell.queue.popleft()
         cell.queue_bytes -= envelope.size
         cell.completed += 1
+        if not cell.queue:
+            cell.failing_ms = 0
         if self._held is envelope:
             self._held = None
         self._reset_attempts(now, cell)
@@ -457,29 +480,33 @@ class Shard:
             return
         delay = min(self._policy.backoff * 2 ** min(cell.attempts - 1, 40), self._policy.backoff_max)
         cell.retry_at = now + int(delay * 1000)
+        cell.failing_ms += cell.retry_at - now
         self._schedule(cell, now)
 
     def _give_up(self, now: int, cell: Cell, code: str, text: str, attempts: int) -> None:
         self._dead_letter(cell.queue[0], code, text, attempts)
         self._complete(now, cell)
 
-    def _judge(self, envelope: Envelope, verdict: Verdict) -> tuple[str, str]:
+    def _error_for(self, envelope: Envelope, rejection: Rejection) -> tuple[str, str]:
         is_custom = envelope.request and envelope.reply_to not in (None, self._replies)
-        is_address = is_custom and (envelope.reply_to in verdict.topics or verdict.times > 1)
-        return "bad-reply-address" if is_address else "failed", _bounded(f"the output was rejected: {verdict.reason}")
+        is_address = is_custom and (envelope.reply_to in rejection.topics or rejection.times > 1)
+        return "bad-reply-address" if is_address else "failed", _bounded(f"the output was rejected: {rejection.reason}")
 
     def _dead_letter(self, envelope: Envelope, code: str, text: str, attempts: int) -> None:
-        text, owner = _bounded(text), (envelope.key, envelope.id)
+        if envelope.size + len(envelope.raw_key or b"") > _DEAD_LETTER_BYTES:
+            text = f"only offset {envelope.offset} of the mailbox has the message, which is too large to copy: {text}"
+            envelope = replace(envelope, raw_key=envelope.key.encode(), value=None, headers=[])
+        text, owner = _bounded(text), envelope.owner
         added = {"actor-error-code": code, "actor-error": text, "actor-attempts": str(attempts)}
         headers = [header for header in envelope.all_headers() if header[0] not in added]
         headers += [(name, each.encode()) for name, each in added.items()]
         topic = f"{self._settings.type}.dead"
         self._send(envelope, Output(topic, self._settings.shard, envelope.raw_key, envelope.value, headers))
         self.progress.dead_letters += 1
-        if verdict := self._suspicion.verdicts.get(owner):
+        if rejection := self._history.rejections.get(owner):
             self._settled.add(owner)
         # After a second rejection, the error reply itself may be at fault.
-        if code != "bad-reply-address" and not (verdict and verdict.times > 1):
+        if code != "bad-reply-address" and not (rejection and rejection.times > 1):
             self._reply(envelope, to_json({"error": {"code": code, "message": text}}))
 
     def _reply(self, envelope: Envelope, text: str) -> None:
@@ -488,7 +515,7 @@ class Shard:
             self._send(envelope, Output(topic, self._settings.shard, envelope.request.encode(), text.encode(), None))
 
     def _send(self, cause: Envelope, output: Output) -> None:
-        self._outputs.append(((cause.key, cause.id), output))
+        self._outputs.append((cause.owner, output))
         self._round_bytes += len(output.value or b"") + 100
 
     # Supervision
@@ -574,8 +601,8 @@ class Shard:
             if cell.completed < target and (cell.queue or cell.key in self._ready) and self._cells.get(cell.key) is cell
         ]
         if not self._probation_cells:
-            self._has_news |= self.progress.starts > 0
-            self.progress.starts, self._suspicion.isolate_until = 0, None
+            self._is_progress_dirty |= self.progress.starts > 0
+            self.progress.starts, self._history.isolate_until = 0, None
 
     def release(self) -> None:
         """Abandons the running handlers without counting their attempts. The next commit is the last."""
@@ -583,11 +610,11 @@ class Shard:
             cell.running = False
             self._dirty[cell.key] = cell
         self._jobs, self._marked = {}, None
-        self.progress.status, self._has_news = "released", True
+        self.progress.status, self._is_progress_dirty = "released", True
 
     def prepare(self, now: int) -> Commit | None:
         progress = self.progress
-        if progress.starts or self._suspicion.isolate_until is not None:
+        if progress.starts or self._history.isolate_until is not None:
             self._check_probation(now)
         if not self.has_uncommitted():
             return None
@@ -604,17 +631,17 @@ class Shard:
         for key, (_, value) in commit.rows.items():
             self._cells[key].version = -1 if value is None else offsets[key]
         # A mark that was set during the transaction is still to be committed.
-        self._has_news = self._marked is not None and self._marked.key in self._dirty
+        self._is_progress_dirty = self._marked is not None and self._marked.key in self._dirty
         for owner in self._settled & commit.owners:
             self._settled.remove(owner)
-            self._suspicion.verdicts.pop(owner, None)
+            self._history.rejections.pop(owner, None)
 
 
 def encode_progress(progress: Progress) -> bytes:
     return to_json({name: value for name, value in vars(progress).items() if value is not None}).encode()
 
 
-def blame(suspicion: Suspicion, commit: Commit, reason: str, topics: Collection[str], is_whole_topic: bool) -> bool:
+def blame(history: FailureHistory, commit: Commit, reason: str, topics: Collection[str], is_whole_topic: bool) -> bool:
     """Notes that the broker has rejected records in `topics`, which may be empty if it did not name any.
 
     The broker rejects whole batches, so a message is only blamed if it is the sole candidate, or if `is_whole_topic`
@@ -624,10 +651,10 @@ def blame(suspicion: Suspicion, commit: Commit, reason: str, topics: Collection[
     if not candidates or not set(topics) <= {output.topic for _, output in commit.outputs}:
         candidates, is_whole_topic = commit.owners, False
     if len(candidates) > 1 and not is_whole_topic:
-        suspicion.isolate_until = commit.next_offset
+        history.isolate_until = commit.next_offset
         return True
-    suspicion.isolate_until = None
+    history.isolate_until = None
     for owner in candidates:
-        earlier = suspicion.verdicts.get(owner, Verdict(0, reason, ()))
-        suspicion.verdicts[owner] = Verdict(earlier.times + 1, earlier.reason, topics)
-    return any(suspicion.verdicts[owner].times <= 2 for owner in candidates)
+        earlier = history.rejections.get(owner, Rejection(0, reason, ()))
+        history.rejections[owner] = Rejection(earlier.times + 1, earlier.reason, topics)
+    return any(history.rejections[owner].times <= 2 for owner in candidates)
