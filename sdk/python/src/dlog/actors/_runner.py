@@ -452,6 +452,11 @@ class Runner:
             for _, (topic, partition, key, value, headers, _) in commit.outputs:
                 send(topic, value, key, partition if partition < 0 else partition % counts[topic], headers)
             topic = None
+            # The commit's own flush would wait until its timeout for records that were in flight behind a rejected one.
+            deadline = time.monotonic() + self._client._config.timeout
+            while kafka.flush(_IDLE_S) and not any(error for error, _ in reports):
+                if time.monotonic() > deadline:
+                    raise KafkaException(KafkaError(KafkaError._TIMED_OUT))
             kafka.commit_transaction(self._client._config.timeout)
         except KafkaException as error:
             with contextlib.suppress(KafkaException):  # A fenced producer raises its error again.
