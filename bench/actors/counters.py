@@ -99,7 +99,7 @@ async def measure_dlog(options: argparse.Namespace) -> dict[str, float]:
 async def measure_restate(options: argparse.Namespace) -> dict[str, float]:
     ingress, admin, fabric, service = (f"127.0.0.1:{free_port()}" for _ in range(4))
     environment = os.environ | {
-        "RESTATE_DISABLE_TELEMETRY": "true", "RESTATE_LOG_FILTER": "error", "RESTATE_LISTEN_MODE": "tcp",
+        "RESTATE_DISABLE_TELEMETRY": "true", "RESTATE_LOG_FILTER": "error,octocrab=off", "RESTATE_LISTEN_MODE": "tcp",
         "RESTATE_BIND_ADDRESS": fabric, "RESTATE_ADVERTISED_ADDRESS": f"http://{fabric}",
         "RESTATE_INGRESS__BIND_ADDRESS": ingress, "RESTATE_ADMIN__BIND_ADDRESS": admin,
     }
