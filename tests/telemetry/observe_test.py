@@ -123,6 +123,9 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
         eventually(lambda: rows(node, described), "the metadata", equals=[("gauge",)])
         ready = "SELECT severity, (attributes->>'pid')::INT FROM dlog_logs WHERE message = 'ready'"
         eventually(lambda: rows(node, ready) == [("info", node.pid)], "the log line")
+        # The first query has caused this line, which can be written one round after the others.
+        engine = "SELECT message FROM dlog_logs WHERE message = 'the SQL engine has started'"
+        eventually(lambda: rows(node, engine), "the engine's line")
 
         latencies = rows(node, """
             SELECT span_name, AVG(duration_ms) as avg_latency, MAX(duration_ms) as p99_latency,
@@ -135,9 +138,12 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
         def count(source: str) -> int:
             return rows(node, f"SELECT count(*) FROM {source}")[0][0]
 
-        before, rounds = (count("dlog_traces"), count("dlog_logs")), count("dlog_metrics WHERE name = 'up'")
+        def telemetry() -> tuple[int, list[tuple]]:
+            return count("dlog_traces"), rows(node, "SELECT message FROM dlog_logs ORDER BY timestamp, message")
+
+        before, rounds = telemetry(), count("dlog_metrics WHERE name = 'up'")
         eventually(lambda: count("dlog_metrics WHERE name = 'up'") >= rounds + 2, "two rounds")
-        assert (count("dlog_traces"), count("dlog_logs")) == before
+        assert telemetry() == before
 
         assert dlog(node, "prove", "dlog_traces:0@0")
         assert node.stop() == 0
