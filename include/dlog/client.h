@@ -32,9 +32,15 @@ class SingleTransactions;
 struct ClientAccess;
 }  // namespace sdk
 
+template <class State>
+class ActorDefinition;
+class ActorHost;
+struct ActorOptions;
+class ActorRef;
 class Admin;
 struct FactChange;
 class Facts;
+struct HostOptions;
 struct KnownFacts;
 struct ProvenRecord;
 class QueryBytes;
@@ -206,6 +212,24 @@ class Client {
     /// Returns a key-value handle to a compacted topic. It does not check that the topic exists.
     /// Requires <dlog/table.h>.
     [[nodiscard]] Result<Table> table(std::string_view topic);
+
+    /// Creates the missing topics and columns of an actor type, and starts a host for it. Fails
+    /// with kBadRequest if they do not fit `State`; see `ActorDefinition`. Requires <dlog/actor.h>.
+    template <class State>
+    [[nodiscard]] Result<ActorHost> host(std::string_view type);
+    template <class State>
+    [[nodiscard]] Result<ActorHost> host(std::string_view type, const HostOptions& options);
+    template <class State>
+    [[nodiscard]] Result<ActorHost> host(std::string_view type,
+                                         const ActorDefinition<State>& definition);
+    template <class State>
+    [[nodiscard]] Result<ActorHost> host(std::string_view type,
+                                         const ActorDefinition<State>& definition,
+                                         const HostOptions& options);
+    /// Returns an actor's address without contacting a broker. Requires <dlog/actor.h>.
+    [[nodiscard]] ActorRef actor(std::string_view type, std::string_view key);
+    [[nodiscard]] ActorRef actor(std::string_view type, std::string_view key,
+                                 const ActorOptions& options);
 
   private:
     friend struct sdk::ClientAccess;

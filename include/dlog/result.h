@@ -26,6 +26,9 @@ enum class ErrorKind : std::uint8_t {
     kSignIn,        ///< SASL authentication or TLS verification failed.
     kConflict,      ///< `Table::put_if` or `erase_if`: the key has a different version.
     kCannotResume,  ///< A subscription would have a gap. Discard its rows, and subscribe again.
+    kRejected,      ///< An actor's handler rejected the message, which had no effect.
+    kDeadLetter,    ///< An actor could not process the message, which is now in TYPE.dead.
+    kMailboxFull,   ///< An actor's mailbox stayed at `max_lag`, so the message was not sent.
 };
 
 /// A failure, with flags that indicate how to recover from it.
