@@ -63,15 +63,17 @@ func (a Actor) Ask(ctx context.Context, messageType string, body, result any) er
 	if err != nil {
 		return err
 	}
-	id, reply := rand.Text(), make(chan []byte, 1)
-	replies.waiting.Store(id, reply)
+	id, request := rand.Text(), &pendingRequest{early: map[string][]byte{}, reply: make(chan []byte, 1)}
+	replies.waiting.Store(id, request)
 	defer replies.waiting.Delete(id)
 	record.Headers = []Header{{Key: "actor-request", Value: []byte(id)}}
-	if _, err := a.send(ctx, producer, record); err != nil {
+	position, err := a.send(ctx, producer, record)
+	if err != nil {
 		return err
 	}
+	request.acknowledge(fmt.Sprintf("%d/%d", position.Partition, position.Offset))
 	select {
-	case value := <-reply:
+	case value := <-request.reply:
 		return a.decode(messageType, value, result)
 	case <-replies.ended.Done():
 		err = context.Cause(replies.ended)
@@ -145,8 +147,40 @@ type actorProducer struct {
 }
 
 type replyConsumer struct {
-	waiting sync.Map        // It maps request IDs to channels with room for the reply.
+	waiting sync.Map        // It maps request IDs to pending requests.
 	ended   context.Context // Its cause is the consumer's error.
+}
+
+// A pendingRequest accepts only the reply that names its position in the mailbox, since any sender can copy its ID.
+type pendingRequest struct {
+	lock     sync.Mutex
+	position string            // It is empty until the broker acknowledges the record.
+	early    map[string][]byte // It holds the replies until then, by their positions.
+	reply    chan []byte
+}
+
+func (r *pendingRequest) acknowledge(position string) {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	if value, found := r.early[position]; found {
+		r.reply <- value
+	}
+	r.position, r.early = position, nil
+}
+
+func (r *pendingRequest) offer(record *Record) {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	for _, header := range record.Headers {
+		if header.Key != "actor-position" {
+			continue
+		}
+		if r.position == "" {
+			r.early[string(header.Value)] = record.Value
+		} else if r.position == string(header.Value) && len(r.reply) == 0 {
+			r.reply <- record.Value
+		}
+	}
 }
 
 func (a Actor) connect(ctx context.Context, forReplies bool) (_ *actorProducer, _ *replyConsumer, err error) {
@@ -203,8 +237,8 @@ func (a Actor) newReplyConsumer(ctx context.Context) (*replyConsumer, error) {
 		for record, err := range consumer.Records(a.client.lifetime) {
 			if err != nil {
 				end(err)
-			} else if reply, found := replies.waiting.LoadAndDelete(string(record.Key)); found {
-				reply.(chan []byte) <- record.Value
+			} else if request, found := replies.waiting.Load(string(record.Key)); found {
+				request.(*pendingRequest).offer(record)
 			}
 		}
 	}()

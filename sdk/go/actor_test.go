@@ -12,6 +12,13 @@ import (
 	"dlog"
 )
 
+func replyTo(request *dlog.Record, value string) *dlog.Record {
+	position := dlog.Header{Key: "actor-position", Value: fmt.Appendf(nil, "%d/%d", request.Partition, request.Offset)}
+	return &dlog.Record{
+		Topic: "cells.replies", Key: request.Headers[0].Value, Value: []byte(value), Headers: []dlog.Header{position},
+	}
+}
+
 // The test plays the host, to send replies that a real one would not. tests/actors uses real hosts.
 func TestAnAskGetsOnlyItsOwnCommittedReply(t *testing.T) {
 	client, ctx := connect(t), t.Context()
@@ -31,8 +38,7 @@ func TestAnAskGetsOnlyItsOwnCommittedReply(t *testing.T) {
 
 	reply := func(request *dlog.Record, value string, abort error) {
 		is(t, client.Transact(ctx, func(tx *dlog.Tx) error {
-			record := &dlog.Record{Topic: "cells.replies", Key: request.Headers[0].Value, Value: []byte(value)}
-			return errors.Join(tx.Send(record), tx.Flush(), abort)
+			return errors.Join(tx.Send(replyTo(request, value)), tx.Flush(), abort)
 		}), abort)
 	}
 	results := make([]map[string]int, 4)
@@ -43,6 +49,9 @@ func TestAnAskGetsOnlyItsOwnCommittedReply(t *testing.T) {
 	for range results {
 		request := must(mailbox())
 		reply(request, `{"ok":{"Echo":-1}}`, errors.New("aborted"))
+		copied := *request
+		copied.Offset += 100
+		reply(&copied, `{"ok":{"Echo":-2}}`, nil)
 		reply(request, fmt.Sprintf(`{"ok":%s}`, request.Value), nil)
 	}
 	group.Wait()
@@ -90,7 +99,7 @@ func TestAHandleRecoversAfterItsTypeIsRecreated(t *testing.T) {
 		go func() {
 			for request, err := range requests {
 				if err == nil {
-					host.Produce(ctx, &dlog.Record{Topic: topics[1], Key: request.Headers[0].Value, Value: []byte(`{"ok":1}`)})
+					host.Produce(ctx, replyTo(request, `{"ok":1}`))
 				}
 			}
 		}()

@@ -51,6 +51,16 @@ def test_an_attribute_that_is_no_field_fails_the_attempt():
     assert "Counter.count is not a field" in run(Counter, '{"Add":{}}').text
 
 
+def test_an_attribute_that_is_no_field_of_a_nested_dataclass_fails_the_attempt():
+    class Basket(Actor):
+        prices: list[Price] = field(default_factory=lambda: [Price(Decimal(1))])
+
+        def on_message(self, type, body):
+            self.prices[0].ammount = Decimal(2)
+
+    assert "prices: Price.ammount is not a field" in run(Basket, '{"Set":{}}').text
+
+
 async def coroutine(self, error):
     pass
 

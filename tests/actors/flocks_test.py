@@ -9,6 +9,7 @@ import pytest
 from dlog.actors import Actor, Context, handler
 from dlog.actors._actor import Behavior
 from dlog.actors.flocks import Flock, Joined, Left, _Lease, deploy, undeploy
+from host_test import dead_letters, run_dlog
 from waiting import PATIENCE_S, eventually
 
 
@@ -114,6 +115,28 @@ def test_a_name_has_one_session_at_a_time_and_a_deployment_sees_each(client, nam
             eventually(lambda: client.actor(diary, "ann").ask({"Events": {}}), equals=expected)
     with pytest.raises(dlog.UsageError, match="Joined and Left"):
         deploy(flock, Actor, diary)
+
+
+@pytest.mark.full
+def test_members_leave_while_a_deployed_type_is_forbidden_and_it_learns_of_that_later(own_node, monkeypatch):
+    monkeypatch.setattr("dlog.actors.flocks._DEPLOYMENTS_AGE_MAX_S", 0)
+    monkeypatch.setattr("dlog.actors.flocks._OWED_RETRY_S", 0.5)
+    client = own_node.connect(timeout=PATIENCE_S)
+    flock, admin = Flock(client, "fleet"), ["--bootstrap", f"unix:{own_node.directory}/data/dlog.sock"]
+    everything = ["--topic=*", "--group=*", "--transactional-id=*", "--cluster"]
+    run_dlog("acl", "add", *admin, "--allow=ANONYMOUS", "--operation=all", *everything)
+    denial = [*admin, "--deny=ANONYMOUS", "--operation=write", "--topic=diary"]
+    with flock.host(partitions=1), deploy(flock, Diary, "diary", partitions=1):
+        with flock.join("ann", 1, lease=3600):
+            run_dlog("acl", "add", *denial)
+        eventually(flock.members, equals={})
+        with flock.join("ann", 2, lease=3600):
+            pass
+        eventually(flock.members, equals={})
+        run_dlog("acl", "delete", *denial)
+        eventually(lambda: client.actor("diary", "ann").ask({"Events": {}}), equals=["joined 1", "left"])
+        eventually(lambda: client._look_up("SELECT actor_id FROM fleet_state"), equals=[])
+    assert dead_letters(client, "fleet") == []
 
 
 @pytest.mark.full

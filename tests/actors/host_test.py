@@ -74,6 +74,12 @@ def dead_letters(client, name):
     return [(record, dict(record.headers())) for record in client.consume(f"{name}.dead")]
 
 
+def outcome_of(future):
+    """Returns the code of an error reply. A timeout has no code, and must not pass for a success."""
+    error = future.exception()
+    return error.code if isinstance(error, ActorError) else error
+
+
 def error_of(reference, message):
     with pytest.raises(ActorError) as caught:
         reference.ask(message)
@@ -138,9 +144,10 @@ def test_output_that_the_broker_rejects_fails_only_its_message(client, name, fau
     messages = [("ann", good), ("bob", good), ("ann", bad), ("bob", good), ("ann", good)]
     futures = [client.actor(name, key).request(message) for key, message in messages]
     with client.host(Account, name):
-        assert [getattr(each.exception(), "code", None) for each in futures] == [None, None, "failed", None, None]
+        assert list(map(outcome_of, futures)) == [None, None, "failed", None, None]
     assert balances(client, name) == {"ann": 2000, "bob": 2000}
-    assert (len(list(client.consume(topic))), len(dead_letters(client, name))) == (4, 1)
+    # A reply can be visible before the other records of its transaction.
+    eventually(lambda: (len(list(client.consume(topic))), len(dead_letters(client, name))), equals=(4, 1))
 
 
 @pytest.mark.full
@@ -348,7 +355,7 @@ def test_a_host_needs_only_the_documented_acls_and_survives_forbidden_output(own
     messages = [Add(1), {"Emit": {"topic": "visible", "size": 1}}, {"Emit": {"topic": "hidden", "size": 1}}, Add(1)]
     futures = [client.actor("bank", "ann").request(message) for message in messages]
     with client.host(Account, "bank"):
-        assert [getattr(each.exception(), "code", None) for each in futures] == [None, "failed", "failed", None]
+        assert list(map(outcome_of, futures)) == [None, "failed", "failed", None]
     assert futures[-1].result() == 2
 
 

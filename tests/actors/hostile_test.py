@@ -1,14 +1,16 @@
 """Senders that forge headers, choose unusual keys, or flood a failing actor."""
 
 import math
+import subprocess
 
 import pytest
 from confluent_kafka import Producer
-from dlog import partition_for
+from dlog import UsageError, partition_for
 from dlog.actors import Actor, Supervision, create_type
 from dlog.actors.flocks import Flock, deploy
 from flocks_test import Diary, Harness
-from host_test import GET, Account, Add, dead_letters
+from host_test import GET, Account, Add, dead_letters, error_of
+from node import BINARY
 from shard_test import SHARDS, World
 from waiting import PATIENCE_S, eventually
 
@@ -104,9 +106,41 @@ def test_forged_headers_do_not_restart_the_shard(client, name, caplog):
     client.produce(name, {"$Spawn": {}}, "ann", headers={"actor-sender": "missing/x"})
     with client.host(Account, name):
         assert client.actor(name, "ann").ask({"Delete": {}}) is None
-    headers = [each for _, each in dead_letters(client, name)]
+    headers = [each for _, each in eventually(lambda: dead_letters(client, name), until=lambda found: len(found) >= 4)]
     assert [each["actor-error-code"] for each in headers].count(b"undecodable") == 3 and len(headers) == 4
     assert headers[0]["trace"] == b"1" and "restart" not in caplog.text
+
+
+@pytest.mark.full
+def test_a_forged_supervisor_does_not_make_a_host_write_to_another_topic(client, name):
+    victim = f"{name}-victim"
+    for suffix in ("", "_state", "_shards"):
+        client.admin.create_topic(victim + suffix, partitions=1)
+    with client.host(Account, name, partitions=1):
+        client.produce(name, {"$Spawn": {}}, "ann", headers={"actor-sender": f"{victim}/x"})
+        assert error_of(client.actor(name, "ann"), {"Throw": {}})[0] == "failed"
+        assert "is not an actor type" in error_of(client.actor(name, "ann"), {"Tell": victim})[1]
+    assert client.admin._high_watermark(victim, 0) == 0
+    with pytest.raises(UsageError, match="is not a mailbox"):
+        client.host(Account, victim)
+
+
+@pytest.mark.full
+def test_callers_ignore_the_reply_to_a_copy_of_their_request_id(node, client, name):
+    """The copies go to a shard that runs, while the requests' shard waits for an operator."""
+    create_type(client, name, 2)
+    shard = partition_for("ann", 2)
+    other = next(key for key in "abcdefgh" if partition_for(key, 2) != shard)
+    client.execute(f"INSERT INTO {name}_shards (shard, next_offset) VALUES ({shard}, 100)")
+    command = [BINARY, "actor", "ask", name, "ann", "Get", "-b", node.address, "--timeout-ms", f"{PATIENCE_S}000"]
+    future = client.actor(name, "ann").request(GET)
+    with client.host(Account, name), subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        for request in eventually(lambda: list(client.consume(name)), until=lambda found: len(found) == 2):
+            client.produce(name, {"Add": {"amount": 7}}, other, headers=request.headers())
+        eventually(lambda: len(list(client.consume(f"{name}.replies"))), equals=2)
+        eventually(lambda: client._look_up(f"SELECT 1 FROM {name}_shards WHERE status = 'failed'"))
+        client.execute(f"UPDATE {name}_shards SET next_offset = 0, mailbox_id = NULL WHERE shard = {shard}")
+        assert (future.result(), process.stdout.read()) == (0, "0\n")
 
 
 @pytest.mark.full

@@ -1,5 +1,7 @@
 """Actors under an operator's hands: restores, DDL, rebalancing, and the failure of a node."""
 
+import subprocess
+
 import dlog
 import pytest
 from dlog.actors import Actor, Supervision, create_type
@@ -113,11 +115,33 @@ def restore(node, folder, *arguments):
 @pytest.mark.parametrize("prefix", ["", "copy_"])
 def test_hosts_continue_after_a_restore_in_the_same_cluster(node, client, name, tmp_path, prefix):
     back_up(node, client, name, tmp_path)
-    for topic in (name, f"{name}_state", f"{name}_shards", f"{name}.dead"):
+    topics = [name, f"{name}_state", f"{name}_shards", f"{name}.dead"]
+    for topic in topics:
         client.admin.delete_topic(topic)
-        restore(node, tmp_path, topic, *(["--as", prefix + topic] if prefix else []))
+    restore(node, tmp_path, *([name, "--as", prefix + name] if prefix else topics))
     with client.host(Account, prefix + name):
         assert client.actor(prefix + name, "ann").ask(GET) == 110
+
+
+@pytest.mark.parametrize("older", ["", "_state", "_shards"])
+def test_a_restore_does_not_mix_the_topics_of_two_backups(node, client, name, tmp_path, capfd, older):
+    for folder in ("older", "newer"):
+        back_up(node, client, name, tmp_path / folder)
+    topics = {name + suffix for suffix in ("", "_state", "_shards")}
+    for topic in topics:
+        client.admin.delete_topic(topic)
+    restore(node, tmp_path / "newer", *topics - {name + older})
+    with pytest.raises(subprocess.CalledProcessError):
+        restore(node, tmp_path / "older", name + older)
+    assert "at one snapshot" in capfd.readouterr().err and name + older not in client.admin.topics()
+
+
+@pytest.mark.parametrize("suffix", ["", "_state", ".replies", ".dead"])
+def test_a_host_rejects_an_encrypted_topic_because_forget_would_miss_the_copies(client, name, suffix):
+    settings = {"encryption": "per-key", "schema": '"$Spawn" JSON'}
+    client.admin.create_topic(name + suffix, partitions=1, settings=settings)
+    with pytest.raises(dlog.UsageError, match=f"'{name}{suffix}' is encrypted"):
+        client.host(Account, name, partitions=1)
 
 
 @pytest.mark.parametrize(
@@ -129,7 +153,7 @@ def test_a_shard_fails_unless_its_topics_belong_together(node, client, name, tmp
     for suffix in deleted:
         client.admin.delete_topic(name + suffix)
     for suffix in restored:
-        restore(node, tmp_path, name + suffix)
+        restore(node, tmp_path, name + suffix, "--partial")
     before = {} if "_state" in deleted else {"ann": 10}
     with client.host(Account, name):
         error = failure_of(client, name)
@@ -142,6 +166,7 @@ def test_a_shard_fails_unless_its_topics_belong_together(node, client, name, tmp
 def test_a_shard_reports_that_its_state_table_was_dropped(client, name):
     with client.host(Account, name, partitions=1):
         client.actor(name, "ann").ask(Add(1))
+        assert balances(client, name) == {"ann": 1}  # Unlike the reply, a query waits for the table's commit marker.
         client.execute(f"DROP TABLE {name}_state")
         client.actor(name, "ann").tell(Add(1))
         assert f"{name}_state" in failure_of(client, name)

@@ -16,7 +16,7 @@ import pytest
 from dlog import partition_for
 from dlog.actors import Actor, RejectedError, Supervision, _cell, _shard
 from dlog.actors._actor import Behavior
-from dlog.actors._shard import FailureHistory, Progress, Settings, Shard, blame
+from dlog.actors._shard import FailureHistory, Progress, Settings, Shard, blame, open_record
 
 SHARDS = 2
 
@@ -111,7 +111,7 @@ class Driver:
             self.start()
         shard = self.shard
         for record in world.mailbox[self.number][self.offset :][: min(shard.capacity(), world.random.randrange(12))]:
-            shard.receive(self.offset, *record)
+            shard.receive(open_record(self.settings, self.offset, *record))
             self.offset += 1
         shard.tick(world.now)
         if limit := shard.scan_limit(world.now):
@@ -302,6 +302,14 @@ def test_supervision_ignores_strangers_survives_cycles_and_forgets_deleted_child
     play(world, ("b", "Delete"))
     assert (runtime(world, "stopped"), runtime(world, "children"), "b" in world.rows) == ({}, {}, False)
     assert world.dead_letters() == [("c", "undecodable")]
+
+
+@pytest.mark.parametrize(("hops", "restarts"), [(990, 10), (-1, 0), ("0", 0)])
+def test_a_restart_with_a_forged_origin_does_not_circle_forever(hops, restarts):
+    world = family()
+    play(world, ("a", "Spawn", ["b"]), ("b", "Spawn", ["a"]), ("a", "$Restart", {"origin": "t/x", "hops": hops}))
+    assert sum(runtime(world, "restarts").values()) == restarts
+    assert world.dead_letters() == [("a", "undecodable")]
 
 
 def test_idle_actors_leave_memory_and_their_timers_still_fire_unless_cancelled():

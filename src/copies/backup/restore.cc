@@ -1,6 +1,7 @@
 #include "backup/restore.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 #include <utility>
@@ -113,6 +114,25 @@ void rename_state_table(TopicDefinition& view, const std::string& old_name) {
     setting->second = schema::inputs_text(inputs);
 }
 
+/// The suffixes of an actor type's mailbox and tables, which only fit together at one snapshot, and
+/// a column that identifies each (docs/formats/actors.md).
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kActorTopics{
+    {{"", "\"$Spawn\""}, {"_state", "actor_runtime"}, {"_shards", "mailbox_id"}}};
+
+/// Returns the names of those three topics, mailbox first, or nothing if `topic` is none of them.
+std::vector<std::string> actor_topics_of(const TopicDefinition& topic) {
+    const std::string schema(transfer::value_in(topic.settings, "schema"));
+    std::vector<std::string> names;
+    for (const auto& [suffix, column] : kActorTopics) {
+        if (!topic.name.ends_with(suffix) || !schema.contains(column)) continue;
+        if (topic.name.ends_with(".dead")) break;  // Dead letters have the mailbox's schema.
+        const std::string type = topic.name.substr(0, topic.name.size() - suffix.size());
+        for (const auto& other : kActorTopics) names.push_back(type + std::string(other.first));
+        break;
+    }
+    return names;
+}
+
 class Restorer {
   public:
     Restorer(Destination at, client::Cluster& cluster, RestoreOptions options)
@@ -127,6 +147,7 @@ class Restorer {
     Task<Result<void>> separate_from_renamed();
     Task<Result<void>> look_at(Plan* plan);
     void find_missing_dependencies(const std::vector<std::string>& present);
+    Result<void> check_actor_types(const std::vector<std::string>& present);
     Result<void> reject_existing(Plan& plan, const std::string& why);
     Task<Result<void>> plan_endings();
     Task<Result<bool>> has_ending(const Plan* plan);
@@ -303,6 +324,11 @@ Result<void> Restorer::plan_topics() {
                           "to inspect the saved rows, restore " + target + " under another name");
         }
         add(name, options_.new_name.empty() ? name : options_.new_name, false);
+        // A mailbox is renamed with its tables, because they cannot be added by a later restore.
+        const std::vector<std::string> parts = actor_topics_of(all.at(name)->definition);
+        if (options_.new_name.empty() || parts.empty() || parts.front() != name) continue;
+        for (const std::string& part : parts)
+            add(part, options_.new_name + part.substr(name.size()), false);
     }
     for (std::size_t i = 0; i < order.size(); ++i) {
         const TopicDefinition& saved = plans.at(order[i].name).saved->definition;
@@ -349,7 +375,34 @@ Task<Result<void>> Restorer::look_at_cluster() {
         at_.observer.noted(lack + "; the others stay empty");
     }
     find_missing_dependencies(present);
-    co_return {};
+    co_return check_actor_types(present);
+}
+
+/// Hosts cannot tell that a mailbox and its tables are from different snapshots, and would lose or
+/// repeat messages.
+Result<void> Restorer::check_actor_types(const std::vector<std::string>& present) {
+    if (options_.allows_partial) return {};
+    std::set<std::string_view> others(present.begin(), present.end());
+    for (const Plan& plan : plans_) {
+        if (plan.stage <= Stage::kPromoting) others.erase(plan.copy.definition.name);
+    }
+    const bool has_one_time =
+        options_.time ? !options_.uses_record_time : restored_.backups.size() == 1;
+    for (const Plan& plan : plans_) {
+        if (!plan.takes_records()) continue;
+        const std::vector<std::string> parts = actor_topics_of(plan.copy.definition);
+        for (const std::string& part : parts) {
+            if (has_one_time && !others.contains(part)) continue;
+            return failed(
+                "nothing was restored: the actor type " + parts.front() + " needs " +
+                    joined(parts, ", ") + " at one snapshot, but " +
+                    (has_one_time ? part + " exists"
+                                  : "several backups or --record-time give none"),
+                "restore the three together from one backup, or use --partial to accept that "
+                "messages are lost or repeated");
+        }
+    }
+    return {};
 }
 
 /// A copy is a new log if its original still exists under another name. Otherwise both would sign

@@ -138,7 +138,8 @@ std::vector<Option> restore_options() {
          .is_repeated = true},
         {.name = "skip-existing", .documentation = "Skip existing topics instead of failing."},
         {.name = "partial",
-         .documentation = "Leave partitions empty if a node's backup lacks them."},
+         .documentation = "Leave partitions empty if a node's backup lacks them, and allow the "
+                          "topics of an actor type to be from different snapshots."},
         {.name = "groups",
          .documentation = "Restore consumer group offsets for the restored topics.",
          .is_on_by_default = true},

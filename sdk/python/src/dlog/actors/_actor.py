@@ -1,7 +1,6 @@
 """The classes that applications use to define an actor, and the execution of one handler."""
 
 import dataclasses
-import functools
 import inspect
 import math
 import threading
@@ -259,6 +258,7 @@ class Behavior:
                 raise UsageError(f"{kind.__name__} cannot have a field {name!r}: the name is reserved")
         _check_class(kind)
         self.columns = {name: _column_type(_format.without_none(hint)) for name, hint in hints.items()}
+        self._attributes = {*hints, "_context"}
         self._nullable = {name for name, hint in hints.items() if hint is Any or _format.without_none(hint) is not hint}
         self._decoders = {name: converter(hint, False) for name, hint in hints.items()}
         self._decoders |= {name: _column_decimal for name, column in self.columns.items() if "DECIMAL" in column}
@@ -296,12 +296,7 @@ class Behavior:
         return self._kind(**_format.convert_members(self._decoders, present)), members
 
     def _store(self, actor: Actor, members: dict[str, Any]) -> str:
-        for name in vars(actor).keys() - self.columns.keys() - {"_context"}:
-            if not isinstance(getattr(self._kind, name, None), functools.cached_property):
-                raise UsageError(
-                    f"{self._kind.__name__}.{name} is not a field, so its value would be lost. "
-                    "Declare it in the class with an annotation and a default, or use a local variable"
-                )
+        _format.check_attributes(actor, self._attributes)
         members.update(_format.convert_members(self._encoders, {name: getattr(actor, name) for name in self.columns}))
         for name, column in self.columns.items():
             if (value := members[name]) is not None and not _fits(value, column):

@@ -6,6 +6,7 @@ import os
 import threading
 import time
 from concurrent.futures import Future
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import KafkaError
@@ -19,6 +20,7 @@ from .._resource import WAKE_INTERVAL_S, Resource
 from ._actor import reject_blocking_call
 from ._cell import is_reply_topic
 from ._format import (
+    POSITION_HEADER,
     ActorError,
     MailboxFullError,
     Message,
@@ -29,24 +31,26 @@ from ._format import (
     logger,
     parse,
 )
-from ._topics import describe, mailbox_lag
+from ._topics import count_shards, mailbox_lag
 
 if TYPE_CHECKING:
     from .._client import Client
 
+_ACKNOWLEDGEMENT_WAIT_S = 0.005
+
+
+@dataclass(slots=True)
+class _Request:
+    future: Future[Any]
+    deadline: float
+    position: bytes | None = None  # It is known once the broker has acknowledged the record.
+
 
 class Caller(Resource):
-    """What a client's references to one actor type share: the mailbox's lag, and one reader of the replies."""
+    """The mailbox's lag and one reader of the replies, which a client's references to an actor type share."""
 
     def __init__(self, client: "Client", name: str, reply_to: str) -> None:
-        try:
-            self._shards = describe(client, name)[0]
-            # This topic distinguishes a mailbox from other topics. A caller needs no privilege on it.
-            with contextlib.suppress(errors.PermissionDeniedError):
-                describe(client, f"{name}_shards")
-        except errors.NotFoundError as error:
-            message = f"the actor type {name!r} does not exist; start a host, or call dlog.actors.create_type()"
-            raise errors.NotFoundError(message, error.code) from error
+        self._shards = count_shards(client, name)
         super().__init__(client)
         self._client = client
         self._name = name
@@ -54,7 +58,7 @@ class Caller(Resource):
         self._headers = [] if reply_to == f"{name}.replies" else [("actor-reply-to", reply_to.encode())]
         self._lock = threading.Lock()
         self._lags: dict[int, int] = {}  # The last measurement, plus the messages that have been sent since.
-        self._pending: dict[bytes, tuple[Future[Any], float]] = {}
+        self._pending: dict[bytes, _Request] = {}
         self._producer: Producer | None = None
 
     def admit(self, key: bytes, max_lag: int, deadline: float) -> None:
@@ -81,7 +85,8 @@ class Caller(Resource):
                 config, topic = self._client._config, self._reply_to
                 consumer = on_failure.enter_context(Consumer(self, config, None, {"auto.offset.reset": "earliest"}))
                 consumer._assign(topic, self._client.admin.offsets(topic))
-                self._producer = Producer(self, config, {"linger.ms": 0, "allow.auto.create.topics": False})
+                settings = {"linger.ms": 0, "allow.auto.create.topics": False, "delivery.report.only.error": False}
+                self._producer = Producer(self, config, settings)
                 arguments = (consumer, self._producer)
                 threading.Thread(target=self._listen, args=arguments, name="dlog-replies", daemon=True).start()
                 on_failure.pop_all()
@@ -92,7 +97,7 @@ class Caller(Resource):
         request = os.urandom(12).hex().encode()
         future: Future[Any] = Future()
         future.set_running_or_notify_cancel()  # A message cannot be recalled.
-        self._pending[request] = (future, deadline)
+        self._pending[request] = _Request(future, deadline)
         report = functools.partial(self._report, request)
         headers = [("actor-request", request), *self._headers]
         try:
@@ -106,23 +111,36 @@ class Caller(Resource):
             raise
         return future
 
-    def _report(self, request: bytes, error: KafkaError | None, record: object) -> None:
+    def _report(self, request: bytes, error: KafkaError | None, record: Any) -> None:
         if error is not None:
             self._fail(request, translate(error, f"send to {self._name!r}", writes=True))
+        elif entry := self._pending.get(request):
+            entry.position = b"%d/%d" % (record.partition(), record.offset() or 0)
 
     def _fail(self, request: bytes, error: errors.Error) -> None:
         if entry := self._pending.pop(request, None):
-            entry[0].set_exception(error)
+            entry.future.set_exception(error)
+
+    def _match(self, reply: Any) -> bool:
+        """Completes the reply's request. Returns False if that is not yet acknowledged, so that it cannot tell.
+
+        Any reader of the mailbox can copy a request id into a message of its own, but not the record's position.
+        """
+        request = reply.key() or b""
+        if (entry := self._pending.get(request)) is None:
+            return True
+        if (POSITION_HEADER, entry.position or b"") in (reply.headers() or ()) and self._pending.pop(request, None):
+            _resolve(entry.future, reply.value())
+        return entry.position is not None
 
     def _listen(self, consumer: Consumer, producer: Producer) -> None:
         check_at, problem = 0.0, ""
+        early: list[Any] = []
         while not self._closed:
             try:
-                for record in consumer.poll(WAKE_INTERVAL_S):
-                    if entry := self._pending.pop(record.key() or b"", None):
-                        _resolve(entry[0], record.value())
-                if time.monotonic() >= check_at:
-                    producer.kafka.poll(0)
+                replies = consumer.poll(0 if early else WAKE_INTERVAL_S)
+                producer.kafka.poll(_ACKNOWLEDGEMENT_WAIT_S if early and not replies else 0)
+                early = [reply for reply in (*early, *replies) if not self._match(reply)]
             except Exception as error:
                 if not self._closed:
                     logger.warning("cannot read the replies of %r: %s", self._name, error)
@@ -130,7 +148,7 @@ class Caller(Resource):
                     time.sleep(WAKE_INTERVAL_S)
             if (now := time.monotonic()) >= check_at:
                 check_at = now + WAKE_INTERVAL_S / 2
-                for request in [each for each, (_, deadline) in self._pending.copy().items() if deadline <= now]:
+                for request in [key for key, entry in self._pending.copy().items() if entry.deadline <= now]:
                     message = f"no reply from {self._name!r} in time{problem}; the message may still take effect"
                     self._fail(request, errors.OutcomeUnknownError(f"{message}. Check that a host is running."))
 

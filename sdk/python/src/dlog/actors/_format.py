@@ -9,7 +9,7 @@ import math
 import re
 import types
 import typing
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from typing import Any, ClassVar, Protocol
@@ -21,6 +21,7 @@ from ..errors import RequestError, UnavailableError, UsageError
 KEY_BYTES_MAX = 1024
 STATE_BYTES_MAX = 1 << 20
 DEPTH_MAX = 32
+POSITION_HEADER = "actor-position"
 TOPIC = re.compile(r"[A-Za-z0-9_.-]{1,249}")
 _RESERVED = re.compile(r"^__|^\.|(_state|_shards|\.dead|\.replies)$|\.replies\.")
 
@@ -286,13 +287,23 @@ def convert_members(converters: Mapping[str, Convert], members: Mapping[str, Any
     return converted
 
 
+def check_attributes(value: Any, fields: Container[str]) -> None:
+    """Raises ValueError if a dataclass has an attribute that would not be encoded."""
+    for name in getattr(value, "__dict__", ()):
+        if name not in fields and not isinstance(getattr(type(value), name, None), functools.cached_property):
+            raise ValueError(
+                f"{type(value).__name__}.{name} is not a field, so its value would be lost. "
+                "Declare it in the class with an annotation and a default, or use a local variable"
+            )
+
+
 def _record_converter(kind: type, to_plain: bool) -> Convert:
     @functools.cache  # The fields are resolved on first use, because a dataclass can refer to itself.
     def fields() -> dict[str, Convert]:
         return {name: converter(hint, to_plain) for name, hint in field_types(kind).items()}
 
     def encode(value: Any) -> Any:
-        expect(value, kind)
+        check_attributes(expect(value, kind), fields())
         return convert_members(fields(), {name: getattr(value, name) for name in fields()})
 
     def decode(value: Any) -> Any:

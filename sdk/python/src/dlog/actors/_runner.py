@@ -5,10 +5,9 @@ import ctypes
 import dataclasses
 import queue
 import random
-import re
 import threading
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Any
 
 from confluent_kafka import KafkaError, KafkaException
@@ -20,9 +19,19 @@ from .._producer import TransactionalProducer
 from .._resource import Resource
 from .._sql import identifier
 from ._actor import Behavior
+from ._cell import Envelope
 from ._format import logger, parse
-from ._shard import Commit, FailureHistory, Job, Progress, Settings, Shard, blame, encode_progress
-from ._topics import RECORD_BYTES_MAX, UNTRUSTED, check_columns, describe, identify
+from ._shard import Commit, FailureHistory, Job, Progress, Settings, Shard, blame, encode_progress, open_record
+from ._topics import (
+    RECORD_BYTES_MAX,
+    UNTRUSTED,
+    check_columns,
+    check_recipient,
+    check_settings,
+    describe,
+    identify,
+    may_write,
+)
 
 if TYPE_CHECKING:
     from .._client import Client
@@ -183,7 +192,7 @@ class Runner:
         self._version = -1
         self._totals = (0, 0)
         self._failures = 0
-        self._partitions: dict[str, int] = {}
+        self._partitions: dict[tuple[str, bool], int] = {}
         self.thread = threading.Thread(target=self._run, name=f"dlog-shard-{settings.shard}", daemon=True)
         self.thread.start()
 
@@ -220,7 +229,7 @@ class Runner:
         try:
             self._review_rejection()
             end = self._check_mailbox(progress)
-            self._check_columns()
+            self._check_definitions(is_start=True)
         except _ShardError as error:
             progress.host, progress.status, progress.error = settings.host, "failed", str(error)
             if progress != stored:  # A write could conflict with the operator's repair.
@@ -265,7 +274,7 @@ class Runner:
             return self._shards in rejection.topics
         admin, shard, expected = self._client.admin, self._settings.shard, rejection.commit.rows
         if admin.offsets(self._state)[shard] < admin._high_watermark(self._state, shard):
-            return True  # Another client's transaction is open, and may have written one of the keys.
+            return True  # An open transaction of another client may have written one of the keys.
         rows = self._read_rows(self._state, list(expected))
         if any(rows.get(key, (-1,))[0] != version for key, (version, _) in expected.items()):
             return True
@@ -329,10 +338,12 @@ class Runner:
         source = f"{identifier(self._state)} WHERE _partition = {self._settings.shard} AND actor_version IS NOT NULL"
         return bool(self._client._look_up(f"SELECT 1 FROM {source} LIMIT 1"))
 
-    def _check_columns(self) -> None:
+    def _check_definitions(self, *, is_start: bool) -> None:
         try:
+            if is_start:
+                check_settings(self._client, self._settings.type)
             check_columns(self._client, self._settings.type, self._behavior.columns)
-        except errors.UsageError as error:
+        except (errors.UsageError, errors.NotFoundError) as error:
             raise _ShardError(str(error)) from error
 
     def _round(self, producer: TransactionalProducer, consumer: Consumer, shard: Shard, workers: Workers) -> None:
@@ -346,9 +357,11 @@ class Runner:
         else:
             records = []
             workers.wait(timeout)
+        envelopes, end = self._open(records)
         with workers.lock:
-            for record in records:
-                _deliver(shard, record, self._exists)
+            for envelope in envelopes:
+                shard.receive(envelope)
+            shard.reached(end)
             for job in shard.tick(now_ms()):
                 workers.interrupt(job)
         self._load(shard, workers)
@@ -362,6 +375,23 @@ class Runner:
             with workers.lock:
                 if not (shard.is_crash_looping and (workers.busy or shard.is_attempting or shard.has_uncommitted())):
                     self._end_turn()
+
+    def _open(self, records: list[Any]) -> tuple[list[Envelope], int]:
+        """Returns the messages, and the end of the mailbox if the consumer has reached it, or else 0."""
+        envelopes, end = [], 0
+        for each in records:
+            if (error := each.error()) is None:
+                try:
+                    headers = each.headers() or []
+                except (UnicodeError, SystemError):
+                    headers = None
+                parts = each.offset(), each.key(), each.value(), headers
+                envelopes.append(open_record(self._settings, *parts, self._is_usable))
+            elif error.code() == KafkaError._PARTITION_EOF:
+                end = each.offset()
+            elif error.code() != KafkaError.GROUP_AUTHORIZATION_FAILED:  # This consumer never uses its group.
+                raise translate(error, "read the mailbox")
+        return envelopes, end
 
     def _end_turn(self) -> None:
         if self._has_turn:
@@ -390,7 +420,8 @@ class Runner:
             totals = shard.progress.restarts, shard.progress.dead_letters
         if commit is not None:
             if commit.owners and totals != self._totals:
-                self._check_columns()  # A failure that ALTER TABLE has caused is not the message's fault.
+                # A failure that ALTER TABLE has caused is not the message's fault.
+                self._check_definitions(is_start=False)
             self._totals = totals
             offsets = self._write(producer, commit)
             with workers.lock:
@@ -399,34 +430,29 @@ class Runner:
             if commit.owners:
                 self._failures, self._is_row_suspect = 0, False
 
-    def _count_partitions(self, commit: Commit, topic: str) -> int:
-        if topic not in self._partitions:
+    def _count_partitions(self, topic: str, is_mailbox: bool) -> int:
+        if (count := self._partitions.get((topic, is_mailbox))) is None:
             if len(self._partitions) > 1000:
                 self._partitions.clear()
-            try:
-                self._partitions[topic] = describe(self._client, topic)[0]
-            except (errors.RequestError, errors.PermissionDeniedError) as error:
-                raise _RejectionError(commit, error, [topic], True) from error
-        return self._partitions[topic]
+            if is_mailbox and topic != self._settings.type:
+                check_recipient(self._client, topic)
+            count = self._partitions[topic, is_mailbox] = describe(self._client, topic)[0]
+        return count
 
-    def _exists(self, topic: str) -> bool:
-        with contextlib.suppress(_RejectionError):
-            return self._count_partitions(Commit({}, [], set(), 0, b""), topic) > 0
+    def _is_usable(self, topic: str, is_mailbox: bool) -> bool:
+        with contextlib.suppress(*_UNUSABLE):
+            return self._count_partitions(topic, is_mailbox) > 0
         return False
-
-    def _check_recipients(self, commit: Commit) -> None:
-        """An address may be forged, and must not make this host write to a topic that is no mailbox."""
-        for name in {output.topic for _, output in commit.outputs if output.is_message}:
-            try:
-                self._count_partitions(commit, f"{name}_shards")
-            except _RejectionError as error:
-                cause = errors.NotFoundError(f"{name!r} is not an actor type: {error}", error.code)
-                raise _RejectionError(commit, cause, [name], False) from error
 
     def _write(self, producer: TransactionalProducer, commit: Commit) -> dict[str, int]:
         """Writes one transaction, and returns the offsets of its rows."""
-        counts = {topic: self._count_partitions(commit, topic) for topic in {out.topic for _, out in commit.outputs}}
-        self._check_recipients(commit)
+        counts = {}
+        for target, is_mailbox in {(output.topic, output.is_message) for _, output in commit.outputs}:
+            try:
+                counts[target] = self._count_partitions(target, is_mailbox)
+            except _UNUSABLE as error:
+                # A topic that is no mailbox may still accept the records that other handlers emit.
+                raise _RejectionError(commit, error, [target], not is_mailbox) from error
         kafka: Any = producer.kafka
         reports: list[tuple[KafkaError | None, Any]] = []
         shard, topic = self._settings.shard, None
@@ -457,10 +483,13 @@ class Runner:
             while kafka.flush(_IDLE_S) and not any(error for error, _ in reports):
                 if time.monotonic() > deadline:
                     raise KafkaException(KafkaError(KafkaError._TIMED_OUT))
+            if failure := next((error for error, _ in reports if error and error.code() in _REJECTIONS), None):
+                raise KafkaException(failure)
             kafka.commit_transaction(self._client._config.timeout)
         except KafkaException as error:
             with contextlib.suppress(KafkaException):  # A fenced producer raises its error again.
-                kafka.poll(0)
+                # librdkafka fails the transaction before it reports the rejected record.
+                kafka.poll(0 if any(each for each, _ in reports) else _IDLE_S)
             raise self._explain(commit, error.args[0], topic, reports) from error
         offsets = {}
         for _, record in reports:
@@ -482,14 +511,16 @@ class Runner:
         first = failed[0][0]
         topics = {name for each, name in failed if name and each.code() == first.code()}
         is_forbidden = first.code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
-        if is_forbidden and (named := re.search(r"topic\(s\) ([\w., -]+?):", error.str())):
-            topics = set(named[1].split(", "))
+        if is_forbidden:  # librdkafka fails the records of the permitted topics with this code too.
+            written = {self._state, self._shards, *(output.topic for _, output in commit.outputs)}
+            topics = {name for name in written if not may_write(self._client, name)} or topics
         cause = translate(first, f"write to {', '.join(sorted(topics)) or 'a topic'}")
         return _RejectionError(commit, cause, topics, is_forbidden and bool(topics))
 
 
 # These mean a read-only topic (a mirror, or a restore in progress), a wrong clock or corruption, whatever the message.
 _OUTAGES = {"POLICY_VIOLATION", "INVALID_TIMESTAMP", "INVALID_MSG"}
+_UNUSABLE = (errors.RequestError, errors.PermissionDeniedError)
 _REJECTIONS = {
     KafkaError.INVALID_RECORD,
     KafkaError.INVALID_MSG,
@@ -513,16 +544,3 @@ def _poll(consumer: Consumer, limit: int, timeout: float) -> list[Any]:
         if (first := kafka.poll(timeout)) is None:
             return []
         return [first, *kafka.consume(limit - 1, 0)] if limit > 1 else [first]
-
-
-def _deliver(shard: Shard, record: Any, exists: Callable[[str], bool]) -> None:
-    if (error := record.error()) is None:
-        try:
-            headers = record.headers() or []
-        except (UnicodeError, SystemError):
-            headers = None
-        shard.receive(record.offset(), record.key(), record.value(), headers, exists)
-    elif error.code() == KafkaError._PARTITION_EOF:
-        shard.reached(record.offset())
-    elif error.code() != KafkaError.GROUP_AUTHORIZATION_FAILED:  # This consumer never uses its group.
-        raise translate(error, "read the mailbox")

@@ -28,7 +28,7 @@ from ._cell import (
     open_envelope,
     split_address,
 )
-from ._format import STATE_BYTES_MAX, is_type_name
+from ._format import POSITION_HEADER, STATE_BYTES_MAX, is_type_name
 
 WINDOW = 500
 CRASH_LOOP_STARTS = 3
@@ -38,6 +38,7 @@ _SCAN_ROWS = 1000
 _SCAN_INTERVAL_MS = 60_000
 _SCAN_GAP_MS = 200
 _HORIZON_MS = 1000
+_RESTART_HOPS_MAX = 999
 
 # See Envelope.owner.
 Owner = tuple[str, str]
@@ -80,7 +81,7 @@ class Rejection(NamedTuple):
 
 @dataclass
 class FailureHistory:
-    """What a host has learned from failed transactions.
+    """The conclusions that a host has drawn from failed transactions.
 
     Attributes:
         isolate_until: Each commit covers one message up to this offset, to find the one that the broker rejects.
@@ -185,28 +186,12 @@ class Shard:
             return 0
         return max(0, WINDOW - len(self._inbox))
 
-    def receive(
-        self,
-        offset: int,
-        key: bytes | None,
-        value: bytes | None,
-        headers: HeaderList | None,
-        exists: Callable[[str], bool] = lambda _: True,
-    ) -> None:
-        """`exists` checks a topic that the sender has named, because a rejected transaction delays all actors."""
-        if offset < self._read_to:
-            raise AssertionError(f"received offset {offset} after {self._read_to}")
-        settings = self._settings
-        envelope = Envelope(f"{settings.type}/{settings.shard}/{offset}", key, value, offset)
-        self._inbox.append(open_envelope(settings.type, envelope, headers))
-        self._read_to = offset + 1
-        topic = envelope.request and envelope.reply_to
-        if topic and topic != self._replies and is_reply_topic(settings.type, topic) and not exists(topic):
-            envelope.fault = ("bad-reply-address", f"the topic {topic!r} does not exist, or is forbidden")
-        if envelope.system and envelope.system[0] == "$Spawn" and not envelope.fault:
-            parent = (envelope.sender or "").partition("/")[0]
-            if is_type_name(parent) and not exists(f"{parent}_shards"):
-                envelope.fault = ("undecodable", f"the sender's actor type {parent!r} does not exist, or is forbidden")
+    def receive(self, envelope: Envelope) -> None:
+        """Takes the result of `open_record`."""
+        if envelope.offset < self._read_to:
+            raise AssertionError(f"received offset {envelope.offset} after {self._read_to}")
+        self._inbox.append(envelope)
+        self._read_to = envelope.offset + 1
 
     def reached(self, offset: int) -> None:
         """There are only transaction markers and aborted records between the last record and `offset`."""
@@ -512,7 +497,9 @@ class Shard:
     def _reply(self, envelope: Envelope, text: str) -> None:
         if envelope.request:
             topic = envelope.reply_to or self._replies
-            self._send(envelope, Output(topic, self._settings.shard, envelope.request.encode(), text.encode(), None))
+            shard = self._settings.shard
+            headers: HeaderList = [(POSITION_HEADER, b"%d/%d" % (shard, envelope.offset))]
+            self._send(envelope, Output(topic, shard, envelope.request.encode(), text.encode(), headers))
 
     def _send(self, cause: Envelope, output: Output) -> None:
         self._outputs.append((cause.owner, output))
@@ -556,13 +543,17 @@ class Shard:
                 cell.stopped = True
                 self._signal(cell, envelope, cell.children, "$Stop", {"error": error})
         elif name == "$Restart":
-            # Actors can spawn each other, so a restart would otherwise circle forever.
+            # Actors can spawn each other. The origin ends such a cycle, and the hop count does if that is forged.
             address = f"{self._settings.type}/{cell.key}"
-            origin = _text_in(body, "origin")
+            origin, hops = _text_in(body, "origin"), body.get("hops", 0)
+            if type(hops) is not int or not 0 <= hops <= _RESTART_HOPS_MAX:
+                self._dead_letter(envelope, "undecodable", f"$Restart needs 0 to {_RESTART_HOPS_MAX} hops", 0)
+                return
             if is_from_above and origin != _bounded(address):
                 cell.stopped, cell.failures = False, []
                 self._restart(cell, error)
-                self._signal(cell, envelope, cell.children, "$Restart", {"error": error, "origin": origin or address})
+                body = {"error": error, "origin": origin or address, "hops": hops + 1}
+                self._signal(cell, envelope, cell.children, "$Restart", body)
         else:
             self._dead_letter(envelope, "unknown-message", f"{name!r:.80} is not a system message", 0)
             return
@@ -635,6 +626,30 @@ class Shard:
         for owner in self._settled & commit.owners:
             self._settled.remove(owner)
             self._history.rejections.pop(owner, None)
+
+
+def open_record(
+    settings: Settings,
+    offset: int,
+    key: bytes | None,
+    value: bytes | None,
+    headers: HeaderList | None,
+    is_usable: Callable[[str, bool], bool] = lambda topic, is_mailbox: True,
+) -> Envelope:
+    """Validates a mailbox record without a shard, so that the driver need not hold a lock during `is_usable`.
+
+    That function checks a topic that the sender has named, because a rejected transaction delays all actors.
+    """
+    name = settings.type
+    envelope = open_envelope(name, Envelope(f"{name}/{settings.shard}/{offset}", key, value, offset), headers)
+    topic = envelope.request and envelope.reply_to
+    if topic and topic != f"{name}.replies" and is_reply_topic(name, topic) and not is_usable(topic, False):
+        envelope.fault = ("bad-reply-address", f"the topic {topic!r} does not exist, or is forbidden")
+    if envelope.system and envelope.system[0] == "$Spawn" and not envelope.fault:
+        parent = (envelope.sender or "").partition("/")[0]
+        if is_type_name(parent) and not is_usable(parent, True):
+            envelope.fault = ("undecodable", f"the sender's actor type {parent!r} does not exist, or is forbidden")
+    return envelope
 
 
 def encode_progress(progress: Progress) -> bytes:

@@ -2,16 +2,16 @@
 
 import contextlib
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from confluent_kafka import IsolationLevel, TopicCollection
-from confluent_kafka.admin import OffsetSpec
+from confluent_kafka.admin import AclOperation, OffsetSpec
 
 from .. import errors
 from .._sql import identifier, literal
 from .._table import _members
-from ._format import check_name
+from ._format import check_name, is_type_name
 
 if TYPE_CHECKING:
     from .._client import Client
@@ -24,7 +24,9 @@ RECORD_BYTES_MAX = 16 << 20
 UNTRUSTED = "untrusted"
 
 # A mirror copies the topics that have a schema at one snapshot with the tables. Records are not validated against it.
-_MAILBOX_SCHEMA = '"$Spawn" JSON'
+# The column also marks a mailbox, and only a user who may configure the topic can add it.
+_MAILBOX_MARK = '"$Spawn"'
+_MAILBOX_SCHEMA = f"{_MAILBOX_MARK} JSON"
 _STATE_COLUMNS = "actor_id TEXT PRIMARY KEY, actor_version INTEGER, actor_due BIGINT, actor_runtime JSON"
 _SHARD_COLUMNS = (
     "shard INTEGER PRIMARY KEY, next_offset BIGINT, host TEXT, status TEXT, error TEXT, starts INTEGER, "
@@ -45,6 +47,59 @@ def identify(client: "Client", name: str) -> tuple[int, str]:
     return found[0][0], " ".join(identity for _, identity in found)
 
 
+def count_shards(client: "Client", name: str) -> int:
+    """Raises NotFoundError unless the mailbox and both tables exist. A caller needs no privilege on the tables."""
+    try:
+        shards = describe(client, name)[0]
+        for suffix in ("_state", "_shards"):
+            with contextlib.suppress(errors.PermissionDeniedError):
+                describe(client, name + suffix)
+    except errors.NotFoundError as error:
+        message = f"the actor type {name!r} does not exist; start a host, or call dlog.actors.create_type()"
+        raise errors.NotFoundError(message, error.code) from error
+    return shards
+
+
+def may_write(client: "Client", topic: str) -> bool:
+    """Raises NotFoundError if the topic does not exist."""
+    admin, action, topics = client.admin, f"describe topic {topic!r}", TopicCollection([topic])
+    try:
+        (found,) = admin._request(action, admin.kafka.describe_topics, topics, include_authorized_operations=True)
+    except errors.PermissionDeniedError:
+        return False
+    return AclOperation.WRITE in (found.authorized_operations or ())
+
+
+def check_recipient(client: "Client", name: str) -> None:
+    """Raises NotFoundError unless the topic is a mailbox, and PermissionDeniedError unless a host may send to it.
+
+    An address may be forged, and must not make a host write to any other topic.
+    """
+    if not is_type_name(name):
+        raise errors.NotFoundError(f"{name!r:.80} is not the name of an actor type")
+    if not may_write(client, name):
+        raise errors.PermissionDeniedError(f"this host has no write privilege on {name!r}")
+    if _MAILBOX_MARK not in client.admin.settings(name).get("schema", ""):
+        raise errors.NotFoundError(f"{name!r} is not an actor type: its schema lacks the column {_MAILBOX_MARK}")
+
+
+def check_settings(client: "Client", name: str, suffixes: Iterable[str] = ("", "_state", ".replies", ".dead")) -> None:
+    """Raises UsageError if the settings of one of the type's topics do not suit actors."""
+    for topic in (name + suffix for suffix in suffixes):
+        settings = client.admin.settings(topic)
+        if settings.get("encryption", "none") != "none":
+            raise errors.UsageError(
+                f"{topic!r} is encrypted, but actors copy messages and state between their topics, so `dlog forget` "
+                "would not erase them. Keep erasable data in another topic, and send actors its key"
+            )
+        if topic == name and "compact" in settings.get("cleanup.policy", ""):
+            raise errors.UsageError(f"{name!r} is compacted, so it would lose messages; choose another name")
+        if topic == name and _MAILBOX_MARK not in settings.get("schema", ""):
+            raise errors.UsageError(
+                f"the topic {name!r} is not a mailbox; choose another name, or set its schema to '{_MAILBOX_SCHEMA}'"
+            )
+
+
 def _change(client: "Client", statement: str) -> None:
     """Runs idempotent DDL, which conflicts with that of other hosts and with their open transactions."""
     deadline = time.monotonic() + client._config.timeout
@@ -59,7 +114,7 @@ def _change(client: "Client", statement: str) -> None:
 
 
 def _await_partitions(client: "Client", topic: str) -> int:
-    """Another node may learn of a new topic a moment later."""
+    """A new topic may reach the other nodes a moment later."""
     deadline = time.monotonic() + client._config.timeout
     while time.monotonic() < deadline:
         with contextlib.suppress(errors.NotFoundError):
@@ -86,8 +141,7 @@ def create_type(client: "Client", name: str, partitions: int | None = None) -> i
     shards = _await_partitions(client, name)
     if shards != (partitions or shards) or shards > SHARDS_MAX:
         raise errors.UsageError(f"the mailbox {name!r} has {shards} partitions; expected {partitions or '128 at most'}")
-    if "compact" in client.admin.settings(name).get("cleanup.policy", ""):
-        raise errors.UsageError(f"{name!r} is compacted, so it would lose messages; choose another name for the type")
+    check_settings(client, name, ["", *(each for each in ("_state", ".replies", ".dead") if name + each in existing)])
     large = {"max.message.bytes": RECORD_BYTES_MAX}
     logs: dict[str, Mapping[str, str | int]] = {
         f"{name}.replies": {"retention.ms": 3_600_000},

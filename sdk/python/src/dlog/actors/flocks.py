@@ -25,14 +25,17 @@ from ..errors import (
     UsageError,
 )
 from ._actor import Actor, Behavior, handler
-from ._format import RejectedError, check_name, is_type_name, logger
+from ._format import RejectedError, check_name, logger
 from ._host import Host
-from ._topics import _change, describe
+from ._topics import _change, check_recipient
 
 _LEASE_MS_MIN = 100
 _LEASE_MS_MAX = 86_400_000
 _DATA_BYTES_MAX = 16 << 10
 _DEPLOYMENTS_AGE_MAX_S = 1
+_OWED_RETRY_S = 10
+# The format specifies this prefix, because all rejections have one code.
+_IN_USE = "in use:"
 
 # A lease also runs out while the machine is suspended, which time.monotonic() does not count on Linux.
 _clock = (
@@ -86,7 +89,10 @@ class Expire:
 
 
 class _Lease(Actor):
-    """One member. It sends `Joined` and `Left` in the transaction that changes `deployed`, so they alternate."""
+    """One member. It sends `Joined` and `Left` in the transaction that records them, so they alternate.
+
+    A `Left` waits in `owed` while the host may not write to its type, and the row then outlasts the session.
+    """
 
     session: str = ""
     data: Any = None
@@ -94,6 +100,7 @@ class _Lease(Actor):
     expires_at: datetime | None = None
     overdue: bool = False
     deployed: list[str] = field(default_factory=list)
+    owed: dict[str, Left] = field(default_factory=dict)
 
     def deployments(self, age_max_s: float) -> list[str]:
         raise NotImplementedError
@@ -109,7 +116,7 @@ class _Lease(Actor):
         if len(to_json(message.data).encode()) > _DATA_BYTES_MAX:
             raise RejectedError(f"a member's data must not exceed {_DATA_BYTES_MAX} bytes of JSON")
         if self.session not in ("", message.session):
-            raise RejectedError(f"in use: another session holds {self.context.address} until {self.expires_at}")
+            raise RejectedError(f"{_IN_USE} another session holds {self.context.address} until {self.expires_at}")
         if not self.session:
             self.session, self.data, self.lease_ms = message.session, message.data, message.lease_ms
         self._extend(overdue=False)
@@ -129,16 +136,14 @@ class _Lease(Actor):
 
     @handler
     def leave(self, message: Leave) -> None:
-        if self.session and message.session == self.session:
+        if self.session in ("", message.session):
             self._end("left")
-        elif not self.session:
-            self.context.delete()  # Only members have a row.
 
     @handler
     def lapse(self, _: Lapse) -> None:
         """A timer overtakes the mailbox, so it must not end the lease itself: a renewal may be waiting there."""
         if self.expires_at is None:
-            self.context.delete()
+            self._end("expired")
             return
         lease = timedelta(milliseconds=self.lease_ms)
         if not self.overdue and self.context.now - self.expires_at > lease / 3:
@@ -151,10 +156,8 @@ class _Lease(Actor):
 
     @handler
     def expire(self, message: Expire) -> None:
-        if message.expires_at == self.expires_at and message.expires_at <= self.context.now:
+        if not self.session or self.expires_at == message.expires_at <= self.context.now:
             self._end("expired")
-        elif not self.session:
-            self.context.delete()
 
     def _extend(self, *, overdue: bool) -> None:
         # A host whose clock is behind its predecessor's must not shorten the lease.
@@ -166,17 +169,25 @@ class _Lease(Actor):
     def _notify(self, deployments: list[str], reason: Literal["left", "expired", "undeployed"]) -> None:
         context = self.context
         # A rejected message would fail the renewal too. A deleted type has no actors that could expect `Left`.
-        deployed = {name for name in self.deployed if not isinstance(self.problem(name), NotFoundError)}
-        deployments = [name for name in deployments if name in deployed or not self.problem(name)]
-        for name in sorted(deployed - {*deployments}):
-            context.tell(name, context.key, Left(context.type, self.session, reason))
-        for name in sorted({*deployments} - deployed):
+        self.owed |= {name: Left(context.type, self.session, reason) for name in {*self.deployed} - {*deployments}}
+        problems = {name: self.problem(name) for name in sorted({*self.owed, *deployments})}
+        deployed = {name for name in self.deployed if not isinstance(problems[name], NotFoundError)}
+        for name, problem in problems.items():
+            if name in self.owed and not isinstance(problem, PermissionDeniedError):
+                left = self.owed.pop(name)
+                if not problem:
+                    context.tell(name, context.key, left)
+        self.deployed = [name for name in deployments if name in deployed or not problems[name]]
+        for name in sorted({*self.deployed} - deployed):
             context.tell(name, context.key, Joined(context.type, self.session, self.data))
-        self.deployed = deployments
 
     def _end(self, reason: Literal["left", "expired"]) -> None:
         self._notify([], reason)
-        self.context.delete()
+        if self.owed:
+            self.session, self.data, self.lease_ms, self.expires_at, self.overdue = "", None, 0, None, False
+            self.context.set_timer("lease", _OWED_RETRY_S, Lapse())
+        else:
+            self.context.delete()
 
 
 class Flock:
@@ -210,10 +221,7 @@ class Flock:
         if (now := time.monotonic()) - checked_at < _DEPLOYMENTS_AGE_MAX_S:
             return problem
         try:
-            if not is_type_name(name):
-                raise NotFoundError("the name is invalid")
-            for topic in (name, f"{name}_shards"):
-                describe(self._client, topic)
+            check_recipient(self._client, name)
             problem = None
         except Error as error:
             logger.warning("cannot reach the type %r, which is deployed on the flock %s: %s", name, self.name, error)
@@ -280,7 +288,7 @@ class Member(Resource):
                 self._actor.ask(message)
                 return sent_at
             except RejectedError as error:
-                if not str(error).startswith("in use:"):
+                if not str(error).startswith(_IN_USE):
                     raise
                 if _clock() >= deadline:
                     raise ConflictError(f"cannot join, because the name is {error}") from error

@@ -6,9 +6,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dlog.DLogException.*;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.*;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 
 /** The connections to one actor type. They are opened on first use, and the consumer again after it has failed. */
@@ -36,10 +38,12 @@ final class Caller {
         var source = replies();
         String id = UUID.randomUUID().toString(), action = sending(record);
         record.headers().add("actor-request", id.getBytes(UTF_8));
-        var reply = source.expect(id);
+        var request = source.expect(id);
+        var reply = request.reply;
         try {
             Errors.call(action, WRITES, () -> kafka.send(record, (written, error) -> {
                 if (error != null) reply.completeExceptionally(Errors.translate(error, action, WRITES));
+                else request.position.complete(written.partition() + "/" + written.offset());
             }));
             return reply.get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
         } catch (ExecutionException error) {
@@ -102,31 +106,46 @@ final class Caller {
         return replies;
     }
 
+    /** Any sender can copy a request's id, so the reply must also name the request's position in the mailbox. */
+    private static final class Request {
+        final CompletableFuture<String> position = new CompletableFuture<>();
+        final CompletableFuture<byte[]> reply = new CompletableFuture<>();
+
+        /** A reply can arrive before the broker's acknowledgement. */
+        void offer(ConsumerRecord<byte[], byte[]> record) {
+            var named = record.headers().lastHeader("actor-position");
+            if (named == null) return;
+            position.thenAccept(own -> {
+                if (Arrays.equals(own.getBytes(UTF_8), named.value())) reply.complete(record.value());
+            });
+        }
+    }
+
     private static final class Replies {
-        final Map<String, CompletableFuture<byte[]>> waiting = new ConcurrentHashMap<>();
+        final Map<String, Request> waiting = new ConcurrentHashMap<>();
         volatile DLogException failure;
         private final RecordConsumer consumer;
 
         Replies(RecordConsumer consumer) { this.consumer = consumer; }
 
-        CompletableFuture<byte[]> expect(String id) {
-            var reply = new CompletableFuture<byte[]>();
-            waiting.put(id, reply);
+        Request expect(String id) {
+            var request = new Request();
+            waiting.put(id, request);
             if (failure != null) throw failure; // run() may have missed this request, which is not yet sent.
-            return reply;
+            return request;
         }
 
         void run() {
             try (consumer) {
                 while (true) {
                     for (var record : consumer.poll(Duration.ofMinutes(1))) {
-                        var reply = record.key() == null ? null : waiting.get(new String(record.key(), UTF_8));
-                        if (reply != null) reply.complete(record.value());
+                        var request = record.key() == null ? null : waiting.get(new String(record.key(), UTF_8));
+                        if (request != null) request.offer(record);
                     }
                 }
             } catch (RuntimeException error) {
                 failure = Errors.translate(error, "read replies", READS);
-                waiting.values().forEach(reply -> reply.completeExceptionally(failure));
+                waiting.values().forEach(request -> request.reply.completeExceptionally(failure));
             }
         }
     }

@@ -10,6 +10,7 @@ import java.util.concurrent.*;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.junit.jupiter.api.Test;
 
 /** The test plays the host, to send replies that a real one would not. tests/actors uses real hosts. */
@@ -18,9 +19,18 @@ class ActorsTest extends Support {
         return CompletableFuture.supplyAsync(() -> actor.ask("Echo", body, result), task -> new Thread(task).start());
     }
 
+    private static ProducerRecord<byte[], byte[]> replyTo(ConsumerRecord<?, ?> request, long offset, String value) {
+        byte[] id = request.headers().lastHeader("actor-request").value();
+        var record = new ProducerRecord<>("cells.replies", id, value.getBytes(UTF_8));
+        record.headers().add("actor-position", (request.partition() + "/" + offset).getBytes(UTF_8));
+        return record;
+    }
+
     private static void reply(DLogClient client, ConsumerRecord<byte[], byte[]> request, String value, boolean commit) {
         client.transact(transaction -> {
-            transaction.send("cells.replies", request.headers().lastHeader("actor-request").value(), value);
+            // The first reply belongs to another message with a copy of the id.
+            transaction.send(replyTo(request, request.offset() + 100, "{\"ok\":-2}"));
+            transaction.send(replyTo(request, request.offset(), value));
             transaction.flush();
             if (!commit) throw new ArithmeticException();
         });
