@@ -129,7 +129,8 @@ class Caller(Resource):
         request = reply.key() or b""
         if (entry := self._pending.get(request)) is None:
             return True
-        if (POSITION_HEADER, entry.position or b"") in (reply.headers() or ()) and self._pending.pop(request, None):
+        is_own = (POSITION_HEADER, entry.position or b"") in (reply.headers() or ())
+        if is_own and self._pending.pop(request, None) is not None:
             _resolve(entry.future, reply.value())
         return entry.position is not None
 
