@@ -115,7 +115,8 @@ export function Editor({ label, text, change, run, language = '', tables, positi
     if (text !== state.doc.toString())
       view.current!.dispatch({ changes: { from: 0, to: state.doc.length, insert: text } });
   }, [text]);
-  useEffect(() => {
+  // An ordinary effect may run after the next key, and would then move the selection that the key has made.
+  useLayoutEffect(() => {
     if (!position) return;
     view.current!.dispatch({
       selection: { anchor: Math.min(position - 1, view.current!.state.doc.length) },
