@@ -17,7 +17,7 @@ from web import Visitor, dlog
 
 
 def test_a_cluster_of_three_is_shown_by_any_node_and_says_what_it_has_lost(visit, tmp_path):
-    with NodeCluster(tmp_path, settings=SETTINGS, steady_leaders=False) as cluster:
+    with NodeCluster(tmp_path, settings=SETTINGS) as cluster:
         first, second, third = cluster.nodes.values()
         add_people(first)
         dlog(first, "topic", "create", "orders", "-p", "6", "-r", "3")
@@ -156,6 +156,8 @@ def test_a_page_of_another_site_changes_nothing_even_beside_a_user_who_has_signe
         for count, host in ((3, "localhost"), (6, "127.0.0.1")):
             window.page.goto(f"http://{host}:{port}/")
             eventually(lambda: window.page.wait_for_timeout(20) or len(statuses) == count, "the answers")
+        eventually(lambda: window.page.wait_for_timeout(20) or window.faults, "the frame is rejected")
+    window.close()  # Further reports of the frames may be on their way.
     assert statuses == [403] * 6
     assert dlog(node, "topic", "list") == "victim\n"
     assert all("frame-ancestors" in fault for fault in window.faults) and window.faults

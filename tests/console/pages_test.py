@@ -124,6 +124,7 @@ def test_the_past_is_one_switch_for_all_pages(ann, shop):
     earlier = time_text(time.time() - 3 * 3600)
     window.go(f"topics?at={earlier}")
     window.page.get_by_role("link", name="orders").click()
+    expect(window.rows("Records of orders").first).to_be_visible()  # The list of topics has a search box too.
     window.page.get_by_role("searchbox").fill("OSLO")
     window.page.keyboard.press("Enter")
     expect(window.rows("Records of orders").filter(has_not_text="Oslo")).to_have_count(0)
@@ -268,7 +269,7 @@ def test_a_statement_that_runs_is_cancelled_by_its_button(ann):
     runner.run("SELECT pg_sleep(600)")
     expect(watcher.rows("Statements")).to_contain_text(["pg_sleep(600)"])
     watcher.review("running")
-    watcher.button("Cancel").click()
+    watcher.rows("Statements").filter(has_text="pg_sleep(600)").get_by_role("button", name="Cancel").click()
     runner.shows("Canceling statement")
     watcher.shows("No running statements")
 
@@ -327,7 +328,7 @@ def test_a_new_node_says_on_every_page_what_would_fill_it(visit, node):
     window.review("new")
     for page, text in {
         "Topics": "dlog topic create", "Groups": "--group billing", "Schemas": "dlog registry",
-        "Graphs": "CREATE GRAPH",
+        "Graphs": "CREATE GRAPH", "Actors": "dlog actor --help",
         "Pipelines": "dlog trigger create", "Proofs": "verification=true", "Audit log": "dlog user add",
         "Access control": "No ACLs: all operations are allowed",
     }.items():

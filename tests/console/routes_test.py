@@ -119,7 +119,9 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
     assert len(next(records)["records"]) == 2 and next(cluster)["topics"]
     dlog(node, "acl", "add", "--deny", "bob", "--operation", "all", "--topic", "orders")
     dlog(node, "produce", "orders", given="secret\n")
-    assert [list(event) for event in records] == [["error"]]
+    # A poll that overlaps the new ACL reports a silent partition before the next one fails.
+    *earlier, last = records
+    assert list(last) == ["error"] and not any(event["records"] for event in earlier)
     assert next(event for event in cluster if "topics" in event)["topics"] == []
 
 

@@ -136,7 +136,9 @@ def test_attributes_are_searched_and_the_overview_tells_of_alerts(visit, observe
     window.shows("Degraded, 1 critical issue")
     window.shows("Customers wait at till 7")
     for name, words, found in [("Traces", "order.id=9007199254740993", "2 traces"), ("Logs", "attempt", "2 lines")]:
-        window.page.get_by_role("link", name=name).click()
+        link = window.page.get_by_role("link", name=name)
+        link.click()
+        expect(link).to_have_attribute("aria-current", "page")  # The previous page has a search box too.
         find(window, words)
         counts(window, found)
 

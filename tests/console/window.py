@@ -34,6 +34,11 @@ class Window:
 
     def go(self, address: str) -> None:
         self.page.goto(f"{self.base}#/{address}")
+        self.wait_for_paint()
+
+    def wait_for_paint(self) -> None:
+        """After a change of the address, the previous page and its fields remain until the browser's next turn."""
+        self.page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
 
     def close(self) -> list[str]:
         self.context.close()
@@ -66,7 +71,7 @@ class Window:
         for look, (width, height) in LOOKS.items():
             self.page.emulate_media(color_scheme="dark" if look == "dark" else "light")
             self.page.set_viewport_size({"width": width, "height": height})
-            self.page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
+            self.wait_for_paint()
             if SCREENSHOTS:
                 self.page.wait_for_timeout(200)
                 self.page.screenshot(path=pathlib.Path(SCREENSHOTS, f"{name}-{look}.png"))

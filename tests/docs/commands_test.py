@@ -1,5 +1,6 @@
 """Every command that README.md and docs/ show is run, and prints what they say."""
 
+import functools
 import os
 import pathlib
 import re
@@ -8,10 +9,20 @@ import console
 import pytest
 from certificates import Authority
 from node import BINARY, ROOT, Node, NodeCluster, free_port
+from waiting import PATIENCE_S, eventually
 
 CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
 KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
+
+# These commands can be repeated, and show state that follows an earlier command by a moment: transaction markers, a
+# view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
+DELAYED = re.compile(
+    r"dlog (txn (list|describe)|view describe|trigger (list|logs)|topic describe|consume (transfers|citizen_changes))"
+    r"|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
+)
+# The seconds after which a page ends a subscription. A busy machine may need more for the first rows.
+TIME_LIMIT = re.compile(r"(?:(?<=^timeout )|(?<=--max-time ))\d+")
 
 
 def pages_with_commands(texts: dict[str, str]) -> list[str]:
@@ -39,8 +50,20 @@ class Reader:
         for command, expected in console.steps(TEXTS[page]):
             for default, own in self.addresses.items():
                 command, expected = command.replace(default, own), expected.replace(default, own)
-            printed = console.run(command, self.folder, self.environment)
+            printed = self.output_of(command, expected)
             assert console.matches(expected, printed), f"$ {command}\nsaid:\n{printed}\nand not:\n{expected}"
+
+    def output_of(self, command: str, expected: str) -> str:
+        run = functools.partial(console.run, folder=self.folder, environment=self.environment)
+        is_expected = functools.partial(console.matches, expected)
+        if DELAYED.match(command):
+            what = f"`{command}` prints {expected!r}"
+            return eventually(lambda: run(command), what, until=is_expected, ignoring=AssertionError, interval_s=0.2)
+        printed = run(command)
+        while not is_expected(printed) and (limit := TIME_LIMIT.search(command)) and int(limit[0]) < PATIENCE_S / 4:
+            command = TIME_LIMIT.sub(str(2 * int(limit[0])), command)
+            printed = run(command)
+        return printed
 
 
 @pytest.fixture(scope="module")

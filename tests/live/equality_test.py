@@ -164,9 +164,10 @@ def make_counting_views(sql) -> None:
 
 
 def expect_each_counted_once(sql, bootstrap: str, count: int) -> None:
-    eventually(lambda: sql.execute("SELECT sum(n) FROM counts").fetchone(), equals=(count,))
-    eventually(lambda: sql.execute("FROM staged").fetchone(), equals=(count,))
-    eventually(lambda: sql.execute("SELECT count(*) FROM evens").fetchone(), equals=((count + 1) // 2,))
+    totals = {"SELECT sum(n) FROM counts": count, "FROM staged": count, "SELECT count(*) FROM evens": (count + 1) // 2}
+    for query, total in totals.items():
+        # After a slow failover, a view reports an error until its next refresh.
+        eventually(lambda: sql.execute(query).fetchone(), query, equals=(total,), ignoring=psycopg.Error)  # noqa: B023
     assert [json.loads(record.value())["n"] for record in records(bootstrap, "evens")] == list(range(0, count, 2))
     counts, total, refreshes = {}, 0, 0
     for record in records(bootstrap, "counts"):
@@ -180,7 +181,12 @@ def expect_each_counted_once(sql, bootstrap: str, count: int) -> None:
 
 
 def leader_of(node: Node, topic: str) -> int:
-    return json.loads(dlog(node, "topic", "describe", topic, "--json").stdout)[0]["partitions"][0]["leader"]
+    """Waits for an election, which a stall of the machine can cause at any time."""
+
+    def leader() -> int | None:
+        return json.loads(dlog(node, "topic", "describe", topic, "--json").stdout)[0]["partitions"][0]["leader"]
+
+    return eventually(leader, f"{topic} has a leader", until=lambda number: (number or 0) > 0, ignoring=ValueError)
 
 
 def has_moved(node: Node, view: str) -> None:
@@ -248,7 +254,8 @@ def test_views_on_several_nodes_share_snapshots_beside_an_open_transaction(tmp_p
                      "minus AS SELECT sum(n) AS n FROM moves WHERE n < 0",
                      "books AS SELECT plus.n AS plus, minus.n AS minus FROM plus, minus"):
             sql.execute(f"CREATE MATERIALIZED VIEW {view}")
-        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "slow"})
+        transactional = {"transactional.id": "slow", "transaction.timeout.ms": 600_000}
+        producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, **transactional})
         producer.init_transactions(PATIENCE_S)
         producer.begin_transaction()
         for partition, n in enumerate((1000, -1000)):

@@ -1,6 +1,7 @@
 """The ways in which a test follows a view: by SQL, by the command, by Kafka's protocol and by server-sent events."""
 
 import collections
+import contextlib
 import http.client
 import json
 import queue
@@ -12,7 +13,7 @@ import urllib.parse
 import confluent_kafka
 import psycopg
 from node import BINARY, Node
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, eventually
 
 
 def dlog(node: Node, *words: str, **options) -> subprocess.CompletedProcess:
@@ -41,15 +42,23 @@ def error_of(sql, statement: str) -> str:
 
 
 def records(bootstrap: str, topic: str) -> list[confluent_kafka.Message]:
-    """All committed records of a topic with one partition."""
+    """All committed records of a topic with one partition.
+
+    A commit returns and is visible in SQL before its marker is written, so this waits for open transactions to end.
+    """
     settings = {"bootstrap.servers": bootstrap, "group.id": "unused", "enable.partition.eof": True, "log_level": 0}
+    with contextlib.closing(confluent_kafka.Consumer(settings | {"isolation.level": "read_uncommitted"})) as eager:
+        _, end = eventually(
+            lambda: eager.get_watermark_offsets(confluent_kafka.TopicPartition(topic, 0), PATIENCE_S),
+            f"the end offset of {topic}", ignoring=confluent_kafka.KafkaException,
+        )
     consumer = confluent_kafka.Consumer(settings | {"enable.auto.commit": False})
     consumer.assign([confluent_kafka.TopicPartition(topic, 0, confluent_kafka.OFFSET_BEGINNING)])
     found = []
     while (message := consumer.poll(PATIENCE_S)) is not None:
         if not message.error():
             found.append(message)
-        elif message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF:
+        elif message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF and message.offset() >= end:
             consumer.close()
             return found
     raise TimeoutError(topic)

@@ -234,14 +234,20 @@ def test_an_idle_partition_stops_nobody_and_late_records_are_kept_aside(node, sq
         )
         sql.execute(f"REFRESH MATERIALIZED VIEW {view}")
 
-    sql.execute(f"CREATE TABLE {log} (t TIMESTAMP) WITH (partitions = 2)")
-    sql.execute(
-        f"CREATE MATERIALIZED VIEW {view} AS SELECT minute(window_start) AS m, count(*) FROM {log} {BY_MINUTE} "
-        f"EMIT {emit} WITHIN INTERVAL '10' SECOND"
-    )
-    write(0, "10:00:01", "10:01:20")
-    # The other partition has had nothing yet, so its records are not late.
-    write(1, "10:00:02")
+    def set_up_s() -> float:
+        sql.execute(f"DROP TABLE IF EXISTS {log} CASCADE")
+        sql.execute(f"CREATE TABLE {log} (t TIMESTAMP) WITH (partitions = 2)")
+        began = time.monotonic()
+        sql.execute(
+            f"CREATE MATERIALIZED VIEW {view} AS SELECT minute(window_start) AS m, count(*) FROM {log} {BY_MINUTE} "
+            f"EMIT {emit} WITHIN INTERVAL '10' SECOND"
+        )
+        write(0, "10:00:01", "10:01:20")
+        # The other partition has had nothing yet, so its records are not late.
+        write(1, "10:00:02")
+        return time.monotonic() - began
+
+    eventually(set_up_s, "both partitions have records before one counts as idle", until=lambda seconds: seconds < 5)
     eventually(lambda: (described(node, view)["closed_ms"] or 0) % 3_600_000, equals=70_000)
     write(1, "10:00:03", "10:01:30")
     eventually(lambda: listed(sql, f"FROM {view}"), equals=[(0, 2)] if emit == "FINAL" else [(0, 2), (1, 2)])
@@ -365,7 +371,7 @@ def test_a_view_whose_input_changes_says_so_until_that_is_mended(node, sql, name
         eventually(lambda: reason in error_of(sql, f"FROM {view}"), f"{view} stops")  # noqa: B023
         assert described(node, view)["state"] == "broken"
     assert listed(sql, f"FROM of_{name} AT (TIMESTAMP => now())") == [(None,)]
-    assert node.metric("dlog_live_views_broken") == 2
+    eventually(lambda: node.metric("dlog_live_views_broken"), equals=2)
     assert dlog(node, *[word.format(name) for word in mending]).returncode == 0
     sql.execute(f"INSERT INTO {name} VALUES (4)")
     eventually(lambda: not error_of(sql, f"FROM over_{name}"), "the views go on")
@@ -503,7 +509,8 @@ def test_each_client_gets_a_subscription_as_it_comes_and_can_end_it(node, sql):
     ]
     shell = [BINARY, "sql", "-b", node.bootstrap, "--format", "json", "-c", f"SUBSCRIBE {query}"]
     copying, printing = (
-        subprocess.Popen(["timeout", "60", *each], stdout=subprocess.PIPE, text=True) for each in (psql, shell)
+        subprocess.Popen(["timeout", str(PATIENCE_S), *each], stdout=subprocess.PIPE, text=True)
+        for each in (psql, shell)
     )
     with connect(node) as streaming, connect(node) as fetching, Events(node, "ticks", snapshot="false") as events:
         stream = streaming.cursor().stream(f"SUBSCRIBE {query}")

@@ -108,6 +108,8 @@ def test_a_primary_key_over_existing_keys_adopts_their_format(node, sql):
     assert not produce(
         node, "later", *((wrap(i), wrap(i) | {"payload": {"v": i}}) for i in range(8)), **{"transactional.id": "later"}
     )
+    committed = ("consume", "later", "--isolation", "read_committed")
+    eventually(lambda: len(dlog(node, *committed).splitlines()), "the markers are written", equals=9)
     assert "not a column" in dlog(node, "topic", "alter", "later", "--config", "schema=other INT PRIMARY KEY", code=1)
     dlog(node, "topic", "alter", "later", "--config", "schema=id INT PRIMARY KEY, v INT")
     assert sql("SELECT v FROM later WHERE id = 1") == [(1,)]

@@ -34,7 +34,9 @@ def on_a_terminal(script: str) -> str:
 
 
 def test_a_log_file_gets_a_line_for_a_step_and_not_what_it_prints():
-    ran = eventually(lambda: bash("step fetching sh -c 'echo noise; sleep 1'"), until=lambda ran: ran.stderr)
+    # A stall can cost the line, or add a second one.
+    script = "step fetching sh -c 'echo noise; sleep 1'"
+    ran = eventually(lambda: bash(script), until=lambda ran: ran.stderr.count("fetching") == 1)
     assert (ran.returncode, ran.stdout) == (0, "")
     assert re.fullmatch(r"fetching(, \d+ s)?\n", ran.stderr)
 

@@ -87,7 +87,12 @@ def test_a_node_tells_systemd_when_it_has_started_and_when_it_stops(tmp_path, mo
         manager.settimeout(PATIENCE_S)
         with Node(tmp_path, settings, waits=False) as node:
             assert manager.recv(100) == b"READY=1\nSTATUS=" + (b"ready" if is_alone else b"joining the cluster")
-            assert node.is_ready() == is_alone
+            if is_alone:
+                # Unlike `is_ready`, this does not give up on a node that stalls for a second.
+                with Connection(node.port) as connection:
+                    assert connection.create_topic("t") == 0
+            else:
+                assert not node.is_ready()
             assert node.stop() == 0
             assert manager.recv(100).startswith(b"STOPPING=1\n")
 

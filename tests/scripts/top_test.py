@@ -16,9 +16,11 @@ from collections.abc import Callable, Iterator
 import pytest
 from dlog_command import dlog
 from node import BINARY, Node
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, eventually
 
 SEQUENCE = re.compile(r"\x1b\[(\??)([0-9;]*)([A-Za-z])")
+# A frame begins at the home position, and ends by clearing the rest or, in a crash, by leaving the screen.
+UNFINISHED_FRAME = re.compile(r"\x1b\[H(?!.*\x1b\[(J|\?1049l))", re.DOTALL)
 
 
 class Screen:
@@ -31,6 +33,7 @@ class Screen:
         self.has_cursor = True
         self.row = self.column = 0
         self.rest = ""
+        self.coming_sizes: list[tuple[int, int]] = []  # Each of the next frames takes one.
 
     @property
     def lines(self) -> list[str]:
@@ -46,9 +49,11 @@ class Screen:
             self.screens[name] = [line[:columns] for line in lines[:rows]] + [""] * (rows - len(lines))
 
     def feed(self, text: str) -> None:
+        """Shows only whole frames, because a read can end after a line was cleared and before it is written."""
         text = self.rest + text
-        at = 0
-        while at < len(text):
+        unfinished = UNFINISHED_FRAME.search(text)
+        at, end = 0, unfinished.start() if unfinished else len(text)
+        while at < end:
             if text[at] != "\x1b":
                 self.put(text[at])
                 at += 1
@@ -81,6 +86,8 @@ class Screen:
             self.has_cursor = final == "h"
         elif final == "H":
             self.row = self.column = 0
+            if self.coming_sizes:
+                self.resize(*self.coming_sizes.pop(0))
         elif final == "K":
             self.lines[self.row] = self.lines[self.row][: self.column]
         elif final == "J":
@@ -100,6 +107,8 @@ class Top:
         self.master, self.slave = pty.openpty()
         self.set_size(columns, rows)
         self.modes = termios.tcgetattr(self.slave)
+        self.modes[3] |= termios.NOFLSH  # Otherwise Ctrl-C and Ctrl-Z discard unread output, even within a sequence.
+        termios.tcsetattr(self.slave, termios.TCSANOW, self.modes)
         self.process = subprocess.Popen(
             [str(BINARY), "top", "--bootstrap", bootstrap, "--interval", "0.1", *words],
             stdin=self.slave, stdout=self.slave, stderr=self.slave, start_new_session=True,
@@ -111,11 +120,14 @@ class Top:
         fcntl.ioctl(self.master, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
 
     def resize(self, columns: int, rows: int) -> None:
-        # A picture that was drawn for the old size belongs on the old screen: this is between two of them.
-        while self.read(0.02):
-            pass
-        self.screen.resize(columns, rows)
+        """The unread frames and the one that is being prepared may have either size. All later ones must fit."""
+        either = max(columns, self.screen.columns), max(rows, self.screen.rows)
+        self.screen.resize(*either)
         self.set_size(columns, rows)
+        while self.read(0):
+            pass
+        self.screen.coming_sizes = [either, (columns, rows)]
+        self.until(lambda top: not top.screen.coming_sizes)
 
     def press(self, keys: str) -> None:
         os.write(self.master, keys.encode())
@@ -148,7 +160,9 @@ class Top:
 
     def leaves(self, exit_code: int) -> None:
         """It ends, and the terminal is as it was before it began."""
-        assert self.process.wait(PATIENCE_S) == exit_code
+        # It cannot end while it is blocked on a terminal that nobody reads.
+        eventually(lambda: not self.read(0) and self.process.poll() is not None, "it ends")
+        assert self.process.returncode == exit_code
         while self.read(0):
             pass
         assert self.screen.shown == "shell" and self.screen.has_cursor
@@ -197,7 +211,7 @@ def test_rates_follow_what_is_written(node):
         dlog(node, "topic", "create", "busy")
         top.sees("busy")
         writer = subprocess.Popen(
-            [str(BINARY), "bench", "produce", "busy", "-b", node.bootstrap, "-n", "3000", "--rate", "500", "-q"],
+            [str(BINARY), "bench", "produce", "busy", "-b", node.bootstrap, "-n", "120000", "--rate", "500", "-q"],
             stdout=subprocess.DEVNULL,
         )
         top.until(lambda top: re.search(r"in [1-9][0-9.]* records/s, ", top.screen.text) is not None)
@@ -268,11 +282,13 @@ def test_control_c_is_a_signal_and_control_z_stops_with_the_shells_screen(node):
 
 
 def test_after_so_many_looks_it_leaves(node):
-    with running(node, "-n", "5") as top:
-        end = time.monotonic() + PATIENCE_S
-        while top.process.poll() is None and time.monotonic() < end:
-            top.read(0.05)
-        top.leaves(0)
+    def last_frame() -> str:
+        with contextlib.closing(Top(node.bootstrap, "-n", "5")) as top:
+            top.leaves(0)
+            return "\n".join(top.screen.screens["alternate"])
+
+    # If its drawing thread stalls for the half second, it leaves without a report.
+    eventually(lambda: "3 topics, 1 group" in last_frame(), "it has shown a report")
 
 
 def test_a_node_that_goes_away_is_told_and_comes_back(tmp_path):

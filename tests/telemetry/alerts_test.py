@@ -67,7 +67,7 @@ def test_an_alert_fires_and_is_resolved_while_another_receiver_hangs(tmp_path):
             eventually(lambda: not query(node.http_port, "ALERTS or ALERTS_FOR_STATE"), "the series end")
             wait_for_evaluations(node, 6)
             assert [message["status"] for message in hook.messages] == ["firing", "resolved"]
-            assert node.metric("dlog_alerts_messages_waiting") == 2
+            eventually(lambda: node.metric("dlog_alerts_messages_waiting"), "only the hanging receiver's", equals=2)
             assert node.metric("dlog_alerts_send_failures_total") >= 1
             assert node.stop() == 0
             assert "HTTP status 503" in node.log and "secret" not in node.log

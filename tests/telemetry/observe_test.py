@@ -2,6 +2,7 @@
 
 import base64
 import re
+import time
 import urllib.error
 import urllib.request
 
@@ -78,7 +79,7 @@ def test_a_batch_that_is_sent_again_counts_once_and_a_new_topic_begins_at_zero(t
         dlog(node, "topic", "delete", "t")
         assert 'topic="t"' not in metrics(node)
         assert connection.create_topic("t") == 0
-        assert values('dlog_topic_records_in_total{topic="t"}', node) == [0]
+        eventually(lambda: values('dlog_topic_records_in_total{topic="t"}', node), "the new topic", equals=[0])
         assert "dlog_" not in dlog(node, "topic", "list") and not node.engines, "without --observe there is nothing"
 
 
@@ -124,7 +125,7 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
         ready = "SELECT severity, (attributes->>'pid')::INT FROM dlog_logs WHERE message = 'ready'"
         eventually(lambda: rows(node, ready) == [("info", node.pid)], "the log line")
         # The first query has caused this line, which can be written one round after the others.
-        engine = "SELECT message FROM dlog_logs WHERE message = 'the SQL engine has started'"
+        engine = "SELECT message FROM dlog_logs WHERE message LIKE 'the SQL engine has started%'"
         eventually(lambda: rows(node, engine), "the engine's line")
 
         latencies = rows(node, """
@@ -139,15 +140,31 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
             return rows(node, f"SELECT count(*) FROM {source}")[0][0]
 
         def telemetry() -> tuple[int, list[tuple]]:
-            return count("dlog_traces"), rows(node, "SELECT message FROM dlog_logs ORDER BY timestamp, message")
+            # The column builder starts once, whenever the samples become due for their first file.
+            lines = "SELECT message FROM dlog_logs WHERE message <> 'the column builder has started' ORDER BY 1"
+            return count("dlog_traces"), rows(node, lines)
 
         before, rounds = telemetry(), count("dlog_metrics WHERE name = 'up'")
         eventually(lambda: count("dlog_metrics WHERE name = 'up'") >= rounds + 2, "two rounds")
         assert telemetry() == before
 
         assert dlog(node, "prove", "dlog_traces:0@0")
-        assert node.stop() == 0
-        node.settings = {}
-        node.start()
-        assert rows(node, records) == [(None, True)], "a node that stops ends its series"
-        assert count("dlog_logs WHERE message = 'stopping'") == 1
+
+        def restart(settings: dict[str, str]) -> float:
+            """Returns the seconds that the stop took."""
+            began = time.monotonic()
+            assert node.stop() == 0
+            stop_s, node.settings = time.monotonic() - began, settings
+            node.start()
+            return stop_s
+
+        def last_words() -> tuple[list[tuple], int]:
+            last_start = "SELECT max(timestamp) FROM dlog_logs WHERE message = 'ready'"
+            return rows(node, records), count(f"dlog_logs WHERE message = 'stopping' AND timestamp > ({last_start})")
+
+        # A stopping node gives up on its last telemetry after a second, so only a slower stop may lose it.
+        observing, expected = node.settings, ([(None, True)], 1)
+        while restart({}) >= 1 and last_words() != expected:
+            restart(observing)
+            eventually(lambda: rows(node, records), "a new sample", equals=[(0, None)])
+        assert last_words() == expected, "a node that stops ends its series"
