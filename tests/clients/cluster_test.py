@@ -191,16 +191,21 @@ def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path):
         assert producer.flush(PATIENCE_S) == 0
         leader = eventually(lambda: leaders(nodes, "near")[0], "the leader is known", until=lambda found: found > 0)
         near = leader % 3 + 1
-        consumer = confluent_kafka.Consumer(
-            {"bootstrap.servers": nodes.bootstrap, "group.id": "near", "client.rack": f"r{near}"}
-        )
-        before = {number: node.metric("dlog_fetch_bytes_total") for number, node in nodes.nodes.items()}
-        consumer.assign([confluent_kafka.TopicPartition("near", 0, 0)])
-        values = [int(message.value()) for message in consumer.consume(100, PATIENCE_S)]
-        consumer.close()
-        assert values == list(range(100))
-        after = {number: node.metric("dlog_fetch_bytes_total") for number, node in nodes.nodes.items()}
-        assert [number for number in after if after[number] > before[number]] == [near]
+
+        def serving_nodes() -> list[int]:
+            consumer = confluent_kafka.Consumer(
+                {"bootstrap.servers": nodes.bootstrap, "group.id": "near", "client.rack": f"r{near}"}
+            )
+            before = {number: node.metric("dlog_fetch_bytes_total") for number, node in nodes.nodes.items()}
+            consumer.assign([confluent_kafka.TopicPartition("near", 0, 0)])
+            values = [int(message.value()) for message in consumer.consume(100, PATIENCE_S)]
+            consumer.close()
+            assert values == list(range(100))
+            after = {number: node.metric("dlog_fetch_bytes_total") for number, node in nodes.nodes.items()}
+            return [number for number in after if after[number] > before[number]]
+
+        # The leader serves the fetch itself if the replica is not in sync yet, or takes over 100 ms to respond.
+        eventually(serving_nodes, "only the replica in the rack serves the consumer", equals=[near])
 
 
 def local_command(port: int, folder: pathlib.Path) -> list[str]:
@@ -248,7 +253,7 @@ def states(cluster) -> dict[int, str]:
 
 
 def test_status_tells_at_once_which_nodes_are_up(tmp_path):
-    with NodeCluster(tmp_path, steady_leaders=False) as nodes:
+    with NodeCluster(tmp_path) as nodes:
         create(nodes, "orders", 3, 3)
         assert states(nodes) == {1: "up", 2: "up", 3: "up"}
         nodes.nodes[2].kill()

@@ -137,4 +137,5 @@ def test_what_is_read_counts_with_what_is_written(broker, topic):
                 copied += len(batch)
         consumer.close()
         turn += 1
-    assert sorted(read(broker, output, partitions=1)) == sorted(f"{number}!" for number in range(20))
+    wanted = sorted(f"{number}!" for number in range(20))
+    assert committed(broker, output, wanted, partitions=1) == wanted

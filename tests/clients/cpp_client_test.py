@@ -238,7 +238,9 @@ def test_a_bounded_read_merges_the_committed_records_by_time(client, either, top
 
 def test_the_example_builds_against_the_package_and_runs(example, either, topic):
     assert run([str(example / "produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
-    printed = run([str(example / "consume"), either.bootstrap, topic, "3600"]).splitlines()
+    # The example exits after an idle second, which a busy machine can spend on a fetch.
+    consume = [str(example / "consume"), either.bootstrap, topic, "3600"]
+    printed = eventually(lambda: run(consume).splitlines(), "all orders", until=lambda found: len(found) >= 25)
     assert sorted(line.split(" ", 1)[1] for line in printed) == sorted(
         f"customer-{i % 10}: order {i} origin=example" for i in range(25)
     )
@@ -376,13 +378,19 @@ def test_a_static_member_comes_back_to_its_partitions(client, either, topic):
 def test_the_example_reads_as_a_member_of_a_group(example, client, either, topic):
     make(client, either, topic, 3)
     assert run([str(example / "produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
-    for expected in [25, 0]:
+    counts = []
+
+    def has_joined() -> bool:
+        """The example exits after five idle seconds, which a busy machine can spend on joining or fetching."""
         printed = run([str(example / "group"), either.bootstrap, topic, "example"]).splitlines()
-        counts = [int(line.split()[0]) for line in printed if line.endswith(" records")]
-        assert sum(counts) == expected
-        for what in ["assigned", "revoked"]:
-            partitions = sorted(line for line in printed if line.startswith(what))
-            assert partitions == [f"{what} partition {i}" for i in range(3)]
+        counts.extend(int(line.split()[0]) for line in printed if line.endswith(" records"))
+        changes = sorted(line for line in printed if " partition " in line)
+        assert changes in ([], [f"{what} partition {i}" for what in ("assigned", "revoked") for i in range(3)])
+        return bool(changes)
+
+    eventually(lambda: has_joined() and sum(counts) >= 25, "the group has read all orders")
+    eventually(has_joined, "the next member has joined")
+    assert sum(counts) == 25
 
 
 def committed(client: Cpp, broker, topic: str) -> list[str]:

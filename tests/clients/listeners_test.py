@@ -87,7 +87,9 @@ def test_both_versions_of_tls_are_spoken(doors, authority, version):
                authority.certificate, "-verify_return_error", "-brief")
     assert "Verification: OK" in said.stderr, said.stderr
     shown = version[3:].replace("_", ".")
-    assert doors.node.metric(f'dlog_tls_connections_total{{version="TLSv{shown}",.*?}}') > 0
+    # The client can finish its handshake before the node does, and until then the series may be missing.
+    series = f'dlog_tls_connections_total{{version="TLSv{shown}",.*?}}'
+    eventually(lambda: doors.node.metric(series) > 0, "the connection is counted", ignoring=TypeError)
     assert run("openssl", "s_client", "-connect", f"127.0.0.1:{doors.tls}", "-tls1_1").returncode != 0
 
 

@@ -218,9 +218,14 @@ def test_a_statement_that_takes_too_long_is_ended(database):
             connection.execute(slow)
         eventually(lambda: connection.execute("SELECT 1").fetchone(), equals=(1,), ignoring=psycopg.OperationalError)
     command = [str(BINARY), "sql", "--bootstrap", database.node.bootstrap, "--timeout-ms", "5000", "-c", slow]
-    ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert ended.returncode == 1
-    assert "due to statement timeout" in ended.stderr
+
+    def error() -> str:
+        ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        assert ended.returncode == 1
+        return ended.stderr
+
+    # The command gives the node only one more second to report the timeout.
+    eventually(error, "the node's error arrives in time", until=lambda text: "due to statement timeout" in text)
 
 
 def test_sqlalchemy_and_pandas(database):

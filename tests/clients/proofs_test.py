@@ -15,7 +15,7 @@ import urllib.request
 
 import pytest
 from confluent_kafka import Producer
-from node import BINARY, Node, NodeCluster
+from node import BINARY, Node, NodeCluster, files_below
 from waiting import PATIENCE_S, eventually
 
 
@@ -75,7 +75,7 @@ def files_with(folder: pathlib.Path, wanted: bytes) -> list[str]:
         except FileNotFoundError:
             return False
 
-    return [str(file) for file in folder.rglob("*") if holds(file)]
+    return [str(file) for file in files_below(folder) if holds(file)]
 
 
 def key_of(receipt: str) -> str:
@@ -128,7 +128,11 @@ def test_long_records_have_receipts_and_aborted_ones_none(node, tmp_path):
         refused = run("prove", f"odd:0@{offset}", "--bootstrap", node.bootstrap)
         assert refused.returncode == 1 and "still open" in refused.stderr
         ends(PATIENCE_S)
-        ended = run("prove", f"odd:0@{offset}", "--bootstrap", node.bootstrap)
+        ended = eventually(
+            lambda offset=offset: run("prove", f"odd:0@{offset}", "--bootstrap", node.bootstrap),
+            "the marker is written",
+            until=lambda ran: "still open" not in ran.stderr,
+        )
         assert (ended.returncode == 1 and "was aborted" in ended.stderr) == (reason == "aborted")
 
 
@@ -333,10 +337,14 @@ def test_all_replicas_have_the_same_tree_and_countersign_it(tmp_path):
         prove = ("prove", "ledger:0@999", "--output", receipt, "--bootstrap", cluster.bootstrap)
         done(*prove)
         urls = [log_url(node, "ledger") for node in nodes]
+        eventually(
+            lambda: {tuple(fetch(url + "/checkpoint").decode().splitlines()[1:3]) for url in urls},
+            "the replica that the quorum did not need has the same head",
+            until=lambda heads: len(heads) == 1,
+            ignoring=urllib.error.HTTPError,
+        )
         ran = run("audit", *urls, "--key", key_of(receipt.read_text()), "--state", tmp_path / "audit")
         assert ran.returncode == 0, ran.stderr
-        heads = {tuple(fetch(url + "/checkpoint").decode().splitlines()[1:3]) for url in urls}
-        assert len(heads) == 1
 
         # A quorum has signed it, each node with a key of its own.
         assert re.search(r" with [23] witnesses", done("verify", receipt))

@@ -148,10 +148,12 @@ def produce_for(broker, topic: str, client_id: str, span_s: float) -> tuple[floa
         "batch.size": RATE // 10, "linger.ms": 1, "queue.buffering.max.messages": 200,
     }
     producer = confluent_kafka.Producer(settings)
-    end = time.monotonic() + span_s
+    end = time.monotonic() + PATIENCE_S
 
     def delivered(error, message):
-        nonlocal acknowledged
+        nonlocal acknowledged, end
+        if error is None and acknowledged == 0:
+            end = time.monotonic() + span_s  # Connecting and creating the topic do not count.
         if error is None and time.monotonic() < end:
             acknowledged += len(message.value())
 

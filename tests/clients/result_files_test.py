@@ -14,7 +14,7 @@ import psycopg
 import pyarrow
 import pyarrow.parquet
 import pytest
-from node import BINARY, Node
+from node import BINARY, Node, files_below
 from waiting import PATIENCE_S, eventually
 
 UTC = datetime.timezone.utc
@@ -154,7 +154,7 @@ def test_a_large_answer_comes_in_several_batches(asked, form):
 
 def files_of_answers(node: Node) -> list[pathlib.Path]:
     """What the engine keeps on disk while it answers. The node changes its other files at any time."""
-    return [*node.data.glob("sql-spill/**/*"), *node.data.rglob("answer.*")]
+    return [*node.data.glob("sql-spill/**/*"), *files_below(node.data, "answer.*")]
 
 
 @pytest.mark.parametrize("form", FORMATS)
@@ -170,7 +170,7 @@ def test_a_copy_that_ends_early_leaves_the_session_usable_and_no_file(asked, for
         rows.read()
         left.close()
     assert asked.by_dlog("SELECT 1 AS one", form)
-    eventually(lambda: not files_of_answers(asked.node), "the files of the answers are gone")
+    eventually(lambda: not files_of_answers(asked.node), "the answers' files are gone", ignoring=FileNotFoundError)
 
 
 def test_what_is_no_query_or_has_no_format_is_refused(asked):

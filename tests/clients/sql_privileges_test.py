@@ -114,8 +114,9 @@ def holds(pid: int, text: bytes) -> bool:
             first, end = (int(place, 16) for place in places.split("-"))
             if (rights.startswith("rw") or "memfd" in line) and end - first < 1 << 30:
                 memory.seek(first)
-                if text in memory.read(end - first):
-                    return True
+                with contextlib.suppress(OSError):  # The process has just unmapped the region.
+                    if text in memory.read(end - first):
+                        return True
     return False
 
 
@@ -171,7 +172,7 @@ def test_users_with_the_same_rules_share_one_of_a_few_engines(tmp_path):
                 assert "raise sql.engines.max" in refused.stderr
                 subprocess.run([*ask, f"unix:{guarded.node.data}/dlog.sock"], check=True, timeout=PATIENCE_S)
             eventually(lambda: guarded.ask("root", "SELECT 1"), "bob's engine makes room", equals="1\n")
-            assert len(guarded.node.engines) == 3
+            eventually(lambda: len(guarded.node.engines), "the node has reaped bob's engine", equals=3)
             assert cy.execute("SELECT 1").fetchone() == (1,)
         assert guarded.node.metric("dlog_sql_engines_lost_total") == 0
 
@@ -183,15 +184,20 @@ def test_a_rule_that_denies_ends_only_the_sessions_that_it_takes_something_from(
         guarded.dlog("acl", "add", "--deny", "di", "--operation", "delete", "--topic", "news")
         assert session.execute("SELECT 1").fetchone() == (1,)
         guarded.dlog("acl", "add", "--deny", "di", "--operation", "read", "--topic", "news.private")
+        # The node recalls a handed-off socket asynchronously.
         with pytest.raises(psycopg.OperationalError, match="has lost a privilege"):
-            session.execute("SELECT 1")
+            eventually(lambda: session.execute("SELECT 1") is None, "the session ends")
 
 
 def test_other_users_of_the_machine_cannot_read_the_files_of_tables(guarded):
     assert guarded.ask("root", "SELECT count(*) FROM secret") == "1\n"
-    files = list(guarded.node.data.glob("sql-*/**/*"))
-    assert any(file.suffix == ".duckdb" for file in files)
-    assert [file for file in files if file.stat().st_mode & 0o007] == []
+    modes = eventually(
+        lambda: {file: file.stat().st_mode for file in guarded.node.data.glob("sql-*/**/*")},
+        "no temporary file vanishes during the listing",
+        ignoring=FileNotFoundError,
+    )
+    assert any(file.suffix == ".duckdb" for file in modes)
+    assert [file for file, mode in modes.items() if mode & 0o007] == []
 
 
 def test_the_time_zone_of_the_machine_changes_no_value(tmp_path, monkeypatch):

@@ -104,7 +104,8 @@ def test_a_wait_ends_by_cancel_time_limit_and_deadlock(session, beside):
     for setting, state in [("statement_timeout", "57014"), ("lock_timeout", "55P03")]:
         bob.execute(f"SET {setting} = '100ms'")
         assert outcome(bob, "SELECT pg_advisory_lock(5)") == state
-        bob.execute(f"RESET {setting}")
+        # The timeout also applies to the RESET.
+        eventually(lambda setting=setting: outcome(bob, f"RESET {setting}"), equals="done")
     await_waiting(root, 0)
 
 
@@ -145,7 +146,9 @@ def test_statements_of_others_are_hidden_and_untouchable(session, beside):
     row = "SELECT usename, application_name, state, query, client_addr::text FROM pg_stat_activity WHERE pid = %s"
     pid = root.info.backend_pid
     assert bob.execute(row, [pid]).fetchone() == (None, "", None, "<insufficient privilege>", None)
-    seen = session("root").execute(row, [pid]).fetchone()
+    # An engine that does not report within a second is listed without its activity.
+    other_root = session("root")
+    seen = eventually(lambda: other_root.execute(row, [pid]).fetchone(), until=lambda found: found[2])
     assert seen == ("root", "vault", "idle in transaction", "SELECT 'pin-4711', pg_advisory_xact_lock(8)", "127.0.0.1")
     for function in ["pg_cancel_backend", "pg_terminate_backend"]:
         assert outcome(bob, f"SELECT {function}({pid})") == "42501"
@@ -357,7 +360,8 @@ def test_no_password_is_shown_or_logged(guarded, session):
     root, other = session("root"), session("root")
     for statement in ["CREATE USER gil PASSWORD 'tulip-4711'", "ALTER USER gil PASSWORD tulip-4711"]:
         outcome(root, statement)
-        shown = one(other, "SELECT query FROM pg_stat_activity WHERE pid = %s", root.info.backend_pid)
+        query = f"SELECT query FROM pg_stat_activity WHERE pid = {root.info.backend_pid}"
+        shown = eventually(lambda query=query: one(other, query), "the engine reports in time")
         assert shown.endswith("USER gil PASSWORD ...")
     assert "tulip" not in guarded.node.log + dlog(guarded, "consume", "__audit")
 

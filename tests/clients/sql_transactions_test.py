@@ -9,7 +9,7 @@ import time
 import psycopg
 import pytest
 from confluent_kafka.admin import AdminClient, NewPartitions
-from node import Node, NodeCluster
+from node import Node, NodeCluster, files_below
 from psycopg import errors
 from waiting import PATIENCE_S, eventually
 
@@ -44,7 +44,7 @@ def test_a_migration_takes_effect_at_commit(node, ann, bob):
     ann.execute("CREATE TABLE people (id BIGINT PRIMARY KEY, name TEXT)")
     ann.execute("INSERT INTO people VALUES (1, 'ann')")
     assert rows(bob, "SELECT * FROM people") == [(1, "ann")]
-    files = set(node.data.rglob("*.duckdb"))
+    files = set(files_below(node.data, "*.duckdb"))
     for commits in (False, True):
         with ann.transaction(force_rollback=not commits):
             ann.execute("ALTER TABLE people ADD COLUMN age BIGINT")
@@ -55,7 +55,7 @@ def test_a_migration_takes_effect_at_commit(node, ann, bob):
             assert rows(bob, "SELECT * FROM people") == [(1, "ann")]
             with pytest.raises(errors.UndefinedTable):
                 bob.execute("SELECT * FROM pets")
-            assert set(node.data.rglob("*.duckdb")) == files
+            assert set(files_below(node.data, "*.duckdb")) == files
     assert rows(bob, "SELECT age FROM people JOIN pets ON owner = people.id") == [(30,)]
 
 

@@ -190,7 +190,7 @@ def test_a_table_that_was_queried_is_kept_up_without_a_session(tmp_path):
         drivers.run([BINARY, "topic", "delete", "stock", "--bootstrap", node.bootstrap])
         held = ("dlog_sql_tail_bytes", "dlog_sql_index_bytes")
         eventually(lambda: sum(map(node.metric, held)), "the memory is free", equals=0)
-        assert list((node.data / "sql-tables").iterdir()) == []
+        eventually(lambda: list((node.data / "sql-tables").iterdir()), "the files are removed", equals=[])
 
 
 def test_a_new_node_begins_with_a_copy_of_anothers_rows(tmp_path):

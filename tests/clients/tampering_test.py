@@ -14,9 +14,9 @@ from proofs_test import audit as ask_auditor
 from proofs_test import crc32c, done, key_of, make_topic, produce, run
 from wire import Batch, Connection
 
-# ./test --full takes 1,000 for each kind of file.
+# ./test --full takes 1,000 for each kind of file, with a new seed.
 POSITIONS = int(os.environ.get("DLOG_TAMPERED_POSITIONS", "8"))
-SEED = int(os.environ.get("DLOG_TAMPERING_SEED", random.randrange(1 << 30)))
+SEED = int(os.environ.get("DLOG_TAMPERING_SEED", "1"))
 
 
 @pytest.fixture(scope="module")

@@ -6,7 +6,7 @@ import confluent_kafka
 import pytest
 from clients_test import make
 from dlog_command import dlog
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, eventually
 
 
 def committed(broker, topic: str) -> str:
@@ -29,10 +29,10 @@ def test_lines_are_written_in_one_transaction_or_in_several(broker, topic):
     make(broker, topic)
     lines = "".join(f"{i}\n" for i in range(25))
     dlog(broker, "produce", topic, "--quiet", "--transactional-id", topic, text=lines)
-    assert committed(broker, topic) == lines
+    eventually(lambda: committed(broker, topic), "the marker follows the commit", equals=lines)
     several = ["--transactional-id", topic, "--transaction-records", "10"]
     dlog(broker, "produce", topic, "--quiet", *several, text=lines)
-    assert committed(broker, topic) == lines * 2
+    eventually(lambda: committed(broker, topic), "the last marker follows its commit", equals=lines * 2)
 
 
 def test_a_file_that_cannot_be_read_to_its_end_leaves_nothing(broker, topic, tmp_path):

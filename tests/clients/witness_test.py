@@ -65,9 +65,13 @@ def test_no_receipt_without_the_witnesses_that_are_required(node, tmp_path):
         stack.callback(two.stop)
         restart(node, proofs_witnesses=f"{one.place},{two.place}", proofs_witnesses_required=1)
         trusted = ("verify", receipt, "--key", log_key, "--key", one.key)
-        assert prove(0).returncode == 0
-        done(*trusted)
-        done("verify", receipt, "--key", log_key, "--key", two.key)
+
+        def have_both_signed() -> bool:
+            assert prove(0).returncode == 0
+            return run(*trusted, "--key", two.key).returncode == 0
+
+        # Once enough witnesses have signed, a checkpoint waits only 200 ms for the others.
+        eventually(have_both_signed, "a receipt has the signatures of both witnesses")
 
         # One is enough.
         two.stop()
@@ -104,7 +108,7 @@ def test_a_witness_signs_no_second_history(node, tmp_path):
         shutil.copytree(node.data, tmp_path / "last week")
         node.start()
         produce(node, "orders", ["ann pays bob 10", "ann pays carl 10"])
-        done(*prove)
+        done("prove", "orders:0@2", "--bootstrap", node.bootstrap)
 
         # The log is set back, and goes on otherwise.
         node.stop()

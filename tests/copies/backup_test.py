@@ -508,7 +508,7 @@ def test_killed_commands_go_on(node, tmp_path):
     made = backup(node, "create", tmp_path, "big")
     assert made["records"] == 3000 and made["new_bytes"] < made["bytes"]
     restore = ["restore", tmp_path, "big", "--as", "big2"]
-    kill_when(node, lambda: any(file.stat().st_size for file in node.data.glob("**/big2*/*.log")), *restore)
+    kill_when(node, lambda: any(file.stat().st_size for file in node.data.glob("topics/big2/*/*.log")), *restore)
     node.kill()
     node.start()
     backup(node, *restore)

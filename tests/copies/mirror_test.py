@@ -120,7 +120,7 @@ def test_metrics_show_the_lag_and_a_source_that_is_away(tmp_path, east, west):
     produce(east, "t", "a\nb\n")
     with RunningMirror(tmp_path, east, west, "--http", f"127.0.0.1:{port}", "--timeout-ms", "1000") as running:
         eventually(lambda: answers(port) and metrics()["dlog_mirror_copied_bytes_total"] > 0, "records are copied")
-        eventually(lambda: metrics()['dlog_mirror_lag_records{topic="t"}'], "there is no lag", equals=0)
+        eventually(lambda: metrics().get('dlog_mirror_lag_records{topic="t"}'), "there is no lag", equals=0)
         east.kill()
         eventually(lambda: metrics()["dlog_mirror_problems"] > 0, "the source is missed")
         eventually(lambda: "at the source" in running.log, "the mirror says so")

@@ -263,6 +263,8 @@ def test_a_late_copy_stops_at_an_offset_that_may_have_been_a_tombstone(node):
         producer.begin_transaction()
         producer.produce(topic, key="b", value="2")
         producer.commit_transaction(PATIENCE_S)
+        consume = ("consume", topic, "--isolation", "read_committed")
+        eventually(lambda: "2" in dlog(*consume, at=node).split(), "the marker is written")
         dlog("kv", "put", topic, "c", "3", at=node)
 
     for topic in ("running", "resumed"):

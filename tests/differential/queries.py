@@ -65,7 +65,8 @@ class Queries:
         table, alias = self.draw.pick(self.tables), self.alias()
         name = f"table:{table.name}"
         if table.name in self.latest and self.draw.chance(20):
-            name += f"@{self.draw.below(self.latest[table.name] + 1)}"
+            # The offsets depend on where the node has put the rows, which must not change the later choices.
+            name += f"@{self.draw.below(10 * TABLE_ROWS) % (self.latest[table.name] + 1)}"
         columns = [N, *table.columns]
         if self.has_places and not table.is_keyed:
             columns += PLACES

@@ -50,23 +50,20 @@ def others_are_unharmed(node):
     assert node.resident_bytes() < 400 * MIB
 
 
-def warned(node, seen: int) -> str:
-    """What the node logged since its log was `seen` characters long. Of a repeated line only the count may
-    come, some seconds later."""
-    return eventually(lambda: node.log[seen:], "the node logs a warning")
-
-
 def closes(node, data: bytes) -> str:
-    """Sends the bytes, expects the connection to be closed, and returns the node's words about it."""
-    line = "repeated="
-    while "repeated=" in line:
+    """Sends the bytes, expects the connection to be closed, and returns the node's log line about it."""
+
+    def attempt() -> str | None:
         seen = len(node.log)
         with Connection(node.port) as connection:
+            peer = f"peer=127.0.0.1:{connection.socket.getsockname()[1]} "
             connection.socket.sendall(data)
             assert connection.is_closed_by_broker()
-        line = warned(node, seen)
-        assert line.strip(), "the node logged nothing"
-    return line
+        # Lines about earlier connections can still arrive. A suppressed line is only counted, some seconds later.
+        log = eventually(lambda: node.log[seen:], "a warning", until=lambda new: peer in new or "repeated=" in new)
+        return next((line for line in log.splitlines() if peer in line and "repeated=" not in line), None)
+
+    return eventually(attempt, "the log has a line about the connection")
 
 
 def framed(body: bytes) -> bytes:
@@ -366,7 +363,8 @@ def test_a_classic_member_with_megabytes_to_say_is_refused(coordinated):
         reader.take(4)
         return reader.number("h")
 
-    assert join(b"x" * (2 * MIB)) == RECORD_LIST_TOO_LARGE
+    error = eventually(lambda: join(b"x" * (2 * MIB)), until=lambda code: code != COORDINATOR_LOAD_IN_PROGRESS)
+    assert error == RECORD_LIST_TOO_LARGE
     assert join(b"x" * 1000) == 0
 
 

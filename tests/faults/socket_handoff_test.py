@@ -23,7 +23,11 @@ def node(tmp_path_factory):
 
 def have_lent(node: Node, connection: psycopg.Connection) -> None:
     """On a busy machine any statement may take so long that the connection goes back."""
-    eventually(lambda: connection.execute("SELECT 1") and node.metric("dlog_sql_connections_lent") == 1, "a loan")
+    eventually(
+        lambda: connection.execute("SELECT 1") and node.metric("dlog_sql_connections_lent") == 1,
+        "a loan",
+        ignoring=psycopg.errors.QueryCanceled,  # One session has a statement timeout.
+    )
 
 
 def line_of(connection: psycopg.Connection) -> socket.socket:
@@ -110,7 +114,7 @@ def test_the_node_tells_a_client_whose_engine_has_ended(node):
         have_lent(node, connection)
         (engine,) = node.engines
         # An engine that is killed before it has noted the end of its write may have left half a message.
-        eventually(lambda: is_asleep(engine), "the engine has nothing to do")
+        eventually(lambda: is_asleep(engine), "the engine has nothing to do", ignoring=OSError)  # A thread can end.
         os.kill(engine, signal.SIGKILL)
         ((kind, body),) = messages(line)
         assert kind == b"E" and b"C57P02\0" in body

@@ -14,6 +14,7 @@ import time
 import psycopg
 from histories import ABORTED, COMMITTED, Transaction, problems
 from node import Node, NodeCluster
+from waiting import eventually
 
 SECONDS = float(os.environ.get("DLOG_TABLES_SECONDS", "10"))
 CLIENTS = 4
@@ -99,6 +100,8 @@ class Client(threading.Thread):
 def last_reads(node: Node) -> Transaction:
     t = Transaction("the end", time.monotonic())
     with connect(node) as connection, connection.transaction():
+        # Under READ COMMITTED, a commit whose outcome was unknown could become visible between the tables.
+        connection.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         for table in TABLES:
             for row, text in connection.execute(f"SELECT id, numbers FROM {table}").fetchall():
                 t.read((table, row), map(int, text.split()))
@@ -131,7 +134,7 @@ def test_transactions_see_snapshots_while_nodes_die(tmp_path):
             ends.set()
             for client in clients:
                 client.join()
-        end = last_reads(cluster.nodes[1])
+        end = eventually(lambda: last_reads(cluster.nodes[1]), "the tables", ignoring=psycopg.OperationalError)
     history = [t for client in clients for t in client.history]
     assert problems([*history, end]) == []
     errors = sum((client.errors for client in clients), collections.Counter())

@@ -291,7 +291,12 @@ def test_a_user_can_do_only_what_was_granted(secure, run):
             ):
                 with pytest.raises(dlog.PermissionDeniedError):
                     call()
-            object.__setattr__(bob._config, "timeout", 1)
+
+            def await_briefly(*arguments):
+                object.__setattr__(bob._config, "timeout", 1)  # Only now, so that a busy machine cannot fail the write.
+                return dlog.Client._await_receipt(bob, *arguments)
+
+            bob._await_receipt = await_briefly
             with pytest.raises(dlog.ReceiptUnavailableError) as error:
                 bob.write_with_proof("inbox", "written")
         assert ann.prove(*error.value.position).value == b"written"

@@ -59,7 +59,7 @@ def free_port(beside: tuple[int, ...] = ()) -> int:
     while True:
         port = random.randrange(10_000, 32_000)
         ports = {port + far for far in (0, *beside)}
-        if given_ports.isdisjoint(ports) and all(map(is_free, ports)) and all(map(is_reserved_here, ports)):
+        if given_ports.isdisjoint(ports) and all(map(is_reserved_here, ports)) and all(map(is_free, ports)):
             given_ports.update(ports)
             return port
 
@@ -67,6 +67,12 @@ def free_port(beside: tuple[int, ...] = ()) -> int:
 def node_environment() -> dict[str, str]:
     """Returns the environment without DLOG_* variables, which a node would apply as settings or warn about."""
     return {name: value for name, value in os.environ.items() if not name.startswith("DLOG_")}
+
+
+def files_below(folder: pathlib.Path, pattern: str = "*") -> list[pathlib.Path]:
+    """Like `rglob` for files, but does not fail if a running node removes a directory meanwhile."""
+    paths = (pathlib.Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
+    return [path for path in paths if path.match(pattern)]
 
 
 def children_of(pid: int) -> list[int]:

@@ -1,6 +1,7 @@
 """DDL commits on real nodes. src/program/server/sql_ddl_test.cc crashes a node at each step of one."""
 
 import concurrent.futures
+import contextlib
 import itertools
 import subprocess
 
@@ -91,7 +92,7 @@ def migrate_until_killed(node: Node, table: str, numbers: itertools.count, ackno
                 sql.execute(migration(table, number))
                 acknowledged.append(number)
             except psycopg.OperationalError:
-                if not sql.closed:
+                with contextlib.suppress(psycopg.OperationalError):  # The kill can come before or after the error.
                     sql.rollback()
 
 

@@ -122,7 +122,7 @@ PLANTED = {
     ],
     "every_node_sees_a_drop_and_an_undrop": [read("vouchers", None), read("vouchers", 0, begin=30)],
     "an_open_kafka_transaction_blocks_no_reader_and_hides_no_commit": [
-        read("stock", ({2}, {1})), read("stock", ({2}, {2, -1})), write("stock", None, ABORTED, sqlstate="57014"),
+        read("stock", ({2}, {1})), read("stock", ({2}, {2, -1})),
     ],
     "the_open_transaction_of_a_lost_node_is_aborted": [read("imports", {"abandoned"}, Source.FINAL)],
 }

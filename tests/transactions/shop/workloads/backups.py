@@ -31,7 +31,7 @@ class Backups(Workload):
                             "--trust-view-owners", "--bootstrap", target.bootstrap)
                 except CommandError as error:
                     if "its commit timestamps were lost" in str(error):
-                        continue
+                        raise  # The step does not count, because the checks need a restore to a time.
                     # An incomplete restore has still written the topics, and the checks must see them.
                     assert "the restore is incomplete" in str(error), error
                 with connect(target) as sql:
