@@ -91,7 +91,10 @@ def test_the_condition_is_shown_copied_and_deleted_with_its_acl(tmp_path):
                 "sasl.mechanism": "OAUTHBEARER", "enable.idempotence": True,
                 "oauth_cb": lambda _, team=team: (issuer.token(team=team), time.time() + 600),
             })
-            producer.produce("pay_in", "1", on_delivery=lambda error, _: errors.append(error and error.name()))
+            try:
+                producer.produce("pay_in", "1", on_delivery=lambda error, _: errors.append(error and error.name()))
+            except confluent_kafka.KafkaException as raised:  # The metadata response has overtaken this call.
+                errors.append(raised.args[0].name())
             assert producer.flush(PATIENCE_S) == 0
         assert errors == [None, "TOPIC_AUTHORIZATION_FAILED"]
 
