@@ -281,6 +281,8 @@ def test_a_restore_to_a_time_goes_by_commit_timestamps(node, tmp_path):
     producer.produce("moved", "old", partition=1, timestamp=now - 1_800_000)
     producer.commit_transaction(PATIENCE_S)
     after = boundary()
+    eventually(lambda: len(values("moved")), "both markers are written", equals=3)
+    after_markers = boundary()  # A marker's own timestamp is the time of its write, which follows the commit.
     dlog(node, "produce", "moved", "--partition", 1, text="later\n")
     second = backup(node, "create", tmp_path, "moved")
     assert second["new_bytes"] < second["bytes"]
@@ -293,7 +295,7 @@ def test_a_restore_to_a_time_goes_by_commit_timestamps(node, tmp_path):
         assert values(f"moved{i}") == expected
     # The restored topic got its records after that time, so only their own timestamps describe its history.
     backup(node, "create", tmp_path, "moved3")
-    assert "no commit timestamps" in restore_notes(node, tmp_path, "moved3", "--to", after, "--as", "moved4")
+    assert "no commit timestamps" in restore_notes(node, tmp_path, "moved3", "--to", after_markers, "--as", "moved4")
     assert values("moved4") == ["old"]
 
 
