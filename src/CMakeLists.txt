@@ -61,6 +61,7 @@ dlog_module(objects COLD LIBRARIES -l:libpugixml.a TEST_LIBRARIES dlog_sim dlog_
 dlog_module(access)
 dlog_module(ldap COLD)
 dlog_module(sasl LIBRARIES idn TEST_LIBRARIES crypto)
+dlog_module(capability)
 
 # log
 dlog_module(storage)
@@ -174,8 +175,11 @@ set_target_properties(dlog-engine PROPERTIES
     INSTALL_RPATH "$ORIGIN")
 dlog_module(broker TEST_LIBRARIES dlog_backend dlog_sim dlog_reactor crypto)
 dlog_module(shell COLD LIBRARIES edit)
+dlog_module(hosting TEST_LIBRARIES dlog_broker dlog_sim)
+target_include_directories(dlog_hosting PUBLIC ${CMAKE_SOURCE_DIR}/include)
 dlog_module(sdk TEST_LIBRARIES dlog_sim)
 target_include_directories(dlog_sdk PUBLIC ${CMAKE_SOURCE_DIR}/include)
+dlog_module(actorpatterns COLD)
 dlog_module(server COLD TEST_LIBRARIES dlog_sim dlog_remote)
 dlog_module(cli COLD EXCEPT "records|bench" SPLIT_AT g)
 target_compile_definitions(dlog_cli PRIVATE DLOG_VERSION="${PROJECT_VERSION}")

@@ -22,7 +22,7 @@ class Text {
         other.view_ = mine;
         return *this;
     }
-    ~Text();
+    ~Text() { delete[] view_.data(); }
 
     [[nodiscard]] std::string_view view() const { return view_; }
     // NOLINTNEXTLINE(google-explicit-constructor): made to convert
@@ -31,7 +31,14 @@ class Text {
     [[nodiscard]] const char* c_str() const { return view_.data() == nullptr ? "" : view_.data(); }
 
   private:
-    [[nodiscard]] static Text copy_of(std::string_view view);
+    [[nodiscard]] static Text copy_of(std::string_view view) {
+        Text text;
+        if (view.empty()) return text;
+        char* const bytes = new char[view.size() + 1];
+        bytes[view.copy(bytes, view.size())] = '\0';
+        text.view_ = {bytes, view.size()};
+        return text;
+    }
     std::string_view view_;
 };
 

@@ -1,4 +1,4 @@
-"""Real hosts under kill -9 and SIGSTOP conserve money, and Go callers observe a linearizable history."""
+"""Python and C++ hosts under kill -9 and SIGSTOP conserve money, and Go callers observe a linearizable history."""
 
 import contextlib
 import itertools
@@ -42,8 +42,10 @@ def owners(client):
 
 
 class Bank(contextlib.ExitStack):
-    def __init__(self, node, program):
+    def __init__(self, node, program, cpp_program):
+        """Every second host is `cpp_program`."""
         super().__init__()
+        self.address, self.cpp_program = node.address, cpp_program
         self.client = node.connect(timeout=PATIENCE_S)
         self.variables = environment(DLOG_BOOTSTRAP=node.address, PYTHONPATH=ROOT / "sdk/python/src")
         self.names = (f"host-{number}" for number in itertools.count())
@@ -62,7 +64,12 @@ class Bank(contextlib.ExitStack):
         """Starts the missing hosts, and waits until each has a shard."""
         while len(self.hosts) < HOSTS:
             name = next(self.names)
-            self.hosts[name] = self.spawn(sys.executable, BANK / "host.py", name, str(OPENING))
+            if int(name[-1]) % 2 == 0:
+                options = json.dumps({"partitions": 6, "host_id": name})
+                command = [self.cpp_program, "host", self.address, "Bank", "bank", options]
+            else:
+                command = [sys.executable, BANK / "host.py", name, str(OPENING)]
+            self.hosts[name] = self.spawn(*command, stdin=subprocess.PIPE)
 
         def all_own_a_shard():
             assert all(host.poll() is None for host in self.hosts.values()), "a host has exited"
@@ -101,9 +108,9 @@ class Bank(contextlib.ExitStack):
 
 
 @pytest.mark.full
-def test_money_is_conserved_and_porcupine_accepts_the_history(own_node, tmp_path):
+def test_money_is_conserved_and_porcupine_accepts_the_history(own_node, tmp_path, cpp_actors):
     execute("go", "build", "-buildvcs=false", "-o", tmp_path / "bank", cwd=BANK)
-    with Bank(own_node, tmp_path / "bank") as bank:
+    with Bank(own_node, tmp_path / "bank", cpp_actors) as bank:
         client = bank.client
         bank.fill_hosts()
         for account in range(ACCOUNTS):

@@ -256,6 +256,7 @@ class Producer::Impl final : public TransactionalSender {
     bool needs_identity_ = false;
     std::unique_ptr<Transactions> transactions_;  // none without a transactional id
     std::optional<Error> rejection_;              // why records fail instead of being sent
+    bool is_reporting_cause_ = false;
     bool is_closing_ = false;
     bool has_news_ = false;
     std::uint64_t requests_in_flight_ = 0;
@@ -617,7 +618,7 @@ void Producer::Impl::adopt(const ProducerIdentity& identity) {
 
 void Producer::Impl::reject(const Error& why) {
     rejection_ = why;
-    wake();
+    if (!is_reporting_cause_) wake();
 }
 
 void Producer::Impl::fail_waiting(const Error& why) {
@@ -733,8 +734,13 @@ void Producer::Impl::fail(const BatchQueue& queue, const PendingBatch& batch, co
     if (transactions_ != nullptr) {
         if (batch.is_numbered()) transactions_->lost_sequence();
         // If records are being rejected, the transaction already has the error.
-        if (!rejection_) transactions_->write_failed(error);
-        return report(queue, batch, kNoOffset, &error);
+        if (rejection_) return report(queue, batch, kNoOffset, &error);
+        // The listener learns of the cause before the waiting batches fail with the same error.
+        is_reporting_cause_ = true;
+        transactions_->write_failed(error);
+        is_reporting_cause_ = false;
+        report(queue, batch, kNoOffset, &error);
+        return wake();
     }
     // The sequence numbers now have a gap.
     if (batch.is_numbered()) needs_identity_ = true;

@@ -1,7 +1,6 @@
 /// The public classes. Each holds a counted reference to its implementation.
 #include "dlog/client.h"
 
-#include <cstring>
 #include <utility>
 
 #include "client/producer/partitioner.h"
@@ -25,20 +24,6 @@ void let_go(T*& core) {
 }  // namespace
 
 // The functions of the public value types.
-
-Text Text::copy_of(std::string_view view) {
-    Text text;
-    if (view.empty()) return text;
-    char* const bytes = new char[view.size() + 1];
-    std::memcpy(bytes, view.data(), view.size());
-    bytes[view.size()] = '\0';
-    text.view_ = {bytes, view.size()};
-    return text;
-}
-
-Text::~Text() {
-    delete[] view_.data();
-}
 
 Header Headers::next() {
     record::RecordHeaders headers(ByteView(at_, size_), left_);

@@ -111,6 +111,14 @@ bool Core::run_part(Ref<Part> part, reactor::Reactor::Start start) {
     return true;
 }
 
+Ref<Part> Core::named_part(const std::string& name, const std::function<Ref<Part>()>& make) {
+    const std::lock_guard lock(mutex_);
+    if (is_closed_) return {};
+    Part*& part = named_parts_[name];
+    if (part == nullptr) part = parts_.emplace_back(make()).get();
+    return Ref<Part>(part);
+}
+
 void Core::forget_part(const Part& part) {
     Ref<Part> last;  // destroyed after the lock is released
     const std::lock_guard lock(mutex_);

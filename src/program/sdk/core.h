@@ -3,6 +3,7 @@
 
 #include <condition_variable>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -83,6 +84,10 @@ class Core final : public Shared {
     /// Like `run`, and registers `part` to be notified when the client shuts down.
     [[nodiscard]] bool run_part(Ref<Part> part, reactor::Reactor::Start start);
     void forget_part(const Part& part);
+    /// Returns the part with this name, which `make` creates on first use and which lasts until the
+    /// client shuts down. Returns null afterwards.
+    [[nodiscard]] Ref<Part> named_part(const std::string& name,
+                                       const std::function<Ref<Part>()>& make);
 
     template <class T>
     using ClusterCall =
@@ -174,6 +179,7 @@ class Core final : public Shared {
     std::mutex mutex_;
     bool is_closed_ = false;
     std::vector<Ref<Part>> parts_;
+    std::map<std::string, Part*> named_parts_;
     std::set<std::string> noted_;
 };
 
