@@ -10,7 +10,6 @@ from node import ROOT
 from waiting import PATIENCE_S
 
 MODELS = ROOT / "models"
-UNIMPLEMENTED = 4  # The models of session types and capabilities.
 # For each model, a plausible bug: the text to find, and its replacement.
 BUGS = {
     "duality.v": ("| Choose a b => Offer (dual a) (dual b)", "| Choose a b => Offer (dual b) (dual a)"),
@@ -68,6 +67,6 @@ def test_each_model_is_listed_and_names_only_tests_that_exist():
     files = {file.name for file in MODELS.iterdir() if file.suffix in (".v", ".pml")}
     assert set(re.findall(r"^\| \[(\S+)\]", readme, re.MULTILINE)) == files == BUGS.keys()
     tests = re.findall(r"\| `(\S+)`: `(.+)` \|$", readme, re.MULTILINE)
-    assert len(tests) == len(files) - UNIMPLEMENTED
+    assert len(tests) == len(files)
     for file, test in tests:
         assert test in (ROOT / file).read_text()
