@@ -544,7 +544,7 @@ def test_nodes_are_killed_during_a_backup_and_a_restore(node, tmp_path):
         run_with_kill(first, lambda: any(saved.glob("data/*/big/*/*")), "create", saved, "--segment-mib", "1")
 
         def has_records() -> bool:
-            return any(file.stat().st_size for file in second.data.glob("**/big2*/*.log"))
+            return any(file.stat().st_size for file in second.data.glob("topics/big2/*/*.log"))
 
         run_with_kill(second, has_records, "restore", saved, "big", "--as", "big2")
         assert [one["records"] for one in backup(None, "list", saved) if one["finished_at"]] == [4000]

@@ -183,11 +183,13 @@ TEST_CASE("all tables of a statement are read as of one moment, beside a writer"
     const auto a = *log->find("a");
     const auto b = *log->find("b");
     std::atomic<bool> is_done = false;
+    std::atomic<std::int64_t> commit_count = 0;
     std::thread writer([&] {
         while (!is_done) {
             auto transaction = log->write();
             (void)transaction->add({{.topic = a}, {.topic = b}});
             (void)transaction->commit();
+            ++commit_count;
         }
     });
     TestingSession sql(log);
@@ -206,6 +208,8 @@ TEST_CASE("all tables of a statement are read as of one moment, beside a writer"
 
     CHECK(sql(kBeginRepeatableRead) == "");
     const auto first = sql("SELECT count(*) FROM a");
+    // The next commit to be counted may precede the snapshot, but the one after it cannot.
+    for (const auto wanted = commit_count + 2; commit_count < wanted;) std::this_thread::yield();
     for (int i = 0; i < 20; ++i) CHECK(sql("SELECT count(*) FROM a") == first);
     CHECK(sql("COMMIT") == "");
     is_done = true;

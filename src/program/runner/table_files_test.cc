@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <atomic>
+#include <chrono>
 #include <future>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/testing_deadline.h"
 #include "protocol/record_variant.h"
 
 namespace dlog::runner {
@@ -78,6 +80,15 @@ struct CopyCalls {
             return answer.is_waiting ? "waits" : std::string(as_text(answer.bytes));
         });
     }
+    /// Repeats the request while the copy is being made, which can outlast one request's wait.
+    std::string first_piece(std::int64_t number, const std::string& topic_id = "t") {
+        using Clock = std::chrono::steady_clock;
+        const auto deadline = Clock::now() + std::chrono::milliseconds(kTestDeadlineMs);
+        for (;;) {
+            std::string response = piece(number, 0, topic_id);
+            if (response != "waits" || Clock::now() > deadline) return response;
+        }
+    }
     ~CopyCalls() { files.stop(); }
 
     SmallEngine engine;
@@ -92,18 +103,18 @@ TEST_CASE("other nodes get copies of tables piece by piece, two at a time") {
     // Short requests are served while copies are being made.
     CHECK(calls.position("t") == "7");
     calls.engine.is_free = true;
-    CHECK(calls.piece(1, 0) == "a");
+    CHECK(calls.first_piece(1) == "a");
     CHECK(calls.piece(3, 0) == "waits");
     CHECK(calls.piece(1, 1) == "b");
     CHECK(calls.piece(1, 2) == "c");
     CHECK(calls.piece(1, 3) == "");
     CHECK(calls.piece(1, 3) == "refused");
-    CHECK(calls.piece(3, 0) == "a");
+    CHECK(calls.first_piece(3) == "a");
 
-    CHECK(calls.piece(2, 0) == "a");
+    CHECK(calls.first_piece(2) == "a");
     CHECK(calls.piece(2, 2) == "refused");
     CHECK(calls.piece(2, 1) == "refused");
-    CHECK(calls.piece(4, 0, "u") == "refused");
+    CHECK(calls.first_piece(4, "u") == "refused");
     calls.engine.is_free = false;
     CHECK(calls.piece(5, 0) == "waits");
 }

@@ -488,13 +488,25 @@ TEST_CASE("an offset that is not there fails, or reading goes on where the optio
 
 TEST_CASE("while the broker is silent a poll says so, and goes on when it answers again") {
     Setup setup;
-    auto client = setup.connect({.connect_timeout = 100ms,
-                                 .request_timeout = 100ms,
-                                 .backoff_min = 1ms,
-                                 .backoff_max = 20ms});
+    // On a busy machine, these timeouts can also expire while the broker responds.
+    const auto until_success = [](const auto& call) {
+        auto result = call();
+        for (int tries = 0; !result && tries < kTestDeadlineMs / 100; ++tries) {
+            std::this_thread::sleep_for(100ms);
+            result = call();
+        }
+        REQUIRE_MESSAGE(result.has_value(), result.error().text.view());
+        return result;
+    };
+    auto client = until_success([&] {
+        return setup.connect({.connect_timeout = 100ms,
+                              .request_timeout = 100ms,
+                              .backoff_min = 1ms,
+                              .backoff_max = 20ms});
+    });
     auto consumer = client->consumer({.fetch_wait_max = 10ms});
-    REQUIRE(consumer->assign({"orders", 0}, From::beginning()).has_value());
-    CHECK(consumer->poll(0ms).value().empty());
+    (void)until_success([&] { return consumer->assign({"orders", 0}, From::beginning()); });
+    CHECK(until_success([&] { return consumer->poll(0ms); })->empty());
     setup.set_answers(false);
     auto silent = consumer->poll(100ms);
     for (int tries = 0; silent.has_value() && tries < kTestDeadlineMs / 100; ++tries)

@@ -414,7 +414,7 @@ TEST_CASE("two cores share an endpoint, take turns and echo many connections") {
                 return serve_echo(&ports, &port_number, &accepted[core], &listening);
             });
         }
-        while (listening < 2) listening.wait(listening.load());
+        for (int seen = 0; seen < 2; seen = listening) listening.wait(seen);
         int equal = 0;
         reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
             return talk_on_many(&ports, static_cast<std::uint16_t>(port_number.load()), 100,

@@ -267,6 +267,8 @@ TEST_CASE("a stop does not wait longer than it may for what never rests") {
             return never_rest(Counted(&live), &reactor, "/tmp", &rounds);
         });
     }
+    // The first tasks can complete all the rounds before the last one has started.
+    reactor.run_and_wait(CoreId(0), [](port::Ports&) { return nothing(); });
     for (int seen = 0; seen < 500; seen = rounds) rounds.wait(seen);
     CHECK(live == 20);
     reactor.stop();

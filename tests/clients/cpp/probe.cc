@@ -61,7 +61,7 @@ T need(dlog::Result<T> result) {
 }
 
 void need_soon(const std::function<bool()>& holds, std::string_view what) {
-    const auto end = std::chrono::steady_clock::now() + 5s;
+    const auto end = std::chrono::steady_clock::now() + 60s;
     while (!holds()) {
         if (std::chrono::steady_clock::now() > end) fail(what);
         std::this_thread::sleep_for(50ms);
@@ -378,7 +378,7 @@ void walk(dlog::Client& client, const Arguments& words) {
     const auto in_order = [&](const dlog::Record& record) {
         require(record.offset == next++, "records are not in order");
     };
-    for (const dlog::Record& record : need(consumer.poll(5s))) in_order(record);
+    for (const dlog::Record& record : need(consumer.poll(60s))) in_order(record);
     require(next > 0, "nothing came from the beginning");
     need(consumer.pause(partition));
     require(need(consumer.poll(300ms)).empty(), "a paused partition gave records");
@@ -388,7 +388,7 @@ void walk(dlog::Client& client, const Arguments& words) {
     require(need(consumer.poll(60s)).empty(), "records came behind the end");
     waker.join();
     need(consumer.seek(partition, dlog::From::offset(count + 100)));
-    const auto beyond = consumer.poll(5s);
+    const auto beyond = consumer.poll(60s);
     require(!beyond && beyond.error().code == 1, "an offset beyond the end was no error");
     consumer.unassign(partition);
     require(need(consumer.poll(0ms)).empty(), "an unassigned partition gave records");

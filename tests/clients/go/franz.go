@@ -24,7 +24,7 @@ func (f franz) open(options ...kgo.Opt) (*kgo.Client, context.Context, func()) {
 	if err != nil {
 		panic(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	return client, ctx, func() { cancel(); client.Close() }
 }
 

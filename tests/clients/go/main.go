@@ -49,9 +49,10 @@ func waitForInput() {
 	_, _ = bufio.NewReader(os.Stdin).ReadString('\n')
 }
 
-// soon is nil when the attempt succeeds within 5 s.
+// soon is nil when the attempt succeeds within a minute. The limit must be well above 5 s, for
+// which franz-go serves cached metadata.
 func soon(attempt func() error) error {
-	for end := time.Now().Add(5 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		if err := attempt(); err == nil || time.Now().After(end) {
 			return err
 		}
