@@ -38,6 +38,7 @@ nav:
           - cluster.md
           - kubernetes.md
           - security.md
+          - capabilities.md
           - tunnel.md
           - backup.md
           - mirror.md
@@ -181,4 +182,5 @@ nav:
           - decisions/0057-pipelines.md
           - decisions/0058-actors.md
           - decisions/0059-wireguard-tunnel.md
+          - decisions/0060-capabilities.md
   - FAQ: faq.md

@@ -33,6 +33,7 @@ backup restore nothing
 bench consume lost
 bench e2e lost -n 10
 bench produce lost -n 10
+capability issue
 cluster add 3 --no-wait
 cluster balance
 cluster drain 3 --no-wait

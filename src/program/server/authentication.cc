@@ -45,11 +45,6 @@ ConfigResult<AuthSetup> make_auth_setup(const Config& config) {
             .groups_claim = config.text("sasl.oauthbearer.groups.claim.name"),
             .scope_claim = config.text("sasl.oauthbearer.scope.claim.name"),
             .leeway = seconds(config.integer("sasl.oauthbearer.clock.skew.seconds"))});
-    } else if (std::ranges::find(setup.config.mechanisms, sasl::Mechanism::kOauthBearer) !=
-               setup.config.mechanisms.end()) {
-        return unexpected(ConfigError{
-            "sasl.enabled.mechanisms has OAUTHBEARER, but no token issuer is configured: set "
-            "sasl.oauthbearer.expected.issuer or sasl.oauthbearer.jwks.endpoint.url"});
     }
     return setup;
 }

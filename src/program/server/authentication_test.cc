@@ -45,9 +45,8 @@ TEST_CASE("tokens are taken from the issuer that is named") {
 
 TEST_CASE("a mechanism that cannot work is refused by name") {
     CHECK(setup_of({{"sasl-enabled-mechanisms", "GSSAPI"}}).error().message.contains("GSSAPI"));
-    CHECK(setup_of({{"sasl-enabled-mechanisms", "OAUTHBEARER"}})
-              .error()
-              .message.contains("no token issuer is configured"));
+    // Capabilities need no token issuer.
+    CHECK(setup_of({{"sasl-enabled-mechanisms", "OAUTHBEARER"}}).has_value());
 }
 
 }  // namespace

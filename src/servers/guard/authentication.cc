@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/random_bytes.h"
+#include "guard/capability_server.h"
 #include "metadata/delegation_tokens.h"
 #include "metadata/scram_users.h"
 #include "metadata/state.h"
@@ -96,17 +97,25 @@ class Authenticator::KnownUsers final : public sasl::Users {
     std::string disguise_key_;
 };
 
-Authenticator::Authenticator(CoreGuard& guard, std::string host, bool is_private)
-    : guard_(guard), host_(std::move(host)), is_private_(is_private) {}
+Authenticator::Authenticator(CoreGuard& guard, std::string host, bool is_private,
+                             bool accepts_capabilities)
+    : guard_(guard),
+      host_(std::move(host)),
+      is_private_(is_private),
+      accepts_capabilities_(accepts_capabilities) {}
 Authenticator::~Authenticator() = default;
 
 std::vector<Mechanism> Authenticator::mechanisms() const {
     const node::AuthConfig& config = guard_.core.config.sign_in;
-    if (!config.mechanisms.empty()) return config.mechanisms;
-    std::vector<Mechanism> safe = {Mechanism::kScramSha256, Mechanism::kScramSha512};
-    if (is_private_) safe.push_back(Mechanism::kPlain);
-    if (is_private_ && config.tokens != nullptr) safe.push_back(Mechanism::kOauthBearer);
-    return safe;
+    std::vector<Mechanism> offered = config.mechanisms;
+    if (offered.empty()) {
+        offered = {Mechanism::kScramSha256, Mechanism::kScramSha512};
+        if (is_private_)
+            offered.insert(offered.end(), {Mechanism::kPlain, Mechanism::kOauthBearer});
+    }
+    if (config.tokens == nullptr && !accepts_capabilities_)
+        std::erase(offered, Mechanism::kOauthBearer);
+    return offered;
 }
 
 std::unique_ptr<sasl::ServerExchange> Authenticator::exchange_for(Mechanism mechanism) {
@@ -123,10 +132,16 @@ std::unique_ptr<sasl::ServerExchange> Authenticator::exchange_for(Mechanism mech
                     return users->find_token(wanted, id);
                 },
                 terms_.claimed_name);
-        case Mechanism::kOauthBearer:
-            keys_ = core.config.sign_in.tokens->keys();
-            return std::make_unique<sasl::BearerServer>(*keys_, core.config.sign_in.tokens->rules(),
-                                                        core.ports.clock.wall_now());
+        case Mechanism::kOauthBearer: {
+            std::unique_ptr<sasl::ServerExchange> jwts;
+            if (const auto& tokens = core.config.sign_in.tokens) {
+                keys_ = tokens->keys();
+                jwts = std::make_unique<sasl::BearerServer>(*keys_, tokens->rules(),
+                                                            core.ports.clock.wall_now());
+            }
+            return std::make_unique<CapabilityServer>(
+                core, accepts_capabilities_ ? &capability_ : nullptr, std::move(jwts));
+        }
     }
     DLOG_UNREACHABLE();
 }
@@ -138,6 +153,7 @@ bool Authenticator::begin(std::string_view mechanism, Terms terms) {
     terms_ = std::move(terms);
     mechanism_ = *wanted;
     exchange_.reset();
+    capability_.reset();
     users_ = std::make_unique<KnownUsers>(guard_.core);
     exchange_ = exchange_for(*wanted);
     return true;
@@ -262,8 +278,8 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
     exchange_.reset();
     Duration lifetime = core.config.sign_in.session_max;
     // A password itself expires only if it belongs to a delegation token.
-    const bool has_token =
-        identity.expires_at != kNoTimestamp && *mechanism_ != Mechanism::kOauthBearer;
+    const bool has_token = capability_ != nullptr || (identity.expires_at != kNoTimestamp &&
+                                                      *mechanism_ != Mechanism::kOauthBearer);
     if (identity.expires_at != kNoTimestamp) {
         const std::int64_t left_ms = identity.expires_at.ms - core.ports.clock.wall_now().ms;
         const Duration left = milliseconds(std::clamp<std::int64_t>(left_ms, 1, kLifetimeMsMax));
@@ -276,11 +292,14 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
                      .has_token = has_token,
                      .claims = std::move(identity.claims)};
     answer.session = {.mechanism = *mechanism_,
-                      .ends = lifetime.ns == 0 ? kNever : core.ports.clock.now() + lifetime};
+                      .ends = lifetime.ns == 0 ? kNever : core.ports.clock.now() + lifetime,
+                      .capability = capability_};
+    const std::string used = capability_ ? "capability:" + capability_->token_id() : "";
     answer.lifetime = lifetime;
     guard_.audit.note({.event = "sign-in",
                        .caller = &*answer.caller,
                        .action = sasl::name_of(*mechanism_),
+                       .resources = used,
                        .outcome = "done"});
     return answer;
 }

@@ -15,6 +15,10 @@
 #include "port/task.h"
 #include "sasl/exchange.h"
 
+namespace dlog::capability {
+class Capability;
+}
+
 namespace dlog::guard {
 
 /// The session of an authenticated client.
@@ -22,6 +26,8 @@ struct Session {
     sasl::Mechanism mechanism{};
     /// After this time the client must re-authenticate before it sends any other request.
     Instant ends = kNever;
+    /// If set, the caller is the capability's issuer, and the gateway must enforce its caveats.
+    std::shared_ptr<const capability::Capability> capability = {};
 };
 
 /// Runs one SASL exchange at a time. After failures, further attempts from the same address are
@@ -29,8 +35,10 @@ struct Session {
 class Authenticator {
   public:
     /// `host` is the client's address without the port. `is_private`: no third party can read the
-    /// connection, so a cleartext password may be sent on it.
-    Authenticator(CoreGuard& guard, std::string host, bool is_private);
+    /// connection, so a cleartext password may be sent on it. Only a gateway that enforces
+    /// `Session::capability` may set `accepts_capabilities`.
+    Authenticator(CoreGuard& guard, std::string host, bool is_private,
+                  bool accepts_capabilities = false);
     ~Authenticator();
 
     /// Returns the configured mechanisms or, if there are none, all that are safe on this
@@ -82,9 +90,11 @@ class Authenticator {
     CoreGuard& guard_;
     const std::string host_;
     const bool is_private_;
+    const bool accepts_capabilities_;
     std::optional<sasl::Mechanism> mechanism_;
     std::unique_ptr<KnownUsers> users_;
     node::TokenIssuers::Keys keys_;
+    std::shared_ptr<const capability::Capability> capability_;
     std::unique_ptr<sasl::ServerExchange> exchange_;
     Terms terms_;
 };

@@ -22,11 +22,15 @@ struct Member {
     /// `known` is owned by the connection.
     Member(guard::CoreGuard& guard, bool is_private, const Session& signed_in,
            access::Caller& known)
-        : again(guard, known.host, is_private), session(signed_in), caller(&known) {}
+        : again(guard, known.host, is_private, /*accepts_capabilities=*/true),
+          session(signed_in),
+          caller(&known) {}
 
     Authenticator again;
     Session session;
     access::Caller* caller;
+    /// For a capability: its issuer, in every group that the issuer may be in. See `admit_holder`.
+    access::Caller in_all_groups;
 };
 
 /// Handles SaslHandshake and starts a new exchange. Re-authentication must use the same mechanism,

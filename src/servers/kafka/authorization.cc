@@ -8,6 +8,7 @@
 #include "coordination/transaction/owner.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
+#include "kafka/capabilities.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "kafka/transactional_id.h"
@@ -88,6 +89,12 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
 }  // namespace
 
 bool may(const Request& request, Operation operation, ResourceType type, std::string_view name) {
+    const node::Core& core = *request.core;
+    if (capability_of(request) != nullptr &&
+        (has_lapsed(core, request.member->session) ||
+         !is_within_capability(request.member, core.view->state(), core.config.access, operation,
+                               type, name)))
+        return false;
     if (type == ResourceType::kTopic) {
         return node::may_use_topic(request.core->view->state(), request.core->config.access,
                                    *request.caller, operation, name);
@@ -97,8 +104,9 @@ bool may(const Request& request, Operation operation, ResourceType type, std::st
 }
 
 bool is_super(const Request& request) {
-    return access::is_super_user(
-        rules_of(request).without_rules(request.core->config.access, *request.caller));
+    return capability_of(request) == nullptr &&
+           access::is_super_user(
+               rules_of(request).without_rules(request.core->config.access, *request.caller));
 }
 
 metadata::Author author_of(const Request& request) {
@@ -116,7 +124,7 @@ bool may_use_group(const Request& request, std::string_view group_id) {
 bool may_use_transactional_id(const Request& request, std::string_view id) {
     const Operation operation = request.api->on_transactional_ids;
     // A pipeline's id belongs to the writers of its topic, and ACLs on ids do not apply to it.
-    if (id.starts_with(schema::kPipelineIdPrefix)) {
+    if (id.starts_with(schema::kPipelineIdPrefix) && capability_of(request) == nullptr) {
         const auto topic_id =
             metadata::parse_topic_id_hex(id.substr(schema::kPipelineIdPrefix.size()));
         const node::TopicView* const topic =
@@ -192,8 +200,13 @@ ErrorCode check_config_access(const Request& request, metadata::ConfigResource t
 }
 
 std::int32_t allowed_operations(const Request& request, ResourceType type, std::string_view name) {
-    return rules_of(request).authorized_operations(request.core->config.access, *request.caller,
-                                                   type, name);
+    std::int32_t bits = rules_of(request).authorized_operations(request.core->config.access,
+                                                                *request.caller, type, name);
+    if (capability_of(request) == nullptr) return bits;
+    for (const Operation operation : access::operations_on(type)) {
+        if (!may(request, operation, type, name)) bits &= ~(1 << static_cast<int>(operation));
+    }
+    return bits;
 }
 
 std::vector<const node::TopicView*> found_among(std::span<const NamedTopic> topics) {

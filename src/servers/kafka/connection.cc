@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
+#include "kafka/capabilities.h"
 #include "kafka/forwarding.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
@@ -53,6 +54,14 @@ bool is_of_sign_in(std::int16_t api_key) {
     const auto key = static_cast<protocol::ApiKey>(api_key);
     return key == protocol::ApiKey::kSaslHandshake || key == protocol::ApiKey::kSaslAuthenticate ||
            key == protocol::ApiKey::kApiVersions;
+}
+
+/// Returns why the client's session does not admit the request, or an empty string.
+std::string_view session_fault(const Request& request) {
+    if (request.member == nullptr) return {};
+    if (request.received >= request.member->session.ends && !is_of_sign_in(request.api->key))
+        return "the SASL session expired and the client did not re-authenticate";
+    return capability_of(request) != nullptr ? admit_holder(request) : std::string_view();
 }
 
 /// The handlers of these APIs copy byte fields, which the decoder's element limit does not count.
@@ -339,8 +348,8 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
         close_because("the API with key " + std::to_string(key) + " is not supported", nullptr);
         return std::nullopt;
     }
-    if (member_ && request.received >= member_->session.ends && !is_of_sign_in(key)) {
-        close_because("the SASL session expired and the client did not re-authenticate", &request);
+    if (const std::string_view reason = session_fault(request); !reason.empty()) {
+        close_because(reason, &request);
         return std::nullopt;
     }
     const bool is_served = request.api->serves(request.version);
@@ -549,6 +558,10 @@ void ClientConnection::look_after() {
     if (const std::string_view reason = timeout_reason(); !reason.empty()) {
         core_.ports.log.warn("closed a connection", {{"peer", peer()}, {"reason", reason}});
         ++core_.metrics.stalled_connections;
+        return close();
+    }
+    if (member_ && has_lapsed(core_, member_->session)) {
+        core_.ports.log.info("closed a connection whose capability has ended", {{"peer", peer()}});
         return close();
     }
     if (slots_.empty() && unmoved_ >= core_.config.connection_idle_max) {

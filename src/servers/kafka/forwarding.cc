@@ -3,10 +3,12 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
 #include "control/caller_fields.h"
 #include "control/controller_calls.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
+#include "kafka/capabilities.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -14,6 +16,7 @@ namespace dlog::kafka {
 namespace {
 
 control::ClientCall call_of(const Request& request) {
+    DLOG_ASSERT(capability_of(request) == nullptr, request.api->name);
     control::ClientCall call;
     call.api_key = request.api->key;
     call.api_version = request.version;
@@ -36,7 +39,9 @@ Response forwarded_response(Buffer frame) {
 
 port::Task<Response> handle_on_controller(Request request) {
     node::Core& core = *request.core;
-    if (core.shared.cluster == nullptr) co_return co_await handle_audited(std::move(request));
+    // The controller would not see the caveats. The local handler denies the request.
+    if (core.shared.cluster == nullptr || capability_of(request) != nullptr)
+        co_return co_await handle_audited(std::move(request));
     bool is_learned = true;
     std::optional<Buffer> frame =
         co_await control::forward_request(core, call_of(request), &is_learned);
@@ -52,7 +57,8 @@ port::Task<Response> handle_on_controller(Request request) {
 
 port::Task<std::optional<Response>> forward_to_controller(Request* request) {
     node::Core& core = *request->core;
-    if (core.shared.cluster == nullptr) co_return std::nullopt;
+    if (core.shared.cluster == nullptr || capability_of(*request) != nullptr)
+        co_return std::nullopt;
     std::optional<Buffer> frame = co_await control::forward_request(core, call_of(*request));
     if (!frame) co_return std::nullopt;
     co_return forwarded_response(*std::move(frame));

@@ -42,7 +42,8 @@ struct Said {
 class FirstRequests {
   public:
     FirstRequests(Gateway& gateway, std::string host, bool is_private)
-        : gateway_(gateway), sign_in_(gateway.guard(), std::move(host), is_private) {}
+        : gateway_(gateway),
+          sign_in_(gateway.guard(), std::move(host), is_private, /*accepts_capabilities=*/true) {}
 
     [[nodiscard]] port::Task<Said> handle(const Buffer* frame) {
         if (is_bare_) co_return co_await take_bare(std::string(as_text(frame->view())));

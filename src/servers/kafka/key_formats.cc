@@ -161,8 +161,9 @@ port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, st
     if (rejection.code != ErrorCode::kNone) co_return rejection;
     // With format=debezium, the table's owner has already left it to a connector.
     if (view->cdc == nullptr &&
-        !node::may_use_topic(core->view->state(), core->config.access, *producer,
-                             access::Operation::kAlterConfigs, topic->name)) {
+        (producer == nullptr ||
+         !node::may_use_topic(core->view->state(), core->config.access, *producer,
+                              access::Operation::kAlterConfigs, topic->name))) {
         co_return Rejection{ErrorCode::kInvalidRecord,
                             "The table would reject all plain keys after this one, so the producer "
                             "needs the privilege alter-configs. Or have the table's owner set "

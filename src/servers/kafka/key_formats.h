@@ -49,7 +49,8 @@ class KeyChecks {
 };
 
 /// Runs steps 2 to 4. Also succeeds if the key only looks like a frame, or if the table has got a
-/// format meanwhile. The rejection is that of the batch.
+/// format meanwhile. The rejection is that of the batch. `producer` is null if it has no
+/// privilege to change the table.
 [[nodiscard]] port::Task<metadata::Rejection> adopt_key_format(node::Core* core, TopicId topic,
                                                                std::string foreign_key,
                                                                const access::Caller* producer);

@@ -56,12 +56,19 @@ void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
 
 bool RecordChecks::are_costly() const {
     return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ || key_checks_ ||
-           have_keys() ||
+           have_keys() || capability_ != nullptr ||
            topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue ||
            topic_.config.compaction_strategy.rule != nullptr;
 }
 
 void RecordChecks::seen(std::int32_t index, const record::Record& record) {
+    if (capability_ != nullptr && !denial_) {
+        denial_ = topic_.cdc != nullptr && topic_.cdc->has_events
+                      ? "A capability that is limited to keys cannot write change events, which "
+                        "can delete rows."
+                      : capability_->find_violation(record);
+    }
+    if (denial_) return;
     if (topic_.is_internal) {
         if (auto reason = check_internal_record(topic_, partition_, record)) {
             errors_.add(index, *std::move(reason));

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "capability/capability.h"
 #include "kafka/key_formats.h"
 #include "kafka/record_errors.h"
 #include "node/metadata_snapshot.h"
@@ -44,6 +45,13 @@ class RecordChecks final : public record::RecordObserver {
     void check_keys(bool may_adopt) { key_checks_.emplace(topic_, may_adopt); }
     [[nodiscard]] const std::optional<KeyChecks>& key_checks() const { return key_checks_; }
 
+    /// Call it before the first record. `capability` may be null.
+    void limit_to(const capability::Capability* capability) {
+        if (capability != nullptr && capability->limits_records()) capability_ = capability;
+    }
+    /// Why the capability forbids the batch. The other results are then incomplete.
+    [[nodiscard]] std::optional<std::string_view> denial() const { return denial_; }
+
     /// False if no check applies, so that the faster validation without an observer is enough.
     [[nodiscard]] bool are_needed() const { return key_checks_ || are_costly(); }
     /// False if they look at no more than the first key.
@@ -70,6 +78,8 @@ class RecordChecks final : public record::RecordObserver {
     rules::BatchCheck rule_check_;
     std::uint32_t violations_ = 0;
     std::optional<KeyChecks> key_checks_;
+    const capability::Capability* capability_ = nullptr;
+    std::optional<std::string_view> denial_;
     RecordErrors errors_;
 };
 

@@ -19,6 +19,7 @@ class RequestPrivileges final : public coordination::TopicPrivileges {
     const node::MetadataPtr view_;
     const access::Policy& policy_;
     const access::Caller& caller_;
+    const Member* member_;
 };
 
 }  // namespace dlog::kafka

@@ -1,9 +1,11 @@
 """Resolves arguments, environment variables and CLI profiles into settings for the three protocols."""
 
+import functools
 import math
 import os
 import re
 import ssl
+import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -66,6 +68,14 @@ def _read_password(path: Path) -> str:
         raise UsageError(f"cannot read the password file {path}: {error}") from error
 
 
+def _read_token(path: Path, _: str) -> tuple[str, float]:
+    """Returns the token and a nominal expiry, before which librdkafka reads the file again."""
+    try:
+        return path.read_text().strip(), time.time() + 60
+    except (OSError, UnicodeError) as error:
+        raise UsageError(f"cannot read the token file {path}: {error}") from error
+
+
 def resolve(profile: str | None, given: Mapping[str, Any], tls: bool) -> dict[str, Any]:
     """Returns librdkafka settings. As in the CLI, arguments override the profile, which overrides the environment."""
     name = os.environ.get("DLOG_PROFILE") if profile is None else profile
@@ -76,8 +86,8 @@ def resolve(profile: str | None, given: Mapping[str, Any], tls: bool) -> dict[st
         settings.pop("sasl.password.file", None)
     settings.update(given)
     settings.setdefault("bootstrap.servers", os.environ.get("DLOG_BOOTSTRAP") or "127.0.0.1:9092")
-    if settings.keys() & {"sasl.token.file", "sasl.tokenauth"}:
-        raise UsageError("the Python client does not support token authentication; use a password")
+    if "sasl.tokenauth" in settings:
+        raise UsageError("the Python client does not support delegation tokens; use a password or a capability")
     if kafka_only := settings.keys() & {"ssl.ca.pem", "ssl.crl.location"}:
         raise UsageError(f"{min(kafka_only)} would not protect PostgreSQL and HTTP connections; only ca=FILE does")
     protocol = settings.get("security.protocol", "plaintext").lower()
@@ -88,7 +98,10 @@ def resolve(profile: str | None, given: Mapping[str, Any], tls: bool) -> dict[st
     settings["security.protocol"] = _PROTOCOLS[sasl, tls]
     if certificate := settings.get("ssl.certificate.location"):
         settings.setdefault("ssl.key.location", certificate)
-    if sasl:
+    if token_file := settings.pop("sasl.token.file", None):
+        _read_token(Path(token_file), "")
+        settings |= {"sasl.mechanism": "OAUTHBEARER", "oauth_cb": functools.partial(_read_token, Path(token_file))}
+    elif sasl:
         settings.setdefault("sasl.mechanism", settings.pop("sasl.mechanisms", "SCRAM-SHA-256"))
         if file := settings.pop("sasl.password.file", None):
             settings["sasl.password"] = _read_password(Path(file))

@@ -50,6 +50,8 @@ def _describe(config: Config, timeout: float) -> dict[str, str]:
 
 def addresses(config: Config, listener: str) -> list[Address]:
     """Returns the given addresses of "postgres" or "http", or else the discovered ones."""
+    if "oauth_cb" in config.settings:
+        raise errors.UsageError(f"with a token, only the Kafka protocol is available; {listener} needs a password")
     if text := config.listeners[listener]:
         return parse_addresses(text)
     # Only the client decides whether to use TLS.

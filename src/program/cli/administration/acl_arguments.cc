@@ -98,6 +98,22 @@ std::expected<std::vector<std::string>, std::string> named_hosts(const Invocatio
     return hosts;
 }
 
+void add_rules_of(const std::string& principal, Permission permission,
+                  const std::vector<Action>& actions, const std::vector<std::string>& hosts,
+                  std::vector<access::Rule>& rules) {
+    for (const Action& action : actions) {
+        for (const std::string& host : hosts) {
+            rules.push_back({.resource_type = action.type,
+                             .pattern_type = action.pattern,
+                             .resource_name = action.name,
+                             .principal = principal,
+                             .host = host,
+                             .operation = action.operation,
+                             .permission = permission});
+        }
+    }
+}
+
 }  // namespace
 
 std::vector<Action> named_resources(const Invocation& invocation) {
@@ -144,20 +160,9 @@ std::expected<std::vector<access::Rule>, std::string> named_rules(const Invocati
     DLOG_TRY_ASSIGN(std::vector<std::string> hosts, named_hosts(invocation));
     if (hosts.empty()) hosts.emplace_back(access::kWildcard);
     std::vector<access::Rule> rules;
-    for (const auto& [principal, permission] : principals) {
-        for (const Action& action : actions) {
-            for (const std::string& host : hosts) {
-                rules.push_back({.resource_type = action.type,
-                                 .pattern_type = action.pattern,
-                                 .resource_name = action.name,
-                                 .principal = principal,
-                                 .host = host,
-                                 .operation = action.operation,
-                                 .permission = permission});
-                DLOG_TRY(access::check_effective(rules.back()));
-            }
-        }
-    }
+    for (const auto& [principal, permission] : principals)
+        add_rules_of(principal, permission, actions, hosts, rules);
+    for (const access::Rule& rule : rules) DLOG_TRY(access::check_effective(rule));
     return rules;
 }
 

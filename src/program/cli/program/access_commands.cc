@@ -317,6 +317,86 @@ Command token_change_command(const char* name, const char* summary, Example exam
     };
 }
 
+std::vector<Option> caveat_options(std::vector<Option> others = {}) {
+    const auto list = [](const char* name, const char* value_name, const std::string& text) {
+        return Option{.name = name,
+                      .value_name = value_name,
+                      .documentation = text + " Repeatable.",
+                      .is_repeated = true};
+    };
+    std::vector<Option> options = {
+        list("topic", "NAME", "Permit only these topics. A final * matches any suffix."),
+        list("group", "NAME", "With --topic: also permit these consumer groups."),
+        list("key", "KEY",
+             "Permit only writes of records with these keys, and no reads. A final * matches any "
+             "suffix."),
+        list("operation", "NAME", "Permit only read, write or describe."),
+        {.name = "actor",
+         .value_name = "TYPE/KEY",
+         .documentation = "Permit only messages to this actor."},
+        {.name = "replies",
+         .value_name = "TOPIC",
+         .documentation = "With --actor: also permit requests, and reads of this reply topic."},
+        {.name = "expires",
+         .value_name = "TIME",
+         .documentation = "Expire after a duration such as 15m, or at an RFC 3339 time."}};
+    options.insert(options.end(), others.begin(), others.end());
+    return options;
+}
+
+Argument capability_argument() {
+    return {.name = "FILE",
+            .documentation = "the file with the capability; default: standard input",
+            .is_required = false};
+}
+
+Command capability_issue_command() {
+    return {
+        .name = "capability issue",
+        .summary = "Issue a token with a part of your privileges",
+        .description =
+            "Prints a macaroon, which Kafka clients present by OAUTHBEARER. It depends on a new "
+            "delegation token,\nwhich `dlog token` lists, renews and revokes.",
+        .options =
+            caveat_options({{.name = "owner",
+                             .value_name = "USER",
+                             .documentation = "The user whose privileges apply. Default: you. "
+                                              "Other owners require the create-tokens privilege."},
+                            bootstrap_option(),
+                            timeout_option()}),
+        .examples = {{"dlog capability issue --topic orders --operation write",
+                      "Permit writes to one topic"},
+                     {"dlog capability issue --actor accounts/ann --expires 1h",
+                      "Permit messages to one actor"}},
+    };
+}
+
+Command capability_narrow_command() {
+    return {
+        .name = "capability narrow",
+        .summary = "Add caveats to a capability, offline",
+        .description =
+            "Prints a capability that permits only what both the old one and the options permit.",
+        .arguments = {capability_argument()},
+        .options = caveat_options(),
+        .examples = {{"dlog capability narrow fleet.token --key truck-7 --expires 15m",
+                      "Limit it to one key"}},
+    };
+}
+
+Command capability_inspect_command() {
+    return {
+        .name = "capability inspect",
+        .summary = "Show a capability's caveats, offline",
+        .description =
+            "Only a node can verify the signature. To revoke it, pass the token id to "
+            "`dlog token expire`.",
+        .arguments = {capability_argument()},
+        .options = {json_option()},
+        .examples = {{"dlog capability inspect fleet.token", "Show the token id and the caveats"}},
+    };
+}
+
 }  // namespace
 
 std::vector<Command> access_commands() {
@@ -343,7 +423,10 @@ std::vector<Command> access_commands() {
             {"dlog token renew ID --profile prod", "Renew a token, usually for a day"}),
         token_change_command("token expire", "Expire delegation tokens immediately",
                              {"dlog token expire ID --profile prod",
-                              "Open sessions last until the original expiry time"})};
+                              "Also revokes its capabilities. SCRAM sessions stay open"}),
+        capability_issue_command(),
+        capability_narrow_command(),
+        capability_inspect_command()};
 }
 
 }  // namespace dlog::cli

@@ -40,7 +40,7 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> administration_commands();
 /// The command `profile`.
 [[nodiscard]] std::vector<Command> profile_commands();
-/// The commands `whoami`, `user`, `acl`, `role` and `token`.
+/// The commands `whoami`, `user`, `acl`, `role`, `token` and `capability`.
 [[nodiscard]] std::vector<Command> access_commands();
 /// The command `txn`.
 [[nodiscard]] std::vector<Command> transaction_commands();

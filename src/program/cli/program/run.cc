@@ -12,6 +12,7 @@
 #include "cli/actors/commands.h"
 #include "cli/administration/acl.h"
 #include "cli/administration/alerts.h"
+#include "cli/administration/capability.h"
 #include "cli/administration/cluster.h"
 #include "cli/administration/cluster_recovery.h"
 #include "cli/administration/config.h"
@@ -238,6 +239,9 @@ constexpr CommandHandler kHandlers[] = {
     {"token list", token_list},
     {"token renew", token_renew},
     {"token expire", token_expire},
+    {"capability issue", capability_issue},
+    {"capability narrow", capability_narrow},
+    {"capability inspect", capability_inspect},
     {"bench produce", bench_produce},
     {"bench consume", bench_consume},
     {"bench e2e", bench_e2e},

@@ -114,7 +114,10 @@ port::Task<Response> handle_create_delegation_token(Request request) {
     node::Core& core = *request.core;
     const auto body = decode_request<protocol::CreateDelegationTokenRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    metadata::CreateToken wanted{.id = metadata::token_id(random_bytes<16>(core.ports.entropy)),
+    auto random = random_bytes<16>(core.ports.entropy);
+    // The id then starts with a letter. With a dash, commands would take it for an option.
+    random[0] &= 0x7fU;
+    metadata::CreateToken wanted{.id = metadata::token_id(random),
                                  .owner = request.caller->principal.text(),
                                  .requester = request.caller->principal.text(),
                                  .lifetime_ms = body->max_lifetime_ms,

@@ -13,6 +13,7 @@
 #include "base/rank.h"
 #include "kafka/authentication.h"
 #include "kafka/authorization.h"
+#include "kafka/capabilities.h"
 #include "kafka/discovery.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"
@@ -206,6 +207,7 @@ void describe_role(const node::Core& core, const std::string& role, ConfigsResul
 std::string proof_of(const Request& request) {
     const access::Caller& caller = *request.caller;
     if (caller.is_owner) return "the socket in the node's data directory";
+    if (capability_of(request) != nullptr) return "capability";
     if (request.member != nullptr) {
         const std::string_view mechanism = sasl::name_of(request.member->session.mechanism);
         return caller.has_token ? "delegation token" : std::string(mechanism);
@@ -213,8 +215,10 @@ std::string proof_of(const Request& request) {
     return caller.principal.is_anonymous() ? "" : "certificate";
 }
 
-std::string_view privileges_of(const node::Core& core, const access::Caller& caller) {
-    switch (core.view->state().rules().without_rules(core.config.access, caller)) {
+std::string_view privileges_of(const Request& request) {
+    if (capability_of(request) != nullptr) return access::kPrivilegesByRules;
+    const node::Core& core = *request.core;
+    switch (core.view->state().rules().without_rules(core.config.access, *request.caller)) {
         case access::Reason::kOwner:
             return access::kPrivilegesOfOwner;
         case access::Reason::kSuperUser:
@@ -264,7 +268,7 @@ void describe_caller(const Request& request, std::string_view question, ConfigsR
     add(access::kCallerGroups, joined(caller.groups, "\n"));
     if (!caller.claims.empty()) add(access::kCallerClaims, joined(caller.claims, "\n"));
     add(access::kCallerRoles, joined(request.core->view->state().rules().roles_of(caller), "\n"));
-    add(access::kCallerPrivileges, std::string(privileges_of(*request.core, caller)));
+    add(access::kCallerPrivileges, std::string(privileges_of(request)));
 }
 
 /// Like the broker list of Metadata, these addresses need no privilege.

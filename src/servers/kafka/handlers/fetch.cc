@@ -11,6 +11,7 @@
 
 #include "kafka/authorization.h"
 #include "kafka/busy_time.h"
+#include "kafka/capabilities.h"
 #include "kafka/client_throttle.h"
 #include "kafka/core_affinity.h"
 #include "kafka/encrypted_values.h"
@@ -557,8 +558,8 @@ port::Task<Response> handle_fetch(Request request) {
         busy.pause(core.ports.clock);
         co_await node::wait_for_progress(core, seen, deadline);
         busy.resume(core.ports.clock);
-        if (view == core.view) continue;
-        // A topic may have been renamed or dropped during the wait, or its ACLs changed.
+        if (view == core.view && capability_of(request) == nullptr) continue;
+        // A topic may have been renamed or dropped during the wait, or the privileges changed.
         view = core.view;
         parts = resolve(request, *view, **session, isolation);
         route = route_through(parts, core);

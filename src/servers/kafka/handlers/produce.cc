@@ -11,6 +11,7 @@
 #include "coordinators/transactions.h"
 #include "definitions/leader_checks.h"
 #include "kafka/authorization.h"
+#include "kafka/capabilities.h"
 #include "kafka/client_throttle.h"
 #include "kafka/core_affinity.h"
 #include "kafka/encrypted_values.h"
@@ -511,6 +512,8 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     part.partition = answer.index;
     if (work.caller->is_owner) part.definition = {data.definition_version, data.change_id};
     part.batch = frame.slice_of(records.view());
+    if (work.capability != nullptr && work.capability->limits_records())
+        isolate_producer(*work.capability, part.batch);
     part.answer = &answer;
     part.order = static_cast<std::uint32_t>(work.parts.size());
     work.parts.push_back(std::move(part));
@@ -678,6 +681,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     ProduceWork work;
     work.view = core.view;
     work.caller = request.caller;
+    work.capability = capability_of(request);
     work.reply = &reply;
     work.frame_bytes = request.frame.bytes.size();
     work.connection_id.value -=

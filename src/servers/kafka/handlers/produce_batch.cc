@@ -162,10 +162,12 @@ std::optional<BatchStage> finish_checks(const RecordChecks& checks, ProducePart&
 /// Validates each record, and lists rejected records in the response. If it cannot finish, it
 /// returns the batch's next stage, which is kValidate if the budget is too small.
 std::expected<record::CheckedBatch, BatchStage> check_records(ProducePart& part,
+                                                              const ProduceWork& work,
                                                               const Validation& validation) {
     RecordChecks checks(
         *part.topic, part.partition, part.batch.size(),
         validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
+    checks.limit_to(work.capability);
     std::size_t& budget = validation.budget;
     const std::uint64_t rule_steps = rule_steps_max(part, budget);
     if (!enable_checks(checks, part, budget)) return std::unexpected(BatchStage::kValidate);
@@ -190,6 +192,10 @@ std::expected<record::CheckedBatch, BatchStage> check_records(ProducePart& part,
     const std::size_t walked_bytes = std::max(checked->records_bytes, part.batch.size());
     budget -= walked_bytes * weight;
     if (!is_observed) return *checked;
+    if (const auto denial = checks.denial()) {
+        reject_produce(*part.answer, ErrorCode::kTopicAuthorizationFailed, std::string(*denial));
+        return std::unexpected(BatchStage::kRejected);
+    }
     if (const auto stage = finish_checks(checks, part, rule_steps, budget))
         return std::unexpected(*stage);
     part.rule_violations = checks.violations();
@@ -244,11 +250,11 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
                        "A Produce request must have exactly one record batch per partition.");
         return BatchStage::kRejected;
     }
-    auto walked = check_records(part, validation);
+    auto walked = check_records(part, work, validation);
     // The first conditional batch of a partition is validated a second time, to collect its keys.
     if (walked && walked->is_conditional && !validation.reads_keys) {
         validation.reads_keys = true;
-        walked = check_records(part, validation);
+        walked = check_records(part, work, validation);
     }
     if (!walked) return walked.error();
     const record::CheckedBatch& checked = *walked;
@@ -286,9 +292,19 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
 
 BatchStage take_recompressed(ProducePart& part, record::Result<Buffer> batch) {
     if (!batch) return reject_batch(part, batch.error());
-    if (batch->size() > record::kBatchBytesMax) return reject_batch(part, record::Error::kTooLarge);
-    part.batch = *std::move(batch);
-    return BatchStage::kAppend;
+    const std::size_t most = std::min(part.topic->limits.batch_bytes_max, record::kBatchBytesMax);
+    if (batch->size() <= most) {
+        part.batch = *std::move(batch);
+        return BatchStage::kAppend;
+    }
+    // Incompressible records grow by the codec's framing. A writer that fills a batch to the limit,
+    // as SQL does, cannot foresee that, so its batch is stored as it is.
+    if (!record::read_batch_header(part.batch.view())->is_compressed()) return BatchStage::kAppend;
+    reject_produce(*part.answer, ErrorCode::kMessageTooLarge,
+                   "With the topic's compression.type, the batch has " +
+                       std::to_string(batch->size()) + " bytes, but max.message.bytes is " +
+                       std::to_string(most) + ". Send smaller batches.");
+    return BatchStage::kRejected;
 }
 
 /// Whether a waiting batch may be dropped. It may not with acks=0, where producers do not retry.
@@ -358,7 +374,8 @@ port::Task<BatchStage> fetch_schemas(node::Core* owner, ProducePart* part) {
 port::Task<BatchStage> await_key_format(node::Core* owner, ProducePart* part,
                                         const ProduceWork* work) {
     metadata::Rejection rejection =
-        co_await adopt_key_format(owner, part->topic_id, part->foreign_key, work->caller);
+        co_await adopt_key_format(owner, part->topic_id, part->foreign_key,
+                                  work->capability == nullptr ? work->caller : nullptr);
     if (rejection.code != ErrorCode::kNone) {
         reject_produce(*part->answer, rejection.code, std::move(rejection.message));
         co_return BatchStage::kRejected;

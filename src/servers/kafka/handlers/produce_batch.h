@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "capability/capability.h"
 #include "coordinators/transactions.h"
 #include "kafka/connection.h"
 #include "kafka/encrypted_values.h"
@@ -92,6 +93,8 @@ struct ProducePart {
 struct ProduceWork {
     node::MetadataPtr view;
     const access::Caller* caller = nullptr;
+    /// Null unless the client has a capability.
+    const capability::Capability* capability = nullptr;
     /// Null for an append from within the node.
     ReplyTo* reply = nullptr;
     std::size_t frame_bytes = 0;

@@ -1,5 +1,6 @@
 /// StartSql: switches an authenticated connection to SQL.
 #include "protocol/messages/start_sql.h"
+#include "kafka/capabilities.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -10,7 +11,10 @@ port::Task<Response> handle_start_sql(Request request) {
     const auto body = decode_request<protocol::StartSqlRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     protocol::StartSqlResponse answer;
-    if (!request.gateway->has_sql()) {
+    if (capability_of(request) != nullptr) {
+        answer.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
+        answer.error_message = "A capability cannot run SQL. Authenticate as a user.";
+    } else if (!request.gateway->has_sql()) {
         answer.error_code = protocol::ErrorCode::kUnsupportedVersion;
         answer.error_message = "This node does not serve SQL.";
     }
