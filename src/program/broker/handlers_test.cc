@@ -536,6 +536,35 @@ TEST_CASE("compression.type, message.timestamp.type and min.insync.replicas do w
     cluster.run(produce_to_configured_topics);
 }
 
+Task<void> produce_batches_that_grow(Wire& wire) {
+    // The larger batch is recompressed in the compute pool.
+    for (const std::size_t size : {std::size_t{1'000}, std::size_t{3'000'000}}) {
+        const std::string topic = "plain" + std::to_string(size);
+        const std::string value(size, 'a');
+        const std::string limit = std::to_string(batch_of({value}).size());
+        const std::vector<std::pair<std::string, std::string>> settings = {
+            {"compression.type", "uncompressed"}, {"max.message.bytes", limit}};
+        co_await create_topic(wire, topic, 1, settings);
+        const record::BatchSpec zstd{.compression = codec::Compression::kZstd};
+        const Buffer larger = batch_of({value + 'a'}, zstd);
+        CHECK((co_await produce(wire, topic, 0, larger)).error_code == ErrorCode::kMessageTooLarge);
+        const Buffer fitting = batch_of({value}, zstd);
+        CHECK((co_await produce(wire, topic, 0, fitting)).base_offset == 0);
+    }
+    const Buffer full = batch_of({"incompressible"});
+    const std::vector<std::pair<std::string, std::string>> settings = {
+        {"compression.type", "gzip"}, {"max.message.bytes", std::to_string(full.size())}};
+    co_await create_topic(wire, "gzip", 1, settings);
+    CHECK((co_await produce(wire, "gzip", 0, full)).error_code == ErrorCode::kNone);
+    const auto stored = co_await call(wire, 12, fetch_request("gzip", 0, 0));
+    CHECK(stored.message.responses.at(0).partitions.at(0).records.view().size() == full.size());
+}
+
+TEST_CASE("compression.type cannot make a stored batch exceed max.message.bytes") {
+    Cluster cluster;
+    cluster.run(produce_batches_that_grow);
+}
+
 Task<void> ask_offsets(Wire& wire) {
     co_await create_topic(wire, "t", 1);
     co_await produce(wire, "t", 0, batch_of({"a", "b", "c"}, {}, 1000));
