@@ -206,14 +206,26 @@ def many(count: int, value: str) -> str:
     return " ".join(f"{number}:{value}" for number in range(count))
 
 
+@pytest.fixture
+def own_node(tmp_path):
+    """A node that may crash. Commit timestamps are then ahead of the clock, which would break `moment`."""
+    with Node(tmp_path, {"cores": "1"}) as running:
+        yield running
+
+
 @pytest.mark.parametrize("victim", ["command", pytest.param("node", marks=pytest.mark.full)])
-def test_a_kill_leaves_all_or_nothing_and_the_command_can_be_repeated(node, victim):
+def test_a_kill_leaves_all_or_nothing_and_the_command_can_be_repeated(request, victim):
+    node = request.getfixturevalue("own_node" if victim == "node" else "node")
     topic, count = f"killed_{victim}", 30_000
     create(node, topic, partitions=2)
     write(node, topic, many(count, "old"))
     then = moment()
     write(node, topic, many(count, "new"))
     assert "--max-memory-mb" in rewind(node, topic, "--to", then, "--max-memory-mb", 1, "--yes", code=1)
+    if victim == "node":
+        # A crash loses the commit timestamps since the last checkpoint. A clean shutdown writes one.
+        assert node.stop() == 0
+        node.start()
 
     def stored_bytes() -> int:
         return sum(file.stat().st_size for file in (node.data / "topics" / topic).glob("*/*.log"))
