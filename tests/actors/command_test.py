@@ -130,9 +130,33 @@ def test_concurrent_replays_and_an_expired_position_repeat_no_dead_letter(actor,
         list(pool.map(lambda _: actor("replay", name, code=None), range(3)))
     actor("replay", name)
     subprocess.run([BINARY, "group", "delete", f"{name}.replay", "-b", node.address], check=True)
-    assert actor("replay", name, "--json") == {"replayed": 0}
+    assert actor("replay", name, "--json")["replayed"] == 0
     eventually(lambda: sorted(record.key().decode() for record in client.consume(name)), equals=sorted(keys))
     assert all(dict(record.headers()) == kept for record in client.consume(name))
+
+
+def test_a_replay_passes_the_letters_that_it_must_leave(actor, client, name):
+    create_type(client, name, 1)
+    client.admin.alter_settings(name, {"max.message.bytes": "2000"})
+    eventually(lambda: client.admin.settings(name)["max.message.bytes"], equals="2000")
+    # The mailbox accepts each of the 900-byte messages, but not three in one batch.
+    sizes = {"a": 900, "large": 3000, "b": 900, "c": 900, "d": 900, "empty": None, "e": 1}
+    for key, size in sizes.items():
+        headers = {"actor-origin": f"{key}{ESCAPES}", "actor-error": "why"}
+        client.produce(f"{name}.dead", size and {"Echo": "x" * size}, key, headers=headers)
+
+    def records(topic: str) -> list[tuple]:
+        return [(one.key().decode(), one.value(), one.headers(), one.timestamp()) for one in client.consume(topic)]
+
+    letters = records(f"{name}.dead")
+    error = actor("replay", name, code=1)
+    assert "left 2 dead letters" in error and "MESSAGE_TOO_LARGE" in error and "has no value" in error
+    eventually(lambda: records(f"{name}.dead"), equals=[letters[1], letters[5]])
+    eventually(lambda: [one[0] for one in records(name)], equals=list("abcde"))
+    client.admin.alter_settings(name, {"max.message.bytes": "9000"})
+    eventually(lambda: actor("replay", name, "--json", code=1)["left"], equals=1)
+    eventually(lambda: [one[0] for one in records(name)], equals=[*"abcde", "large"])
+    eventually(lambda: records(f"{name}.dead"), equals=[letters[5]])
 
 
 @pytest.mark.full

@@ -17,8 +17,10 @@ struct RecordLocation {
 };
 
 /// Returns when the record is acknowledged. The record's memory must stay valid until then.
+/// After an error, `is_unknown` is set to whether the record may have been written.
 [[nodiscard]] port::Task<Result<RecordLocation>> write_single(Cluster& cluster,
                                                               ProducerConfig config,
-                                                              ProducerRecord record);
+                                                              ProducerRecord record,
+                                                              bool* is_unknown = nullptr);
 
 }  // namespace dlog::client

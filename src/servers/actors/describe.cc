@@ -58,31 +58,32 @@ Task<Result<std::int64_t>> count_lag(client::Cluster* cluster, PartitionRange ra
     co_return lag;
 }
 
-Task<Result<std::vector<client::KeyEntry>>> read_rows(client::Cluster* cluster, std::string table,
-                                                      std::vector<std::string> keys) {
-    client::KeyReader reader(*cluster, std::move(table));
-    co_return co_await reader.get(std::move(keys), std::nullopt, cluster->default_deadline());
-}
+struct StoredRow {
+    std::string json;
+    /// Why the record does not fit its table. SQL reads the values of such a row as NULL.
+    std::string error;
+};
 
-/// Returns why the actor's record does not fit its table, or an empty string. SQL reads the values
-/// of such a row as NULL.
-Task<Result<std::string>> read_row_error(client::Cluster* cluster, std::string table,
-                                         std::string key) {
+Task<Result<std::optional<StoredRow>>> read_actor_row(client::Cluster* cluster, std::string table,
+                                                      std::string key) {
     DLOG_CO_TRY_ASSIGN(const auto session,
                        co_await client::SqlSession::open(cluster, cluster->default_deadline(),
                                                          cluster->config().request_timeout));
     const std::vector<std::optional<std::string>> values(1, key);
-    DLOG_CO_TRY(co_await session->ask(
-        "SELECT _error FROM " + in_quotes(table, '"') + " WHERE _key = $1", values));
-    for (std::string error;;) {
+    DLOG_CO_TRY(co_await session->ask("SELECT dlog_row(_dlog_table, _rest), _error FROM " +
+                                          in_quotes(table, '"') + " AS _dlog_table WHERE _key = $1",
+                                      values));
+    for (std::optional<StoredRow> stored;;) {
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
-        if (std::holds_alternative<client::SqlReady>(message)) co_return error;
+        if (std::holds_alternative<client::SqlReady>(message)) co_return stored;
         if (const auto* const failure = std::get_if<client::SqlFailure>(&message))
             co_return unexpected(client::error_of(*failure));
         const auto* const row = std::get_if<client::SqlRow>(&message);
-        if (row == nullptr || row->values.empty() || !row->values[0]) continue;
+        if (row == nullptr || row->values.size() != 2) continue;
+        const std::string error(row->values[1].value_or(""));
         // A record in another partition is not the actor's row.
-        if (!row->values[0]->starts_with(kWrongPartitionError)) error = *row->values[0];
+        if (error.starts_with(kWrongPartitionError)) continue;
+        stored = StoredRow{std::string(row->values[0].value_or("")), error};
     }
 }
 
@@ -101,7 +102,9 @@ Task<Result<TypeDescription>> describe_shards(client::Cluster* cluster, std::str
         description.shards.push_back({.number = number});
         keys.push_back(std::to_string(number));
     }
-    DLOG_CO_TRY_ASSIGN(const auto entries, co_await read_rows(cluster, type + kShardsSuffix, keys));
+    client::KeyReader reader(*cluster, type + kShardsSuffix);
+    DLOG_CO_TRY_ASSIGN(const auto entries,
+                       co_await reader.get(keys, std::nullopt, cluster->default_deadline()));
     std::map<std::string, std::string> rows;
     for (const client::KeyEntry& entry : entries) rows[entry.key] = entry.value;
     DLOG_CO_TRY_ASSIGN(const auto ranges, co_await ranges_of(*cluster, type));
@@ -201,13 +204,11 @@ Task<Result<ActorDescription>> describe_actor(client::Cluster& cluster, std::str
                                               std::string key) {
     DLOG_CO_TRY_ASSIGN(const auto placed, co_await describe_shards(&cluster, type, key));
     ActorDescription actor{.type = type, .key = key, .shard = placed.shards.at(0)};
-    const std::vector<std::string> keys(1, key);
-    DLOG_CO_TRY_ASSIGN(const auto entries, co_await read_rows(&cluster, type + kStateSuffix, keys));
-    if (entries.empty()) co_return actor;
-    actor.row = parse_actor_row(entries.front().value);
-    DLOG_CO_TRY_ASSIGN(std::string error,
-                       co_await read_row_error(&cluster, type + kStateSuffix, key));
-    if (!actor.row || !Members(entries.front().value).json("actor_runtime", "{}").starts_with('{'))
+    DLOG_CO_TRY_ASSIGN(auto stored, co_await read_actor_row(&cluster, type + kStateSuffix, key));
+    if (!stored) co_return actor;
+    actor.row = parse_actor_row(stored->json);
+    std::string& error = stored->error;
+    if (!actor.row || !Members(stored->json).json("actor_runtime", "{}").starts_with('{'))
         error = "it or its actor_runtime is not a JSON object";
     if (error.empty()) co_return actor;
     co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,

@@ -1,5 +1,4 @@
 // The commands `actor list` and `actor describe`.
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -18,8 +17,7 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/admin/views.h"
-#include "deployments/describe.h"
+#include "deployments/node_actors.h"
 
 namespace dlog::cli {
 
@@ -27,70 +25,19 @@ namespace {
 
 using ActorTable = std::vector<std::vector<std::string>>;
 
-/// The node's own actors: partitions, live views, continuous queries and pipelines.
-struct NodeActor {
-    std::string kind;
-    std::string name;
-    std::string status;
-    std::optional<std::int64_t> leader = {};
-    std::optional<std::int64_t> lag = {};
-    std::string error = {};
-};
-
-std::string actor_number(std::optional<std::int64_t> number, const char* otherwise) {
-    return number ? std::to_string(*number) : otherwise;
+std::string actor_number(std::optional<std::int64_t> number) {
+    return number ? std::to_string(*number) : "-";
 }
 
 std::string actor_cell(const std::string& text) {
     return text.empty() ? "-" : text;
 }
 
-port::Task<client::Result<std::vector<NodeActor>>> find_node_actors(Session& session) {
-    std::vector<NodeActor> all;
-    std::vector<NodeActor> partitions;
-    DLOG_CO_TRY_ASSIGN(auto topics, co_await session.cluster.all_topics(session.deadline()));
-    std::ranges::sort(topics, {}, [](const client::TopicInfoPtr& topic) { return topic->name; });
-    for (const client::TopicInfoPtr& topic : topics) {
-        if (topic->is_internal) continue;
-        for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
-            const std::int32_t leader = topic->partitions[i].leader.value;
-            partitions.push_back({"partition", topic->name + ':' + std::to_string(i),
-                                  leader < 0 ? "leaderless" : "running"});
-            if (leader >= 0) partitions.back().leader = leader;
-        }
-        const auto view =
-            co_await client::describe_view(session.cluster, topic->name, session.deadline());
-        // Skip a topic that was just deleted or whose settings the user may not describe.
-        if (!view && view.error().kind != client::ErrorKind::kBroker)
-            co_return unexpected(view.error());
-        if (view && view->is_live())
-            all.push_back(
-                {view->kind(), view->name, view->state(), {}, view->lag(), view->error()});
-    }
-    DLOG_CO_TRY_ASSIGN(const auto pipelines,
-                       co_await deployments::describe_all(session.cluster, ""));
-    for (const deployments::Description& one : pipelines) {
-        all.push_back({std::string(one.deployment.kind()), one.deployment.name(),
-                       std::string(one.state_name()), std::nullopt, one.lag, one.error()});
-    }
-    all.insert(all.end(), partitions.begin(), partitions.end());
-    co_return all;
-}
-
-std::string node_actor_json(const NodeActor& actor) {
-    return json_object({{"kind", json_string(actor.kind)},
-                        {"name", json_string(actor.name)},
-                        {"status", json_string(actor.status)},
-                        {"leader", actor_number(actor.leader, "null")},
-                        {"lag", actor_number(actor.lag, "null")},
-                        {"error", actor.error.empty() ? "null" : json_string(actor.error)}});
-}
-
-std::string node_actors_text(const std::vector<NodeActor>& all) {
+std::string node_actors_text(const std::vector<deployments::NodeActor>& all) {
     ActorTable rows = {{"kind", "name", "status", "leader", "lag", "error"}};
-    for (const NodeActor& one : all) {
-        rows.push_back({one.kind, one.name, one.status, actor_number(one.leader, "-"),
-                        actor_number(one.lag, "-"), actor_cell(one.error)});
+    for (const deployments::NodeActor& one : all) {
+        rows.push_back({one.kind, one.name, one.status, actor_number(one.leader),
+                        actor_number(one.lag), actor_cell(one.error)});
     }
     return table_text(std::move(rows));
 }
@@ -118,9 +65,10 @@ port::Task<int> list_actor_types(Session& session, bool is_json, bool wants_all)
     }
     std::string text = is_json ? json_array(values) : table_text(std::move(rows));
     if (wants_all) {
-        const auto own = co_await find_node_actors(session);
+        const auto own = co_await deployments::find_node_actors(session.cluster);
         if (!own) co_return tell(own.error());
-        text = is_json ? json_object({{"types", text}, {"node", json_array(*own, node_actor_json)}})
+        text = is_json ? json_object({{"types", text},
+                                      {"node", json_array(*own, deployments::node_actor_json)}})
                        : text + '\n' + node_actors_text(*own);
     }
     static_cast<void>(write_out(is_json ? text + '\n' : text));

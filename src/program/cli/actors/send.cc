@@ -97,16 +97,24 @@ int run_actor_signal(const Invocation& invocation, const std::string& name) {
 port::Task<int> replay_dead_letters(Session& session, std::string type, bool is_json) {
     const auto replayed = co_await actors::replay(session.cluster, type);
     if (!replayed) co_return tell(replayed.error());
-    const std::string text = is_json ? json_object({{"replayed", std::to_string(replayed->count)}})
-                                     : "replayed " + plural(replayed->count, "dead letter");
+    const std::string text =
+        is_json ? replayed->json() : "replayed " + plural(replayed->count, "dead letter");
     static_cast<void>(write_out(text + '\n'));
+    if (replayed->left > 0) {
+        std::string left = "left " + plural(replayed->left, "dead letter") + " at the end of " +
+                           printable(type) + actors::kDeadSuffix;
+        for (const std::string& reason : replayed->reasons) left += "\n  " + printable(reason);
+        tell(kFailed, left +
+                          "\n  for one that is too large, raise the mailbox's "
+                          "max.message.bytes, and replay again");
+    }
     if (replayed->error) {
         co_return tell(tell(*replayed->error),
                        "the replay is incomplete, and the outcome of its last transaction may be "
                        "unknown\n  run it again: it continues after the last commit");
     }
     if (replayed->count > 0) co_await warn_without_actor_hosts(session, type);
-    co_return kOk;
+    co_return replayed->left > 0 ? kFailed : kOk;
 }
 
 }  // namespace

@@ -95,7 +95,8 @@ std::vector<Command> actor_commands() {
          .summary = "Move an actor type's dead letters back to its mailbox",
          .description = "Each dead letter is replayed exactly once, and then deleted. A replayed "
                         "request gets no reply.\nA message that fails again becomes a new dead "
-                        "letter.",
+                        "letter.\nA letter without a value, or one that the mailbox rejects, "
+                        "remains a dead letter, and the exit code is 1.",
          .arguments = {actor_type_argument()},
          .options = {json_option()},
          .examples = {{"dlog actor replay accounts", "Retry the messages that have failed"}}}};
