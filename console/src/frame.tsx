@@ -32,6 +32,7 @@ const pages = new Map<string, Page>([
   ['topics', { name: 'Topics', load: () => import('./pages/topics') }],
   ['groups', { name: 'Groups', load: () => import('./pages/groups') }],
   ['pipelines', { name: 'Pipelines', load: () => import('./pages/pipelines') }],
+  ['actors', { name: 'Actors', load: () => import('./pages/actors') }],
   ['schemas', { name: 'Schemas', load: () => import('./pages/schemas') }],
   ['sql', { name: 'SQL', group: 'Query', load: () => import('./pages/sql') }],
   ['graph', { name: 'Graphs', load: () => import('./pages/graph') }],

@@ -61,6 +61,27 @@ def test_pages_show_each_committed_record_once_in_both_directions(node):
         assert visitor.status(f"/v1/topics/t/records?{wrong}") == 400, wrong
 
 
+def test_dead_letters_are_replayed_and_partitions_listed_with_the_privileges_of_the_user(node):
+    for topic in ("cart", "cart_state", "cart_shards", "cart.dead"):
+        dlog(node, "topic", "create", topic, "-p", "1")
+    dlog(node, "produce", "cart.dead", "-K", ":", "--null-marker", "NULL", given="a:NULL\nb:1\n")
+    add_people(node)
+    dlog(node, "acl", "add", "--allow", "bob", "--operation", "read", "--topic", "cart")
+    ann, bob = Visitor(node, "ann"), Visitor(node, "bob")
+    partition = {"kind": "partition", "name": "cart:0", "status": "running", "leader": 1, "lag": None, "error": None}
+    assert bob.get("/v1/node-actors") == [partition]
+    assert "cart.dead:0" in [one["name"] for one in ann.get("/v1/node-actors")]
+    assert ann.status("/v1/node-actors?at=-1s") == 400
+    assert bob.ask("POST", "/v1/actors/cart/replay").status == 403
+    for wrong, status in (("cart", 404), ("cart/replay?dry_run=true", 400), ("nothing/replay", 400)):
+        assert ann.ask("POST", f"/v1/actors/{wrong}").status == status, wrong
+    replayed = ann.ask("POST", "/v1/actors/cart/replay").json
+    assert (replayed["replayed"], replayed["left"], replayed["error"]) == (1, 1, None)
+    assert [record[:2] for record in consume(node, "cart", 1)] == [(b"b", b"1")]
+    outcomes = {(user, outcome) for user, names, outcome in audited(node, "Produce") if "cart.dead" in names}
+    assert ("User:ann", "done") in outcomes and ("User:bob", "done") not in outcomes
+
+
 def test_a_page_from_a_time_skips_older_records_after_a_transaction_marker(node):
     dlog(node, "topic", "create", "t", "-c", "retention.ms=-1")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "x"})

@@ -6,6 +6,7 @@
 
 #include "console/access_edit_route.h"
 #include "console/access_routes.h"
+#include "console/actor_routes.h"
 #include "console/cluster_routes.h"
 #include "console/context.h"
 #include "console/files.h"
@@ -51,6 +52,8 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/views/", get_view},
     {"GET", "/v1/pipelines", get_pipelines},
     {"GET", "/v1/pipelines/", get_pipeline_log},
+    {"GET", "/v1/node-actors", get_node_actors},
+    {"POST", "/v1/actors/", post_to_actor_type},
     {"GET", "/v1/access", get_access},
     {"PATCH", "/v1/access", edit_access, kBodyBytesMax},
     {"GET", "/v1/access/test", test_access},

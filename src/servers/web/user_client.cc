@@ -28,6 +28,7 @@ int client_error_status(const client::Error& error) {
         case ErrorCode::kTopicAuthorizationFailed:
         case ErrorCode::kGroupAuthorizationFailed:
         case ErrorCode::kClusterAuthorizationFailed:
+        case ErrorCode::kTransactionalIdAuthorizationFailed:
             return 403;
         case ErrorCode::kUnknownTopicOrPartition:
         case ErrorCode::kGroupIdNotFound:
