@@ -1,6 +1,8 @@
 """Capabilities with stock clients and pymacaroons, and holders who try to exceed them."""
 
+import contextlib
 import datetime
+import functools
 import json
 import pathlib
 import re
@@ -142,6 +144,12 @@ def test_a_holder_cannot_suppress_the_batches_of_another_producer(site, topic):
         assert victim.produce(topic, 0, batch(b"b", **first)) == (0, 1)
 
 
+def poll_outcome(consumer: confluent_kafka.Consumer) -> bytes | int | None:
+    if (message := consumer.poll(0.1)) is None:
+        return None
+    return message.error().code() if message.error() else message.value()
+
+
 def test_stock_clients_produce_and_consume_in_a_group(site, topic):
     token = site.issue("--topic", topic, "--group", topic)
 
@@ -153,13 +161,12 @@ def test_stock_clients_produce_and_consume_in_a_group(site, topic):
                                    sasl_mechanism="OAUTHBEARER", sasl_oauth_token_provider=Provider())
     producer.send(topic, b"value", b"a").get(PATIENCE_S)
     producer.close()
-    for group, expected in ((topic, None), ("other", KafkaError.GROUP_AUTHORIZATION_FAILED)):
+    for group, expected in ((topic, b"value"), ("other", KafkaError.GROUP_AUTHORIZATION_FAILED)):
         settings = {"group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest"}
         consumer = confluent_kafka.Consumer(site.settings(narrow(token, "operation = read")) | settings)
         consumer.subscribe([topic])
-        message = consumer.poll(PATIENCE_S)
-        consumer.close()
-        assert (message.error().code() == expected) if expected else (message.value() == b"value")
+        with contextlib.closing(consumer):
+            eventually(functools.partial(poll_outcome, consumer), equals=expected)
 
 
 @pytest.mark.full
