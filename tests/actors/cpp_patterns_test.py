@@ -20,9 +20,7 @@ class Program(subprocess.Popen):
 
     def __init__(self, program, node, *words):
         command = [program, "patterns", node.address, *words]
-        super().__init__(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1
-        )
+        super().__init__(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
 
     def read(self):
         return self.stdout.readline().rstrip("\n")
@@ -39,9 +37,7 @@ class Program(subprocess.Popen):
         """Ends the input, and returns the remaining output."""
         self.stdin.close()
         lines = self.stdout.read().splitlines()
-        assert self.wait(PATIENCE_S) == (
-            1 if lines and lines[-1].startswith("error: ") else 0
-        ), lines
+        assert self.wait(PATIENCE_S) == (1 if lines and lines[-1].startswith("error: ") else 0), lines
         return lines
 
 
@@ -74,61 +70,35 @@ def test_a_caller_and_its_dual_run_a_protocol_to_its_end(cpp, client, name):
     ended = f"error: out of order: the session of {name}/ann has ended, and cannot accept Open"
     assert cpp("shop", name, "ann").finish() == [ended]
     query = f"SELECT session->>'step' AS step, sum FROM {name}_state"
-    eventually(
-        lambda: client.query_sql(query).rows(),
-        equals=[{"step": "Open/Buy/Total/Receipt", "sum": 3}],
-    )
+    eventually(lambda: client.query_sql(query).rows(), equals=[{"step": "Open/Buy/Total/Receipt", "sum": 3}])
 
 
 def test_an_actor_accepts_only_prefixes_of_its_protocol(cpp, client, name):
     cpp("host", "cart", name).ready()
-    allowed = {
-        "": ["Open"],
-        "Open": ["Add", "Back", "Buy"],
-        "Open/Buy/Total/Receipt": [],
-    }
+    allowed = {"": ["Open"], "Open": ["Add", "Back", "Buy"], "Open/Buy/Total/Receipt": []}
     choose = random.Random(1).choice
     carts = {key: client.actor(name, key) for key in "abcdefgh"}
-    sent = [
-        (choose("abcdefgh"), choose(["Open", "Add", "Back", "Buy"]), choose([-1, 1, 2]))
-        for _ in range(200)
-    ]
-    replies = [
-        carts[key].request({kind: {"price": price}}) for key, kind, price in sent
-    ]
+    sent = [(choose("abcdefgh"), choose(["Open", "Add", "Back", "Buy"]), choose([-1, 1, 2])) for _ in range(200)]
+    replies = [carts[key].request({kind: {"price": price}}) for key, kind, price in sent]
     model = dict.fromkeys(carts, ("", 0, 0))
     for (key, kind, price), reply in zip(sent, replies, strict=True):
         step, turn, total = model[key]
         if kind not in allowed[step] or (kind, price) == ("Add", -1):
-            expected = (
-                "negative price"
-                if kind in allowed[step]
-                else " or ".join(allowed[step]) or "has ended"
-            )
+            expected = "negative price" if kind in allowed[step] else " or ".join(allowed[step]) or "has ended"
             with pytest.raises(RejectedError, match=expected):
                 reply.result()
             continue
         total = {"Add": total + price, "Back": 0}.get(kind, total)
-        step = (
-            ""
-            if kind == "Back"
-            else "Open/Buy/Total/Receipt"
-            if kind == "Buy" and total
-            else "Open"
-        )
+        step = "" if kind == "Back" else "Open/Buy/Total/Receipt" if kind == "Buy" and total else "Open"
         model[key] = (step, turn + 1, total)
         assert (reply.result()["step"], reply.result()["turn"]) == (step, turn + 1)
         if kind == "Add":
-            assert reply.result()["replies"] == [
-                {"type": "Total", "body": {"sum": total}}
-            ]
+            assert reply.result()["replies"] == [{"type": "Total", "body": {"sum": total}}]
     assert {step for step, _, _ in model.values()} == allowed.keys()
 
 
 @pytest.mark.full
-def test_a_session_continues_after_a_timeout_and_the_kill_of_both_sides(
-    cpp, client, name
-):
+def test_a_session_continues_after_a_timeout_and_the_kill_of_both_sides(cpp, client, name):
     def added():
         return sum(b"Add" in record.value() for record in client.consume(name))
 
@@ -162,10 +132,7 @@ def test_a_failed_or_aborted_step_leaves_the_session_unchanged(cpp, client, name
     cart.ask({"Abort": {}})
     assert error({"Buy": {}}) == "aborted: closed"
     for step in ("Open/Steal", "Open/Buy"):
-        client.execute(
-            f"UPDATE {name}_state SET session = %s",
-            [json.dumps(opened | {"step": step})],
-        )
+        client.execute(f"UPDATE {name}_state SET session = %s", [json.dumps(opened | {"step": step})])
         assert f"does not have the stored step {step}" in error({"Buy": {}})
 
 
@@ -178,19 +145,14 @@ def test_a_publisher_sends_only_what_was_requested(cpp, client, name, group):
     assert "§3.9" in printer.ask(0)
     assert printer.finish() == []
     printer = cpp("print", name, group and name).ready()
-    assert [
-        printer.ask(f"{2**63 - 1} {2**63 - 1}"),
-        *(printer.read() for _ in range(9)),
-    ] == list("0123456789")
+    assert [printer.ask(f"{2**63 - 1} {2**63 - 1}"), *(printer.read() for _ in range(9))] == list("0123456789")
     assert printer.finish() == ["the publisher was destroyed"]
 
 
 @pytest.mark.full
 def test_a_subscriber_without_demand_takes_part_in_a_rebalance(cpp, client, name):
     def shares():
-        members = (
-            client.admin.kafka.describe_consumer_groups([name])[name].result().members
-        )
+        members = client.admin.kafka.describe_consumer_groups([name])[name].result().members
         return sorted(len(each.assignment.topic_partitions) for each in members)
 
     fill(client, name, range(10))
@@ -201,9 +163,7 @@ def test_a_subscriber_without_demand_takes_part_in_a_rebalance(cpp, client, name
     second.finish()
     eventually(shares, equals=[1])
     value = 0
-    while (
-        value != 9
-    ):  # Nothing has been acknowledged, so a rebalance returns to the start.
+    while value != 9:  # Nothing has been acknowledged, so a rebalance returns to the start.
         previous, value = value, int(first.ask(1))
         assert value in (0, previous + 1)
 
@@ -213,21 +173,13 @@ def test_a_failed_subscriber_commits_only_what_it_has_written(cpp, client, name)
     fill(client, name, [*range(20), "x", 21])
     assert name + "_copy" in cpp("pump", name, name + "_copy", "topic").finish()[-1]
     fill(client, name + "_copy", [])
-    assert cpp("pump", name, name + "_copy", "topic").finish() == [
-        "ready",
-        "error: cannot convert an item: stoi",
-    ]
+    assert cpp("pump", name, name + "_copy", "topic").finish() == ["ready", "error: cannot convert an item: stoi"]
     eventually(lambda: client.admin.group_offsets(name), equals={(name, 0): 20})
-    eventually(
-        lambda: [int(record.value()) for record in client.consume(name + "_copy")],
-        equals=list(range(20)),
-    )
+    eventually(lambda: [int(record.value()) for record in client.consume(name + "_copy")], equals=list(range(20)))
 
 
 @pytest.mark.full
-def test_a_stream_follows_the_lag_of_a_mailbox_through_stages_in_both_languages(
-    cpp, client, name
-):
+def test_a_stream_follows_the_lag_of_a_mailbox_through_stages_in_both_languages(cpp, client, name):
     client.admin.create_topic(name + "_in", partitions=1)
     with client.producer() as producer:
         for number in range(50):
@@ -236,35 +188,22 @@ def test_a_stream_follows_the_lag_of_a_mailbox_through_stages_in_both_languages(
     for suffix in ("", "_odd"):
         create_type(client, name + suffix, 1)
     pump = cpp("pump", name + "_in", name, "mailbox").ready()
-    eventually(
-        lambda: client.admin.group_offsets(name + "_in"), equals={(name + "_in", 0): 20}
-    )
+    eventually(lambda: client.admin.group_offsets(name + "_in"), equals={(name + "_in", 0): 20})
     assert client.admin.offsets(name) == {0: 20}
-    with client.host(
-        stages.map(lambda n: n + 1, to=name + "_odd"), name + "_python", partitions=1
-    ):
+    with client.host(stages.map(lambda n: n + 1, to=name + "_odd"), name + "_python", partitions=1):
         cpp("host", "stages", name).ready()
         expected = 1000 + sum(n * n + 1 for n in range(0, 50, 2))
-        eventually(
-            lambda: client.actor(name + "_sum", "k").ask(Current()), equals=expected
-        )
-    eventually(
-        lambda: client.admin.group_offsets(name + "_in"), equals={(name + "_in", 0): 50}
-    )
+        eventually(lambda: client.actor(name + "_sum", "k").ask(Current()), equals=expected)
+    eventually(lambda: client.admin.group_offsets(name + "_in"), equals={(name + "_in", 0): 50})
     assert pump.finish() == ["50"]
 
 
 @pytest.mark.full
-def test_hosts_in_both_languages_continue_the_leases_of_members_in_both(
-    cpp, client, name
-):
+def test_hosts_in_both_languages_continue_the_leases_of_members_in_both(cpp, client, name):
     flock = Flock(client, name)
     host = cpp("host", "flock", name).ready()
     cpp("host", "diary", name).ready()
-    ann, dead = (
-        cpp("member", name, "ann", "3600").ready(),
-        cpp("member", name, "dead", "3").ready(),
-    )
+    ann, dead = (cpp("member", name, "ann", "3600").ready(), cpp("member", name, "dead", "3").ready())
     assert "the name is in use" in cpp("member", name, "ann", "3600").read()
     with flock.join("bob", 1, lease=3600):
         dead.kill()
@@ -302,10 +241,7 @@ def test_a_lease_is_uncertain_without_a_host_and_lost_after_its_end(cpp, client,
 @pytest.mark.full
 def test_a_member_leaves_while_a_deployed_type_is_forbidden(cpp, own_node):
     client = own_node.connect(timeout=PATIENCE_S)
-    flock, admin = (
-        Flock(client, "fleet"),
-        ["--bootstrap", f"unix:{own_node.directory}/data/dlog.sock"],
-    )
+    flock, admin = (Flock(client, "fleet"), ["--bootstrap", f"unix:{own_node.directory}/data/dlog.sock"])
     everything = ["--topic=*", "--group=*", "--transactional-id=*", "--cluster"]
     run_dlog("acl", "add", *admin, "--allow=ANONYMOUS", "--operation=all", *everything)
     denial = [*admin, "--deny=ANONYMOUS", "--operation=write", "--topic=fleet_diary"]
@@ -318,8 +254,5 @@ def test_a_member_leaves_while_a_deployed_type_is_forbidden(cpp, own_node):
         eventually(flock.members, equals={})
         run_dlog("acl", "delete", *denial)
         eventually(lambda: events(client, "fleet", "ann"), equals=["joined 1", "left"])
-        eventually(
-            lambda: client.query_sql("SELECT actor_id FROM fleet_state").rows(),
-            equals=[],
-        )
+        eventually(lambda: client.query_sql("SELECT actor_id FROM fleet_state").rows(), equals=[])
     assert dead_letters(client, "fleet") == []

@@ -42,112 +42,31 @@ void serve(dlog::Client& client) { (void)host<Booking, Desk>(client, "desks"); }
 
 # The side, a correct text of the program, its replacement, and a part of the first error.
 MISTAKES = {
-    "pay first": (
-        "CALLER",
-        "send(Reserve{})",
-        "send(Pay{})",
-        "expected to send Reserve, not to send Pay",
-    ),
-    "skip": (
-        "CALLER",
-        "move(paid).receive()",
-        "move(paid).send(Cancel{})",
-        "expected to receive Ticket, not to send",
-    ),
-    "wait": (
-        "CALLER",
-        "(checkout).send(Pay{})",
-        "(checkout).receive()",
-        "to send Pay or Cancel, not to receive",
-    ),
-    "close early": (
-        "CALLER",
-        "move(end).close()",
-        "move(paid).close()",
-        "expected to receive Ticket, not to close",
-    ),
-    "go on": (
-        "CALLER",
-        "move(end).close()",
-        "(void)move(end).send(Pay{})",
-        "expected the end of the session",
-    ),
+    "pay first": ("CALLER", "send(Reserve{})", "send(Pay{})", "expected to send Reserve, not to send Pay"),
+    "skip": ("CALLER", "move(paid).receive()", "move(paid).send(Cancel{})", "expected to receive Ticket, not to send"),
+    "wait": ("CALLER", "(checkout).send(Pay{})", "(checkout).receive()", "to send Pay or Cancel, not to receive"),
+    "close early": ("CALLER", "move(end).close()", "move(paid).close()", "expected to receive Ticket, not to close"),
+    "go on": ("CALLER", "move(end).close()", "(void)move(end).send(Pay{})", "expected the end of the session"),
     "keep": ("CALLER", "move(first).send", "first.send", "a step consumes its channel"),
-    "ignore": (
-        "CALLER",
-        "[](SoldOut, C",
-        "[](Ticket, C",
-        "receive needs a function for the message SoldOut",
-    ),
-    "bad path": (
-        "CALLER",
-        "Quote, Pay>()",
-        "Pay>()",
-        "expected to receive SoldOut or Quote, not to send Pay",
-    ),
-    "long path": (
-        "CALLER",
-        "Quote, Pay>()",
-        "SoldOut, Reserve>()",
-        "omit the completed rounds of the loop",
-    ),
-    "ambiguous": (
-        "CALLER",
-        "Receive<SoldOut",
-        "Receive<Quote",
-        "the messages of a choice need different names",
-    ),
+    "ignore": ("CALLER", "[](SoldOut, C", "[](Ticket, C", "receive needs a function for the message SoldOut"),
+    "bad path": ("CALLER", "Quote, Pay>()", "Pay>()", "expected to receive SoldOut or Quote, not to send Pay"),
+    "long path": ("CALLER", "Quote, Pay>()", "SoldOut, Reserve>()", "omit the completed rounds of the loop"),
+    "ambiguous": ("CALLER", "Receive<SoldOut", "Receive<Quote", "the messages of a choice need different names"),
     "no loop": ("ACTOR", "Again<>", "Again<1>", "an Again within its Loop"),
-    "no handler": (
-        "ACTOR",
-        "const Cancel&",
-        "const Ticket&",
-        "needs the handler: Turn on(const Cancel&",
-    ),
-    "wrong reply": (
-        "ACTOR",
-        "send(Quote{})",
-        "send(Ticket{})",
-        "to send SoldOut or Quote, not to send Ticket",
-    ),
-    "no reply": (
-        "ACTOR",
-        "move(reply).send(Ticket{})",
-        "reply",
-        "expected to send Ticket, not to return",
-    ),
-    "no field": (
-        "ACTOR",
-        "Progress session",
-        "int step",
-        "needs the field `dlog::sessions::Progress session`",
-    ),
+    "no handler": ("ACTOR", "const Cancel&", "const Ticket&", "needs the handler: Turn on(const Cancel&"),
+    "wrong reply": ("ACTOR", "send(Quote{})", "send(Ticket{})", "to send SoldOut or Quote, not to send Ticket"),
+    "no reply": ("ACTOR", "move(reply).send(Ticket{})", "reply", "expected to send Ticket, not to return"),
+    "no field": ("ACTOR", "Progress session", "int step", "needs the field `dlog::sessions::Progress session`"),
 }
 COMPILERS = one_by_default("g++", ["g++", "clang++-19"])
 
 
 def errors(compiler: str, program: str, *sides: str) -> list[str]:
-    flags = [
-        "-std=c++23",
-        "-Wall",
-        "-Wextra",
-        "-fsyntax-only",
-        f"-I{ROOT}/include",
-        *(f"-D{side}" for side in sides),
-    ]
-    options = {
-        "capture_output": True,
-        "text": True,
-        "timeout": PATIENCE_S,
-        "env": {"PATH": "/usr/bin", "LC_ALL": "C"},
-    }
+    flags = ["-std=c++23", "-Wall", "-Wextra", "-fsyntax-only", f"-I{ROOT}/include", *(f"-D{side}" for side in sides)]
+    options = {"capture_output": True, "text": True, "timeout": PATIENCE_S, "env": {"PATH": "/usr/bin", "LC_ALL": "C"}}
     ran = subprocess.run([compiler, *flags, "-x", "c++", "-"], input=program, **options)
     # Clang prints a long text as several strings.
-    return [
-        re.sub(' *", "', " ", line)
-        for line in ran.stderr.splitlines()
-        if " error: " in line
-    ]
+    return [re.sub(' *", "', " ", line) for line in ran.stderr.splitlines() if " error: " in line]
 
 
 @pytest.mark.full

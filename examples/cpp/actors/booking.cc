@@ -4,8 +4,9 @@
 #include <dlog/session.h>
 
 #include <chrono>
-
-#include "example.h"
+#include <cstdio>
+#include <cstdlib>
+#include <random>
 
 using namespace dlog::sessions;
 using namespace std::chrono_literals;
@@ -54,6 +55,22 @@ struct Desk {
     using Handles = dlog::Messages<Expire>;
     void on(const Expire&) { session.aborted = "the quote has expired"; }
 };
+
+/// Returns the result's value, or ends the program with its error.
+template <class T>
+T must(dlog::Result<T> result) {
+    if (!result) {
+        std::fprintf(stderr, "error: %s\n", result.error().text.c_str());
+        std::fflush(stdout);
+        std::_Exit(1);
+    }
+    if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
+
+/// Returns a new key, so that an example can run again.
+std::string new_key(const std::string& prefix) {
+    return prefix + "-" + std::to_string(std::random_device()());
+}
 
 /// Returns the price of as many seats as possible.
 dlog::Result<int> reserve(Channel<Booking> channel, int seats) {

@@ -4,12 +4,14 @@
 #include <dlog/admin.h>
 #include <dlog/flock.h>
 #include <dlog/reactive.h>
+#include <dlog/sql.h>
 #include <dlog/stages.h>
 
 #include <algorithm>
 #include <chrono>
-
-#include "example.h"
+#include <cstdio>
+#include <cstdlib>
+#include <random>
 
 using namespace dlog::flocks;
 using namespace std::chrono_literals;
@@ -37,6 +39,29 @@ struct Twin {
     }
     void on(const stages::Item<double>& peak) { peak_celsius = peak.value; }
 };
+
+/// Returns the result's value, or ends the program with its error.
+template <class T>
+T must(dlog::Result<T> result) {
+    if (!result) {
+        std::fprintf(stderr, "error: %s\n", result.error().text.c_str());
+        std::fflush(stdout);
+        std::_Exit(1);
+    }
+    if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
+
+/// Returns a new key, so that an example can run again.
+std::string new_key(const std::string& prefix) {
+    return prefix + "-" + std::to_string(std::random_device()());
+}
+
+/// Prints the first column of a query's first row, as soon as there is one.
+void print_when_ready(dlog::Client& client, const std::string& query) {
+    dlog::QueryRows rows = must(client.stream_sql(query));
+    if (!rows.next()) must<void>(std::unexpected(rows.error()));
+    std::puts(rows.get<std::string>(0).c_str());
+}
 
 void print_twin(dlog::Client& client, const std::string& device, const std::string& condition) {
     print_when_ready(client,

@@ -2,13 +2,15 @@
 // declined or takes too long.
 
 #include <dlog/actor.h>
+#include <dlog/sql.h>
 
 #include <chrono>
+#include <cstdio>
+#include <cstdlib>
 #include <map>
 #include <mutex>
+#include <random>
 #include <stdexcept>
-
-#include "example.h"
 
 // clang-format off
 struct Place { std::string item; int count; std::string card; int payment_timeout_s = 900; };
@@ -119,6 +121,29 @@ struct Payment {
         status = "void";
     }
 };
+
+/// Returns the result's value, or ends the program with its error.
+template <class T>
+T must(dlog::Result<T> result) {
+    if (!result) {
+        std::fprintf(stderr, "error: %s\n", result.error().text.c_str());
+        std::fflush(stdout);
+        std::_Exit(1);
+    }
+    if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
+
+/// Returns a new key, so that an example can run again.
+std::string new_key(const std::string& prefix) {
+    return prefix + "-" + std::to_string(std::random_device()());
+}
+
+/// Prints the first column of a query's first row, as soon as there is one.
+void print_when_ready(dlog::Client& client, const std::string& query) {
+    dlog::QueryRows rows = must(client.stream_sql(query));
+    if (!rows.next()) must<void>(std::unexpected(rows.error()));
+    std::puts(rows.get<std::string>(0).c_str());
+}
 
 int main(int argc, char** argv) {
     dlog::Client client = must(dlog::Client::connect(argc > 1 ? argv[1] : "127.0.0.1:9092"));
