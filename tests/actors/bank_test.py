@@ -19,7 +19,7 @@ from waiting import PATIENCE_S, eventually
 BANK = pathlib.Path(__file__).parent / "bank"
 ACCOUNTS, OPENING, HOSTS = 8, 1_000_000, 3
 TOTAL = ACCOUNTS * OPENING
-FAULTS = [signal.SIGKILL, signal.SIGSTOP] * 2
+FAULTS = list(itertools.product(["cpp", "python"], [signal.SIGKILL, signal.SIGSTOP]))
 # One statement reads one snapshot of the accounts, their queues, and the part of the mailbox that no host has taken.
 SNAPSHOT = """
     SELECT (SELECT sum(balance) FROM bank_state) AS balances,
@@ -48,7 +48,7 @@ class Bank(contextlib.ExitStack):
         self.address, self.cpp_program = node.address, cpp_program
         self.client = node.connect(timeout=PATIENCE_S)
         self.variables = environment(DLOG_BOOTSTRAP=node.address, PYTHONPATH=ROOT / "sdk/python/src")
-        self.names = (f"host-{number}" for number in itertools.count())
+        self.names = (f"{language}-{n}" for n in itertools.count() for language in ("cpp", "python"))
         self.hosts = {}
         self.snapshots = 0
         self.reader = self.enter_context(ThreadPoolExecutor(1))
@@ -64,7 +64,7 @@ class Bank(contextlib.ExitStack):
         """Starts the missing hosts, and waits until each has a shard."""
         while len(self.hosts) < HOSTS:
             name = next(self.names)
-            if int(name[-1]) % 2 == 0:
+            if name.startswith("cpp"):
                 options = json.dumps({"partitions": 6, "host_id": name})
                 command = [self.cpp_program, "host", self.address, "Bank", "bank", options]
             else:
@@ -93,8 +93,8 @@ class Bank(contextlib.ExitStack):
         assert line.result(), "the callers have failed"
         return json.loads(line.result())
 
-    def survive(self, fault):
-        name = random.choice(sorted(self.hosts))
+    def survive(self, language, fault):
+        name = random.choice([name for name in self.hosts if name.startswith(language)])
         self.hosts[name].send_signal(fault)
         self.audit(until=lambda: name not in owners(self.client))
         self.command("progress")
@@ -118,7 +118,7 @@ def test_money_is_conserved_and_porcupine_accepts_the_history(own_node, tmp_path
         for fault in FAULTS:
             bank.command("start")
             bank.command("progress")
-            bank.survive(fault)
+            bank.survive(*fault)
             bank.command("stop")
             eventually(lambda: unhandled_messages(client), "the mailbox is drained", equals=0)
             assert client.execute("SELECT sum(balance) FROM bank_state").scalar() == TOTAL

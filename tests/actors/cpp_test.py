@@ -9,6 +9,7 @@ import logging
 import re
 import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
@@ -20,7 +21,7 @@ import actor_hostile_test
 import pytest
 from dlog.actors import Actor, create_type
 from host_test import GET, Account, Add, Pay, balances, dead_letters, error_of, outcome_of
-from node import ROOT
+from node import ROOT, Node
 from waiting import PATIENCE_S, eventually
 
 python_host = dlog.Client.host
@@ -101,6 +102,17 @@ def test_a_cpp_caller_gets_replies_and_errors_from_a_python_host(client, name, c
         for invalid in ({"key": ""}, {"reply_to": "other"}):
             assert call("ask", "Get", {}, **invalid)["kind"] == "bad request"
     assert call("ask", "Get", {}, timeout_ms=100)["kind"] == "timed out"
+
+
+def test_a_cpp_caller_takes_only_the_reply_with_its_position(client, name, call):
+    create_type(client, name, 1)
+    with ThreadPoolExecutor(1) as pool:
+        reply = pool.submit(call, "ask", "Get", {})
+        (request,) = eventually(lambda: list(client.consume(name)))
+        key = dict(request.headers())["actor-request"]
+        for value, headers in enumerate([{}, {"actor-position": "0/1"}, {"actor-position": "0/0"}]):
+            client.produce(f"{name}.replies", {"ok": value}, key, headers=headers)
+        assert reply.result() == 2
 
 
 def test_a_cpp_caller_waits_while_the_mailbox_is_full(client, name, call):
@@ -194,6 +206,27 @@ def test_a_handler_that_never_returns_fails_while_others_continue(client, name):
         assert "did not return within 1000 ms" in str(stuck.exception())
     with client.host(Account, name):
         assert client.actor(name, "stuck").ask(Add(5)) == 5
+
+
+def test_a_host_with_too_many_hanging_handlers_stops_and_loses_nothing(client, name):
+    create_type(client, name, 8)
+    futures = [client.actor(name, str(key)).request({"Hang": {}}) for key in range(1500)]
+    with client.host(Account, name, attempts=1, timeout=1, exit_code=1) as host:
+        assert "restart the process" in host.process.stdout.readline()
+    with python_host(client, Account, name):
+        assert set(map(outcome_of, futures)) == {"failed"}
+
+
+def test_a_host_continues_after_its_node_was_killed():
+    with (
+        Node() as node,
+        dlog.connect(node.bootstrap, timeout=PATIENCE_S) as client,
+        client.host(Account, "bank", partitions=1),
+    ):
+        assert client.actor("bank", "ann").ask(Add(1)) == 1
+        node.kill()
+        node.start()
+        assert [client.actor("bank", key).ask(Add(1)) for key in ("ann", "bob")] == [2, 1]
 
 
 def test_python_takes_over_the_queue_and_the_timers_of_a_killed_cpp_host(client, name):

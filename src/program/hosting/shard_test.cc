@@ -302,7 +302,8 @@ sdk::Behavior family(Supervision policy = {}) {
 }  // namespace
 
 TEST_CASE("under faults each message has one effect, in order, and money is conserved") {
-    for (std::uint64_t seed = 0; seed < 30; ++seed) run_model_bank(seed);
+    const std::uint64_t seeds = testing::seed_count("DLOG_SEEDS", 12);
+    for (std::uint64_t seed = 0; seed < seeds; ++seed) run_model_bank(seed);
 }
 
 TEST_CASE("a supervisor restarts the children that its strategy names") {

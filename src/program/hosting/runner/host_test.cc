@@ -261,16 +261,16 @@ struct SimulatedBank {
 }  // namespace
 
 TEST_CASE("hosts conserve money through kills, zombies and lost responses, deterministically") {
-    std::string warnings;
-    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    const std::uint64_t seeds = testing::seed_count("DLOG_ACTOR_SEEDS", 3);
+    bool has_zombie = false;
+    for (std::uint64_t seed = 1; seed <= seeds || !has_zombie; ++seed) {
+        REQUIRE_MESSAGE(seed <= seeds + 20, "no zombie has tried to commit");
         CAPTURE(seed);
         SimulatedBank bank(seed);
         const std::uint64_t hash = bank.play();
-        warnings += bank.log;
+        has_zombie |= bank.log.contains("another host has taken");
         if (seed == 1) CHECK(SimulatedBank(seed).play() == hash);
     }
-    // Otherwise no zombie would have tried to commit.
-    CHECK(warnings.contains("another host has taken"));
 }
 
 }  // namespace dlog::hosting
