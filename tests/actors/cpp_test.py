@@ -14,10 +14,10 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
+import actor_hostile_test
 import cpp_client_test
 import dlog
 import host_test
-import actor_hostile_test
 import pytest
 from dlog.actors import Actor, create_type
 from host_test import GET, Account, Add, Pay, balances, dead_letters, error_of, outcome_of
