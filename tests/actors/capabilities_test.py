@@ -62,6 +62,18 @@ class Site:
     def issue(self, *options: str, owner: str = "root") -> str:
         return self.run("capability", "issue", "--owner", owner, *options)
 
+    def secret(self, text: str) -> str:
+        path = pathlib.Path(self.file(text))
+        path.chmod(0o600)
+        return str(path)
+
+    def run_with_token(self, token: dict, *words: str, text: str = "") -> subprocess.CompletedProcess:
+        """Runs with a SCRAM login by the delegation token."""
+        login = [f"sasl.username={token['id']}", f"sasl.password.file={self.secret(token['password'])}",
+                 "sasl.tokenauth=true"]
+        place = ["--bootstrap", self.address, *(word for setting in login for word in ("-X", setting))]
+        return subprocess.run([BINARY, *words, *place], input=text, capture_output=True, text=True)
+
     def log_in(self, token: str) -> wire.Connection:
         connection = wire.Connection(self.port)
         assert connection.call(wire.SASL_HANDSHAKE, 1, wire.text("OAUTHBEARER")).number("h") == 0
@@ -133,6 +145,23 @@ def test_a_key_caveat_permits_only_writes_of_its_keys(site, topic):
                 assert holder.produce(topic, 0, batch(*[b"a"] * count, b"b", b"a", codec=codec))[0] == DENIED, codec
         assert holder.produce(topic, 0, batch(b"a", b"a", codec="zstd")) == (0, 2)
         assert holder.fetch(topic, 0, 0)[::2] == (DENIED, b"")
+
+
+@pytest.mark.full
+def test_a_key_caveat_permits_no_deletion_by_a_change_event(site, name):
+    table = ["--partitions", "1", "--config", "cleanup.policy=compact", "--config", "schema=id INT PRIMARY KEY, n INT"]
+    site.run("topic", "create", f"{name}.events", *table, "--config", "format=debezium")
+    site.run("topic", "create", f"{name}.rows", *table)
+    key, limited = '{"id":1}', site.issue("--key", '{"id":1}')
+    event = {"key": key, "value": '{"op":"d","before":{"id":1,"n":1},"after":null}'}
+    row = {"key": key, "value": '{"id":1,"n":1}'}
+    wrapped = {"key": key, "value": '{"schema":{"type":"struct","fields":[]},"payload":null}'}
+    eventually(functools.partial(site.produce, site.issue(), f"{name}.events", event), equals=[0])
+    assert site.produce(limited, f"{name}.events", event) == [DENIED]
+    # The first record sets the table's key.format, which a holder cannot do.
+    with wire.Connection(site.node.port) as owner:
+        eventually(lambda: owner.produce(f"{name}.rows", 0, batch_of(**row))[0], equals=0)
+    assert site.produce(limited, f"{name}.rows", row, wrapped) == [0, DENIED]
 
 
 def test_a_holder_cannot_suppress_the_batches_of_another_producer(site, topic):
@@ -212,6 +241,8 @@ def test_a_super_users_capability_obtains_no_wider_credential(site, topic):
         assert re.search("AUTHORIZATION_FAILED|NOT_ALLOWED", site.run(*words, token=token, code=1))
     with site.log_in(token) as holder:
         assert holder.fetch("__cluster_metadata", 0, 0)[0] == DENIED
+        for administered in ("_schemas", "any.function", "any.trigger"):
+            assert holder.produce(administered, 0, batch(b"a"))[0] == DENIED, administered
         response = holder.call(wire.INIT_PRODUCER_ID, 0, wire.text("id") + struct.pack(">i", 60_000))
         assert (response.number("i"), response.number("h")) == (0, KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         holder.send(35, 1, struct.pack(">i", -1))  # DescribeLogDirs
@@ -228,6 +259,59 @@ def test_revocation_ends_open_connections_and_narrowed_copies(site, topic):
         with pytest.raises(ConnectionError):
             writer.produce(topic, 0, batch(b"a"))
         assert_reads_nothing(site, topic, reader)
+
+
+@pytest.mark.full
+def test_revocation_closes_an_idle_connection(site):
+    token = site.issue()
+    with site.log_in(token) as idle:
+        site.run("token", "expire", Macaroon.deserialize(token).identifier.decode())
+        assert idle.is_closed_by_broker()
+
+
+@pytest.mark.full
+def test_no_token_id_looks_like_an_option(site):
+    # One random id in 64 would start with a dash, and nearly one in five with no letter.
+    ids = [json.loads(site.run("token", "create", "--owner", "many", "--json"))["id"] for _ in range(40)]
+    assert all(one[0].isalpha() for one in ids), ids
+
+
+@pytest.mark.full
+def test_deleting_a_user_revokes_its_capabilities(site, name):
+    password = site.secret("long enough")
+    site.run("user", "add", name, "--password-file", password)
+    login = ["-X", f"sasl.username={name}", "-X", f"sasl.password.file={password}", "--bootstrap", site.address]
+    for_another = subprocess.run([BINARY, "capability", "issue", "--owner", "other", *login], capture_output=True,
+                                 text=True, check=True).stdout.strip()
+    own, unrelated = site.issue(owner=name), site.issue(owner="other")
+    site.run("user", "add", name, "--password-file", site.secret("another password"))
+    assert not is_rejected(site, own)
+    site.run("user", "delete", name)
+    for token in (own, for_another):
+        eventually(functools.partial(is_rejected, site, token), "the node has applied the deletion")
+    assert not is_rejected(site, unrelated)
+
+
+@pytest.mark.full
+def test_a_delegation_token_does_not_escape_the_denials_of_groups(tmp_path):
+    site = Site(tmp_path)
+    with site.start():
+        site.run("sql", "-c", "CREATE TABLE payroll (id int PRIMARY KEY); INSERT INTO payroll VALUES (1)")
+        site.run("topic", "create", "perks", "--partitions", "1")
+        site.run("user", "add", "bob", "--password-file", site.secret("long enough"))
+        site.run("role", "create", "interns")
+        site.run("role", "grant", "interns", "Group:interns")
+        for operation in ("--consume", "--produce"):
+            site.run("acl", "add", "--allow", "User:*", operation, "--topic", "payroll")
+            site.run("acl", "add", "--deny", "Role:interns", operation, "--topic", "payroll")
+        site.run("acl", "add", "--allow", "Role:interns", "--consume", "--topic", "perks")
+        ann, bob = (json.loads(site.run("token", "create", "--owner", user, "--json")) for user in ("ann", "bob"))
+        # Bob can log in without groups anyway. He goes first, because Ann must not share his SQL engine.
+        for words in (["sql", "-c", "SELECT * FROM payroll"], ["consume", "payroll"]):
+            assert (allowed := site.run_with_token(bob, *words)).returncode == 0, allowed
+            denied = site.run_with_token(ann, *words)
+            assert denied.returncode == 1 and re.search("AUTHORIZATION_FAILED|denied|does not exist", denied.stderr)
+        assert "AUTHORIZATION_FAILED" in site.run_with_token(ann, "consume", "perks").stderr
 
 
 def is_rejected(site: Site, token: str) -> bool:

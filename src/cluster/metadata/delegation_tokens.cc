@@ -31,10 +31,7 @@ Decision<TokenReply> put(std::string id, DelegationToken token) {
 }
 
 DelegationTokenRecord token_removal(std::string_view id) {
-    DelegationTokenRecord record;
-    record.token_id = id;
-    record.is_removed = true;
-    return record;
+    return {.token_id = std::string(id), .is_removed = true};
 }
 
 /// Returns `now` plus `period_ms`, capped at `last`.
@@ -191,15 +188,13 @@ sasl::ScramCredential token_credential(const State& state, sasl::ScramMechanism 
 }
 
 DelegationTokenRecord token_record(std::string id, const DelegationToken& token) {
-    DelegationTokenRecord record;
-    record.token_id = std::move(id);
-    record.owner = token.owner;
-    record.requester = token.requester;
-    record.renewers = token.renewers;
-    record.issued_ms = token.issued.ms;
-    record.expires_ms = token.expires.ms;
-    record.ends_ms = token.ends.ms;
-    return record;
+    return {.token_id = std::move(id),
+            .owner = token.owner,
+            .requester = token.requester,
+            .renewers = token.renewers,
+            .issued_ms = token.issued.ms,
+            .expires_ms = token.expires.ms,
+            .ends_ms = token.ends.ms};
 }
 
 DelegationToken token_of(const DelegationTokenRecord& record) {

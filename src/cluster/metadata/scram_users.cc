@@ -27,10 +27,6 @@ std::optional<ScramMechanism> mechanism_of(std::int8_t number) {
     return std::nullopt;
 }
 
-std::string text_of(const digest::Bytes& bytes) {
-    return std::string(as_text(bytes));
-}
-
 digest::Bytes bytes_of(std::string_view text) {
     const ByteView bytes = as_bytes(text);
     return {bytes.begin(), bytes.end()};
@@ -84,11 +80,24 @@ Rejection check_upsertion(const ScramUpsertion& upsertion) {
 }
 
 ScramCredentialRecord credential_removal(const ScramDeletion& deletion) {
-    ScramCredentialRecord record;
-    record.user = deletion.user;
-    record.mechanism = deletion.mechanism;
-    record.is_removed = true;
-    return record;
+    return {.user = deletion.user, .mechanism = deletion.mechanism, .is_removed = true};
+}
+
+/// Revokes the tokens that a deleted user owns or has requested: it knows their passwords.
+void revoke_tokens_of_deleted_users(const State& state, std::vector<Record>& records) {
+    ScramUsers left = state.scram_users();
+    for (const Record& one : records)
+        left = with_record(left, std::get<ScramCredentialRecord>(one));
+    const auto is_deleted = [&](std::string_view principal) {
+        const std::string_view name = principal.substr(principal.find(':') + 1);
+        return state.scram_users().find(name) != nullptr && left.find(name) == nullptr;
+    };
+    state.delegation_tokens().visit_all([&](std::string_view id, const DelegationToken& token) {
+        if (is_deleted(token.owner) || is_deleted(token.requester))
+            records.emplace_back(
+                DelegationTokenRecord{.token_id = std::string(id), .is_removed = true});
+        return true;
+    });
 }
 
 ScramCredentialRecord record_of(const ScramUpsertion& upsertion) {
@@ -180,19 +189,19 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
             upsertion, [&](const auto& change) { return check_dual_upsertion(state, change); },
             dual_record_of);
     }
-    return std::move(alterations).decision();
+    auto decision = std::move(alterations).decision();
+    if (!request.deletions.empty()) revoke_tokens_of_deleted_users(state, decision.records);
+    return decision;
 }
 
 ScramCredentialRecord credential_record(std::string user, ScramMechanism mechanism,
                                         const sasl::ScramCredential& credential) {
-    ScramCredentialRecord record;
-    record.user = std::move(user);
-    record.mechanism = static_cast<std::int8_t>(mechanism);
-    record.iterations = static_cast<std::int32_t>(credential.iterations);
-    record.salt = text_of(credential.salt);
-    record.stored_key = text_of(credential.stored_key);
-    record.server_key = text_of(credential.server_key);
-    return record;
+    return {.user = std::move(user),
+            .mechanism = static_cast<std::int8_t>(mechanism),
+            .iterations = static_cast<std::int32_t>(credential.iterations),
+            .salt = std::string(as_text(credential.salt)),
+            .stored_key = std::string(as_text(credential.stored_key)),
+            .server_key = std::string(as_text(credential.server_key))};
 }
 
 ScramUsers with_record(ScramUsers users, const ScramCredentialRecord& record) {

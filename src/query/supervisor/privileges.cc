@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "access/any_group.h"
 #include "access/caller_text.h"
 #include "access/condition.h"
 #include "access/host.h"
@@ -97,6 +98,19 @@ Privileges::Privileges(const node::Core& core, access::Caller caller)
     add_rules_of(std::string(access::kEveryUser));
     for (const std::string& role : rules_.roles_of(caller_)) {
         add_rules_of(std::string(access::kRoleType) + ":" + role);
+    }
+    if (access::may_be_in_any_group(caller_)) {
+        const std::size_t allowed = allowing_.size();
+        rules_.roles().visit_all([&](std::string_view role, const access::NameSet& members) {
+            const bool has_no_group = members.visit_all([](std::string_view member, auto) {
+                return !member.starts_with(access::kGroupType);
+            });
+            if (!has_no_group)
+                add_rules_of(std::string(access::kRoleType).append(":").append(role));
+            return true;
+        });
+        // Only the DENY ACLs of these roles apply.
+        allowing_.resize(allowed);
     }
     for (std::vector<access::Rule>* const rules : {&allowing_, &denying_}) {
         std::ranges::sort(*rules, comes_before);

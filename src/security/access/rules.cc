@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "access/any_group.h"
 #include "access/condition.h"
 #include "access/host.h"
 #include "base/assert.h"
@@ -328,8 +329,11 @@ template <class Visit>
 void Rules::visit_principals(const Caller& caller, ResourceType type, Visit visit) const {
     const PrefixMap<ByName>& by_principal = by_type_[place_of(type)];
     if (by_principal.is_empty()) return;
+    // The visitor's third argument says whether it must ignore the principal's ALLOW ACLs.
+    bool only_denies = false;
     const auto ask = [&](std::string_view principal) {
-        if (const ByName* names = by_principal.find(principal)) visit(principal, *names);
+        if (const ByName* names = by_principal.find(principal))
+            visit(principal, *names, only_denies);
     };
     const auto ask_roles = [&](std::string_view member) {
         const std::vector<std::string>* const its_roles = memberships_.find(member);
@@ -341,6 +345,14 @@ void Rules::visit_principals(const Caller& caller, ResourceType type, Visit visi
     if (memberships_.is_empty()) return;
     ask_roles(own);
     for (const std::string& group : caller.groups) ask_roles(principal_of(kGroupType, group));
+    if (!may_be_in_any_group(caller)) return;
+    only_denies = true;
+    // Groups sort before users, so this stops at the first user.
+    memberships_.visit_all([&](std::string_view member, const std::vector<std::string>& its_roles) {
+        if (!member.starts_with(kGroupType)) return false;
+        std::ranges::for_each(its_roles, ask);
+        return true;
+    });
 }
 
 template <class Visit>
@@ -366,7 +378,7 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
     const bool is_registry = type == ResourceType::kTopic && name == kRegistryTopicName;
     if (is_journal || is_registry) {
         visit_principals(caller, type,
-                         [&](auto, const ByName& names) { names.visit_all(find_exception); });
+                         [&](auto, const ByName& names, bool) { names.visit_all(find_exception); });
     }
     // Its records bypass all checks of the registry, so `*` lets only administrators change it.
     const Grant cluster =
@@ -387,17 +399,24 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
         }
         visit(principal, pattern_type, pattern, rest);
     };
-    visit_principals(caller, type, [&](std::string_view principal, const ByName& names) {
-        if (const Patterns* all = names.find(kWildcard); all != nullptr && name != kWildcard) {
-            visit_pattern(principal, PatternType::kLiteral, kWildcard, all->literal);
-        }
-        names.visit_prefixes(name, [&](std::size_t size_bytes, const Patterns& patterns) {
-            visit_pattern(principal, PatternType::kPrefixed, name.substr(0, size_bytes),
-                          patterns.prefixed);
-            if (size_bytes < name.size()) return;
-            visit(principal, PatternType::kLiteral, name, patterns.literal);
+    visit_principals(
+        caller, type, [&](std::string_view principal, const ByName& names, bool only_denies) {
+            const auto visit_one = [&](PatternType pattern_type, std::string_view pattern,
+                                       const Grants& grants) {
+                if (only_denies)
+                    return visit(principal, pattern_type, pattern, grants.without_allows(true));
+                if (pattern_type == PatternType::kLiteral && pattern == name)
+                    return visit(principal, pattern_type, pattern, grants);
+                visit_pattern(principal, pattern_type, pattern, grants);
+            };
+            if (const Patterns* all = names.find(kWildcard); all != nullptr && name != kWildcard)
+                visit_one(PatternType::kLiteral, kWildcard, all->literal);
+            names.visit_prefixes(name, [&](std::size_t size_bytes, const Patterns& patterns) {
+                visit_one(PatternType::kPrefixed, name.substr(0, size_bytes), patterns.prefixed);
+                if (size_bytes == name.size())
+                    visit_one(PatternType::kLiteral, name, patterns.literal);
+            });
         });
-    });
 }
 
 namespace {
@@ -533,8 +552,8 @@ bool Rules::may_any(const Policy& policy, const Caller& caller, Operation operat
         }
         return !is_allowed;
     };
-    visit_principals(caller, type, [&](auto, const ByName& names) {
-        if (!is_allowed) names.visit_all(look);
+    visit_principals(caller, type, [&](auto, const ByName& names, bool only_denies) {
+        if (!is_allowed && !only_denies) names.visit_all(look);
     });
     return is_allowed;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/any_group.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/random_bytes.h"
@@ -285,6 +286,9 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
         const Duration left = milliseconds(std::clamp<std::int64_t>(left_ms, 1, kLifetimeMsMax));
         lifetime = lifetime.ns == 0 ? left : std::min(lifetime, left);
     }
+    // A token does not record its owner's groups, but must not escape their DENY ACLs. An owner
+    // with a password can log in without groups anyway.
+    if (has_token && !users_->knows(identity.name)) identity.groups.emplace_back(access::kAnyGroup);
     if (has_token) identity.groups.emplace_back(access::kUnknownGroups);
     answer.caller = {.principal = {.name = std::move(identity.name)},
                      .groups = std::move(identity.groups),

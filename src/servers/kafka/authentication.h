@@ -29,8 +29,6 @@ struct Member {
     Authenticator again;
     Session session;
     access::Caller* caller;
-    /// For a capability: its issuer, in every group that the issuer may be in. See `admit_holder`.
-    access::Caller in_all_groups;
 };
 
 /// Handles SaslHandshake and starts a new exchange. Re-authentication must use the same mechanism,

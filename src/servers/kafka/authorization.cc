@@ -92,8 +92,7 @@ bool may(const Request& request, Operation operation, ResourceType type, std::st
     const node::Core& core = *request.core;
     if (capability_of(request) != nullptr &&
         (has_lapsed(core, request.member->session) ||
-         !is_within_capability(request.member, core.view->state(), core.config.access, operation,
-                               type, name)))
+         !is_within_capability(request.member, operation, type, name)))
         return false;
     if (type == ResourceType::kTopic) {
         return node::may_use_topic(request.core->view->state(), request.core->config.access,

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 
-#include "access/rules.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
+#include "metadata/internal_topics.h"
 #include "node/core.h"
 #include "protocol/messages/api_table.h"
 #include "record/batch.h"
+#include "schema/pipeline.h"
 
 namespace dlog::kafka {
 
@@ -29,22 +30,6 @@ bool is_open_to_holders(std::int16_t key) {
     return std::ranges::find(kOpen, static_cast<protocol::ApiKey>(key)) != std::end(kOpen);
 }
 
-/// A delegation token does not record its owner's groups, but must not escape their DENY ACLs.
-/// Returns the groups that have a role, unless the issuer has a password, and so a login without
-/// groups.
-std::vector<std::string> possible_groups(const metadata::State& state, const std::string& issuer) {
-    std::vector<std::string> groups;
-    if (state.scram_users().find(issuer) != nullptr) return groups;
-    const std::string prefix = std::string(access::kGroupType) + ':';
-    state.rules().roles().visit_all([&](std::string_view, const access::NameSet& members) {
-        return members.visit_all([&](std::string_view member, auto) {
-            if (member.starts_with(prefix)) groups.emplace_back(member.substr(prefix.size()));
-            return true;
-        });
-    });
-    return groups;
-}
-
 }  // namespace
 
 bool has_lapsed(const node::Core& core, const Session& session) {
@@ -55,7 +40,7 @@ bool has_lapsed(const node::Core& core, const Session& session) {
 }
 
 std::string_view admit_holder(const Request& request) {
-    Member& member = *request.member;
+    const Member& member = *request.member;
     const node::Core& core = *request.core;
     const auto key = static_cast<protocol::ApiKey>(request.api->key);
     const bool is_renewal =
@@ -66,9 +51,6 @@ std::string_view admit_holder(const Request& request) {
     } else if (!is_open_to_holders(request.api->key)) {
         reason = "a capability cannot use this API";
     } else {
-        member.in_all_groups = *member.caller;
-        std::ranges::move(possible_groups(core.view->state(), member.caller->principal.name),
-                          std::back_inserter(member.in_all_groups.groups));
         return {};
     }
     request.gateway->guard().audit.note({.event = "refusal",
@@ -79,12 +61,14 @@ std::string_view admit_holder(const Request& request) {
     return reason;
 }
 
-bool is_within_capability(const Member* member, const metadata::State& state,
-                          const access::Policy& policy, access::Operation operation,
+bool is_within_capability(const Member* member, access::Operation operation,
                           access::ResourceType type, std::string_view name) {
     if (member == nullptr || member->session.capability == nullptr) return true;
-    return member->session.capability->permits(operation, type, name) &&
-           state.rules().may(policy, member->in_all_groups, operation, type, name);
+    // A write to these topics administers the schema registry or a pipeline.
+    if (operation == access::Operation::kWrite &&
+        (name == metadata::kSchemasTopicName || schema::is_pipeline_name(name)))
+        return false;
+    return member->session.capability->permits(operation, type, name);
 }
 
 void isolate_producer(const capability::Capability& capability, Buffer& batch) {

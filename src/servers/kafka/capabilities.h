@@ -28,10 +28,9 @@ namespace dlog::kafka {
 /// Call it before each request of a holder. Returns why the connection must close, or nothing.
 [[nodiscard]] std::string_view admit_holder(const Request& request);
 
-/// Whether the member's capability, if any, allows what the issuer's ACLs allow. It ignores the
-/// time, and any thread may call it during a request.
-[[nodiscard]] bool is_within_capability(const Member* member, const metadata::State& state,
-                                        const access::Policy& policy, access::Operation operation,
+/// Whether the member's capability, if any, permits the operation. It ignores the time and the
+/// issuer's ACLs, and any thread may call it during a request.
+[[nodiscard]] bool is_within_capability(const Member* member, access::Operation operation,
                                         access::ResourceType type, std::string_view name);
 
 /// Applies `Capability::producer_id`. Leaves a corrupt batch unchanged, for validation to reject.

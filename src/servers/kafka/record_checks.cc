@@ -21,6 +21,13 @@ bool places_keys(const node::TopicView& topic) {
            metadata::model_of(topic.topic->configs) != "log";
 }
 
+/// In a table with a `key.format`, an embedded schema with a null payload deletes the row too.
+bool may_be_change_event(const node::TopicView& topic, const record::Record& decoded) {
+    return topic.cdc != nullptr &&
+           (topic.cdc->has_events ||
+            as_text(decoded.value.value_or(ByteView())).starts_with(R"({"schema":{)"));
+}
+
 /// The worst case, because the cleaner and each reader repeat the work.
 std::uint64_t rank_steps(const RankRule& rule, const record::Record& record) {
     return rules::rank_steps_max((rule.uses_value() ? record.value->size() : 0) +
@@ -62,12 +69,7 @@ bool RecordChecks::are_costly() const {
 }
 
 void RecordChecks::seen(std::int32_t index, const record::Record& record) {
-    if (capability_ != nullptr && !denial_) {
-        denial_ = topic_.cdc != nullptr && topic_.cdc->has_events
-                      ? "A capability that is limited to keys cannot write change events, which "
-                        "can delete rows."
-                      : capability_->find_violation(record);
-    }
+    if (capability_ != nullptr && !denial_) denial_ = capability_->find_violation(record);
     if (denial_) return;
     if (topic_.is_internal) {
         if (auto reason = check_internal_record(topic_, partition_, record)) {
@@ -76,6 +78,12 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
     }
     auto [decoded, undecodable] =
         decoder_ ? decoder_->check(record) : subjects::BatchDecoder::Checked{record};
+    if (capability_ != nullptr && may_be_change_event(topic_, decoded)) {
+        denial_ =
+            "A capability that is limited to keys cannot write change events or rows with an "
+            "embedded schema, which can delete rows.";
+        return;
+    }
     if (auto reason = key_checks_ ? key_checks_->check(record, decoded) : std::nullopt)
         return errors_.add(index, *std::move(reason));
     if (undecodable) return errors_.add(index, *std::move(undecodable));

@@ -15,8 +15,8 @@ RequestPrivileges::RequestPrivileges(const Request& request)
 bool RequestPrivileges::may_describe(std::string_view topic) const {
     return view_->state().rules().may(policy_, caller_, access::Operation::kDescribe,
                                       access::ResourceType::kTopic, topic) &&
-           is_within_capability(member_, view_->state(), policy_, access::Operation::kDescribe,
-                                access::ResourceType::kTopic, topic);
+           is_within_capability(member_, access::Operation::kDescribe, access::ResourceType::kTopic,
+                                topic);
 }
 
 }  // namespace dlog::kafka
