@@ -19,6 +19,8 @@ import cpp_client_test
 import dlog
 import host_test
 import pytest
+import wire
+from capabilities_test import batch_of
 from dlog.actors import Actor, create_type
 from host_test import GET, Account, Add, Pay, balances, dead_letters, error_of, outcome_of
 from node import ROOT, Node
@@ -113,6 +115,18 @@ def test_a_cpp_caller_takes_only_the_reply_with_its_position(client, name, call)
         for value, headers in enumerate([{}, {"actor-position": "0/1"}, {"actor-position": "0/0"}]):
             client.produce(f"{name}.replies", {"ok": value}, key, headers=headers)
         assert reply.result() == 2
+
+
+def test_a_host_does_not_copy_a_flood_of_headers(client, node, name):
+    create_type(client, name, 1)
+    flood = batch_of("ann", '{"Add":{"amount":1}}', (("", ""),) * 100_001)
+    for host, balance in ((dlog.Client.host, 0), (python_host, 1)):
+        with wire.Connection(int(node.address.rpartition(":")[2])) as sender:
+            eventually(lambda: sender.produce(name, 0, flood)[0], equals=0)
+        with host(client, Account, name):
+            assert client.actor(name, "ann").ask(GET) == balance
+    ((_, headers),) = eventually(lambda: dead_letters(client, name))
+    assert b"100,000 headers" in headers["actor-error"] and "" not in headers
 
 
 def test_a_cpp_caller_waits_while_the_mailbox_is_full(client, name, call):

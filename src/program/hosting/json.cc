@@ -41,8 +41,12 @@ Result<Json> Json::parse(std::string_view text) {
 }
 
 Json Json::operator[](std::string_view name) const {
-    return sdk::JsonAccess::trusted(
-        std::string(sdk::JsonReader::find(hosting::members_of(text_), name)));
+    if (!text_.starts_with('{')) return {};
+    std::string_view found = "null";
+    for (JsonChildren members(text_); const auto member = members.next();) {
+        if (string_in(member->key) == name) found = member->value;
+    }
+    return sdk::JsonAccess::trusted(std::string(found));
 }
 
 void Json::erase(std::string_view name) {

@@ -49,13 +49,16 @@ std::string read_value(Envelope& envelope) {
         return checked.error();
     const Result<Json> message = Json::parse(envelope.value ? *envelope.value : std::string_view());
     if (!message) return message.error().text.c_str();
-    const Members members = members_of(message->text());
-    if (members.size() != 1)
+    // A list of all members could take gigabytes, and the host would die at this offset for ever.
+    JsonChildren members(message->text());
+    const auto member = message->text().starts_with('{') ? members.next() : std::nullopt;
+    if (!member || members.next())
         return "the value must be a JSON object with one member, whose name is the message type";
-    if (!members[0].first.starts_with('$')) return {};
-    if (!members[0].second.starts_with('{')) return "a system message's body must be an object";
-    envelope.system = members[0].first;
-    envelope.body = sdk::JsonAccess::trusted(std::string(members[0].second));
+    std::string type = string_in(member->key);
+    if (!type.starts_with('$')) return {};
+    if (!member->value.starts_with('{')) return "a system message's body must be an object";
+    envelope.system = std::move(type);
+    envelope.body = sdk::JsonAccess::trusted(std::string(member->value));
     return {};
 }
 

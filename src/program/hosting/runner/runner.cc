@@ -33,6 +33,8 @@ constexpr Duration kRoundTime = milliseconds(10);
 constexpr std::int64_t kIdleMs = 250;
 /// A write to a topic that has been deleted would wait for its timeout, so a check expires.
 constexpr Duration kTopicCheckAge = seconds(1);
+/// The limit of librdkafka. A small compressed batch can have enough headers to fill the memory.
+constexpr std::int32_t kMessageHeadersMax = 100'000;
 
 /// These mean a read-only topic or a wrong clock, whatever the message.
 bool is_outage(ErrorCode code) {
@@ -416,7 +418,9 @@ Task<Step<>> Runner::Activation::receive() {
                      .key = copy_of(record->key),
                      .value = copy_of(record->value),
                      .offset = record->offset.value};
-        for (record::RecordHeaders rest = record->headers; rest.count() > 0;) {
+        if (record->headers.count() > kMessageHeadersMax)
+            raw.fault = {"undecodable", "the message has more than 100,000 headers"};
+        for (record::RecordHeaders rest = record->headers; rest.count() > 0 && !raw.fault;) {
             const record::RecordHeader header = rest.next();
             raw.headers.emplace_back(as_text(header.key), copy_of(header.value));
         }
