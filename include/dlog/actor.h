@@ -56,7 +56,8 @@ struct HostOptions {
     /// Each shard keeps at most this many actors in memory, each for `idle_timeout` after its use.
     std::int64_t actors_max = 10'000;
     TimeSpan idle_timeout = TimeSpan::seconds(60);
-    /// Receives failures of handlers and shards, from any thread. The default writes to stderr.
+    /// Receives failures of handlers and shards, from any thread. It must not throw, block or close
+    /// the host. The default writes to stderr.
     std::function<void(std::string_view line)> log = {};
 };
 

@@ -118,7 +118,7 @@ class [[nodiscard]] Channel {
     static auto call(Handler& handler, const Json& body, detail::LinkPtr link) {
         if constexpr (!std::is_invocable_v<Handler&, M, Channel<N>>) {
             detail::Mistake<detail::Words() + "dlog: receive needs a function for the message " +
-                            detail::name_of<M>()>
+                            sdk::message_type<M>()>
                 mistake;
         } else {
             using Outcome = std::invoke_result_t<Handler&, M, Channel<N>>;

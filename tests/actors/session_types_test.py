@@ -15,7 +15,11 @@ using std::move;
 struct Reserve {}; struct SoldOut {}; struct Quote {}; struct Pay {}; struct Cancel {}; struct Ticket {};
 using Checkout = Choose<Send<Pay, Receive<Ticket, End>>, Send<Cancel, End>>;
 using Booking = Loop<Send<Reserve, Offer<Receive<SoldOut, Again<>>, Receive<Quote, Checkout>>>>;
+template <class> struct Shop { struct Buy {}; struct Sell {}; };
 #ifdef CALLER
+void trader(Channel<Choose<Send<Shop<int>::Buy, End>, Send<Shop<int>::Sell, End>>> channel) {
+    (void)move(channel).send(Shop<int>::Sell{});
+}
 void customer(Channel<Booking> first, Session<Booking> session) {
     auto reserved = *move(first).send(Reserve{});
     (void)move(reserved).receive(

@@ -42,10 +42,21 @@ using ActorReply = std::expected<T, Rejection>;
 namespace sdk {
 
 /// Extracts `Pay` from `... [T = shop::Pay<int>]` (Clang) or `... [with T = shop::Pay; ...]` (GCC).
-[[nodiscard]] std::string_view unqualified_name(std::string_view signature);
+[[nodiscard]] constexpr std::string_view unqualified_name(std::string_view signature) {
+    signature.remove_prefix(signature.find("T = ") + 4);
+    signature = signature.substr(0, signature.rfind(']')).substr(0, signature.find(';'));
+    std::size_t start = 0;
+    std::size_t end = signature.size();
+    for (std::size_t depth = 0, i = 0; i < signature.size(); ++i) {
+        if (signature[i] == '<' && depth++ == 0) end = i;
+        if (signature[i] == '>') --depth;
+        if (signature[i] == ':' && depth == 0) start = i + 1, end = signature.size();
+    }
+    return signature.substr(start, end - start);
+}
 
 template <class T>
-[[nodiscard]] std::string_view message_type() {
+[[nodiscard]] constexpr std::string_view message_type() {
     if constexpr (requires { T::kMessageType; }) {
         return T::kMessageType;
     } else {

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <type_traits>
 
+#include "dlog/actor/context.h"
+
 namespace dlog::sessions {
 
 /// Sends a message, and continues with the protocol `Next`.
@@ -64,16 +66,6 @@ using Lines = Words;
 /// cannot compute its message before C++26.
 template <Lines text>
 struct Mistake;
-
-/// The type's name without namespaces and template arguments.
-template <class T>
-constexpr std::string_view name_of() {
-    if constexpr (requires { T::kMessageType; }) return T::kMessageType;
-    std::string_view name = __PRETTY_FUNCTION__;
-    name.remove_prefix(name.find("T = ") + 4);
-    name = name.substr(0, name.find_first_of("<;]"));
-    return name.substr(name.rfind(':') + 1);
-}
 
 template <class P>
 struct DualOf {
@@ -136,9 +128,9 @@ enum class Action : unsigned char { kSend, kReceive, kEnd };
 template <class... Ms>
 constexpr bool are_distinct() {
     [[maybe_unused]] const auto count = []([[maybe_unused]] std::string_view name) {
-        return (0 + ... + (name == name_of<Ms>() ? 1 : 0));
+        return (0 + ... + (name == sdk::message_type<Ms>() ? 1 : 0));
     };
-    return ((count(name_of<Ms>()) == 1) && ...);
+    return ((count(sdk::message_type<Ms>()) == 1) && ...);
 }
 
 template <Action action, class Alternatives>
@@ -158,7 +150,7 @@ struct StepWith<action, Branches<Branch<Ms, Ns>...>> {
         Words words = Words() + "dlog: step out of order: expected ";
         if (kCount == 0) return words + "the end of the session";
         std::string_view separator = kSends ? "to send " : "to receive ";
-        ((words = words + separator + name_of<Ms>(), separator = " or "), ...);
+        ((words = words + separator + sdk::message_type<Ms>(), separator = " or "), ...);
         return words;
     }
 };
@@ -196,7 +188,7 @@ auto after_sending() {
     if constexpr (StepOf<P>::kSends && StepOf<P>::template kHas<M>) {
         return Next<P, M>();
     } else {
-        Mistake<StepOf<P>::expected() + ", not to send " + name_of<M>()> mistake;
+        Mistake<StepOf<P>::expected() + ", not to send " + sdk::message_type<M>()> mistake;
         return P();
     }
 }
@@ -206,7 +198,8 @@ auto after_sending() {
 template <class P, class... Seen, class M, class... Ms>
 auto after_path(Branches<Seen...>* /*seen*/, M* /*message*/, Ms*... rest) {
     if constexpr ((std::is_same_v<P, Seen> || ...)) {
-        Mistake<Words() + "dlog: omit the completed rounds of the loop before " + name_of<M>()>
+        Mistake<Words() + "dlog: omit the completed rounds of the loop before " +
+                sdk::message_type<M>()>
             mistake;
         return P();
     } else if constexpr (sizeof...(Ms) == 0 || !StepOf<P>::template kHas<M>) {

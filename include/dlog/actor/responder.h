@@ -121,8 +121,8 @@ void handle(sdk::Invocation& call) {
         } else if constexpr (requires { Turn(state.on(m, reply())); }) {
             return Turn(state.on(m, reply())).outcome;
         } else {
-            Mistake<Words() + "dlog: the actor needs the handler: Turn on(const " + name_of<M>() +
-                    "&, auto reply)">
+            Mistake<Words() + "dlog: the actor needs the handler: Turn on(const " +
+                    sdk::message_type<M>() + "&, auto reply)">
                 mistake;
         }
     });

@@ -46,7 +46,7 @@ Result<void> create_deployments(Client& client, const std::string& flock) {
     }
     const std::string table = in_quotes(flock + "_deployments", '"');
     return sdk::ClientAccess::core_of(client).call<void>([&](client::Cluster& cluster, Instant) {
-        return hosting::change(
+        return hosting::run_ddl(
             &cluster, "CREATE TABLE IF NOT EXISTS " + table + " (actor_type TEXT PRIMARY KEY)");
     });
 }

@@ -23,6 +23,8 @@ Result<Output> converted(const std::function<Result<Output>()>& convert) {
     } catch (const std::exception& thrown) {
         return unexpected(sdk::error_of(ErrorKind::kBadRequest,
                                         std::string("cannot convert an item: ") + thrown.what()));
+    } catch (...) {
+        return unexpected(sdk::error_of(ErrorKind::kBadRequest, "cannot convert an item"));
     }
 }
 

@@ -133,19 +133,6 @@ void run_attempt(const sdk::Behavior& behavior, Attempt& attempt) {
 
 }  // namespace hosting
 
-std::string_view sdk::unqualified_name(std::string_view signature) {
-    signature.remove_prefix(signature.find("T = ") + 4);
-    signature = signature.substr(0, std::min(signature.find(';'), signature.rfind(']')));
-    std::size_t start = 0;
-    std::size_t end = signature.size();
-    for (std::size_t depth = 0, i = 0; i < signature.size(); ++i) {
-        if (signature[i] == '<' && depth++ == 0) end = i;
-        if (signature[i] == '>') --depth;
-        if (signature[i] == ':' && depth == 0) start = i + 1, end = signature.size();
-    }
-    return signature.substr(start, end - start);
-}
-
 void sdk::Invocation::take(JsonWriter& out, std::string& target) {
     if (status != Status::kOk) return;
     if (!out.problem.empty()) return end(Status::kFailed, out.problem);

@@ -100,10 +100,10 @@ Task<client::Result<void>> ensure_table(client::Cluster* cluster,
     const std::string count = std::to_string(partitions);
     if (!existing->contains(table)) {
         // A first key that looks like Kafka Connect's would otherwise set the table's key format.
-        DLOG_CO_TRY(co_await change(cluster, "CREATE TABLE IF NOT EXISTS " + in_quotes(table, '"') +
-                                                 " (" + columns + ") WITH (partitions = " + count +
-                                                 R"(, "max.message.bytes" = ')" + kRecordBytesMax +
-                                                 R"(', "key.format" = 'plain'))"));
+        DLOG_CO_TRY(co_await run_ddl(
+            cluster, "CREATE TABLE IF NOT EXISTS " + in_quotes(table, '"') + " (" + columns +
+                         ") WITH (partitions = " + count + R"(, "max.message.bytes" = ')" +
+                         kRecordBytesMax + R"(', "key.format" = 'plain'))"));
     }
     DLOG_CO_TRY_ASSIGN(const std::int32_t found, co_await await_topic(cluster, table));
     if (found == partitions) co_return {};
@@ -185,7 +185,7 @@ Task<client::Result<TopicIdentity>> identify_type(client::Cluster& cluster, std:
     co_return all;
 }
 
-Task<client::Result<void>> change(client::Cluster* cluster, std::string statement) {
+Task<client::Result<void>> run_ddl(client::Cluster* cluster, std::string statement) {
     const Instant deadline = cluster->default_deadline();
     SqlTables tables(*cluster);
     for (;;) {
@@ -240,7 +240,7 @@ Task<client::Result<std::int32_t>> create_type(client::Cluster& cluster, std::st
     DLOG_CO_TRY(co_await ensure_table(&cluster, &existing, shards, kShardColumns, 1));
     if (existing.contains(shards) && !(existing.contains(type) && existing.contains(state))) {
         // After a restore of only some topics, the new ones would otherwise pass for copies.
-        DLOG_CO_TRY(co_await change(
+        DLOG_CO_TRY(co_await run_ddl(
             &cluster, "UPDATE " + in_quotes(shards, '"') +
                           " SET error = NULL, mailbox_id = " + in_quotes(kUntrusted, '\'')));
     }
@@ -278,7 +278,7 @@ Task<client::Result<void>> add_columns(client::Cluster& cluster, std::string typ
     const std::string additions = joined(missing, ", ", [](const auto& column) {
         return "ADD COLUMN IF NOT EXISTS " + in_quotes(column.first, '"') + ' ' + column.second;
     });
-    co_return co_await change(
+    co_return co_await run_ddl(
         &cluster, "ALTER TABLE " + in_quotes(type + actors::kStateSuffix, '"') + ' ' + additions);
 }
 

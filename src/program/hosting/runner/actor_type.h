@@ -35,8 +35,8 @@ struct TopicIdentity {
                                                           std::string topic);
 
 /// Runs idempotent DDL, which conflicts with that of other hosts and with their open transactions.
-[[nodiscard]] port::Task<client::Result<void>> change(client::Cluster* cluster,
-                                                      std::string statement);
+[[nodiscard]] port::Task<client::Result<void>> run_ddl(client::Cluster* cluster,
+                                                       std::string statement);
 /// Creates the missing topics, and returns the number of shards. With 0 `partitions`, that is the
 /// existing number, or 8.
 [[nodiscard]] port::Task<client::Result<std::int32_t>> create_type(client::Cluster& cluster,
