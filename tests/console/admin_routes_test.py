@@ -75,7 +75,8 @@ def test_dead_letters_are_replayed_and_partitions_listed_with_the_privileges_of_
     assert bob.ask("POST", "/v1/actors/cart/replay").status == 403
     for wrong, status in (("cart", 404), ("cart/replay?dry_run=true", 400), ("nothing/replay", 400)):
         assert ann.ask("POST", f"/v1/actors/{wrong}").status == status, wrong
-    replayed = ann.ask("POST", "/v1/actors/cart/replay").json
+    # If loading the coordinators takes the request's ten seconds, it fails before it has replayed anything.
+    replayed = eventually(lambda: ann.ask("POST", "/v1/actors/cart/replay"), until=lambda got: got.status != 503).json
     assert (replayed["replayed"], replayed["left"], replayed["error"]) == (1, 1, None)
     assert [record[:2] for record in consume(node, "cart", 1)] == [(b"b", b"1")]
     outcomes = {(user, outcome) for user, names, outcome in audited(node, "Produce") if "cart.dead" in names}

@@ -164,7 +164,9 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
 
         # A stopping node gives up on its last telemetry after a second, so only a slower stop may lose it.
         observing, expected = node.settings, ([(None, True)], 1)
-        while restart({}) >= 1 and last_words() != expected:
+        for repeats_left in (2, 1, 0):
+            if restart({}) < 1 or last_words() == expected or not repeats_left:
+                break
             restart(observing)
             eventually(lambda: rows(node, records), "a new sample", equals=[(0, None)])
         assert last_words() == expected, "a node that stops ends its series"

@@ -9,6 +9,7 @@ from shop.history import History, Operation, Source, outcome_of_error
 from shop.workloads.accounts import ACCOUNTS, OPENING_BALANCE, TOTAL, Books, Transfer
 from shop.workloads.deliveries import PARCELS, Report
 from shop.workloads.jobs import Claim
+from shop.workloads.kafka_transaction import OVERTAKING_TRANSFERS
 from shop.workloads.migrations import COUPONS, PRICES
 from shop.workloads.orders import OrderBook
 
@@ -139,6 +140,14 @@ def test_a_check_finds_each_planted_violation(name):
         history = correct_history()
         history.operations.append(operation)
         assert CHECKS[name].problems(history), operation
+
+
+@pytest.mark.parametrize(("transfers", "problems"), [(1, 0), (OVERTAKING_TRANSFERS, 1)])
+def test_a_timeout_beside_a_kafka_transaction_counts_only_if_others_have_progressed(transfers, problems):
+    history = correct_history()
+    history.operations += [write("stock", None, ABORTED, 5, sqlstate="57014")]
+    history.operations += [write("transfer", FIRST, begin=5)] * transfers
+    assert len(CHECKS["an_open_kafka_transaction_blocks_no_reader_and_hides_no_commit"].problems(history)) == problems
 
 
 def test_a_stall_is_a_violation():

@@ -4,6 +4,7 @@ import json
 
 import confluent_kafka
 import psycopg
+from histories import ABORTED, COMMITTED
 from waiting import PATIENCE_S
 
 from shop.checks import check
@@ -13,6 +14,8 @@ from shop.workload import Client, CommandError, Role, Workload
 # The Kafka transaction stays open until the statements return. A slow step is repeated after this timeout, while a
 # blocked one never completes, which fails the run.
 BLOCKED_AFTER_S = 5
+# A stall of the machine delays all sessions, so a statement was blocked if this many transfers have overtaken it.
+OVERTAKING_TRANSFERS = 20
 
 
 class KafkaTransaction(Workload):
@@ -62,3 +65,8 @@ def an_open_kafka_transaction_blocks_no_reader_and_hides_no_commit(history: Hist
     for read in history.reads("stock", Source.STATEMENT):
         if read.value[0] != read.value[1]:
             yield f"{read} has the counts {read.value[1]} after it has set all to {read.value[0]}"
+    transfers = history.of("transfer", COMMITTED)
+    for read in history.of("stock", ABORTED):
+        count = sum(one.node == read.node and read.begin <= one.begin and one.end <= read.end for one in transfers)
+        if read.sqlstate == "57014" and history.is_calm(read) and count >= OVERTAKING_TRANSFERS:
+            yield f"{read} was blocked while {count} transfers committed on its node"
