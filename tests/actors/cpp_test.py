@@ -6,6 +6,7 @@ In this module `Client.host` starts a C++ host, so the tests that it imports che
 import contextlib
 import json
 import logging
+import os
 import re
 import subprocess
 import threading
@@ -18,9 +19,10 @@ import actor_hostile_test
 import cpp_client_test
 import dlog
 import host_test
+import operations_test
 import pytest
 import wire
-from capabilities_test import batch_of
+from capabilities_test import Site, batch_of
 from dlog.actors import Actor, create_type
 from host_test import GET, Account, Add, Pay, balances, dead_letters, error_of, outcome_of
 from node import ROOT, Node
@@ -294,3 +296,30 @@ def test_the_example_of_the_guide_prints_what_it_shows(node, prefix, tmp_path):
     (tmp_path / "CMakeLists.txt").write_text(project.replace(" patterns.cc", ""))
     program = cpp_client_test.build(tmp_path, prefix) / "actors"
     assert subprocess.check_output([program, node.address], text=True, timeout=2 * PATIENCE_S) == "70\n"
+
+
+def test_a_cpp_host_that_may_not_commit_stops_instead_of_keeping_its_shards(own_node):
+    host_test.forbid_transactions(own_node)
+    with own_node.connect(timeout=PATIENCE_S).host(Account, "bank", partitions=1, exit_code=1) as host:
+        assert "needs write on bank.shard.*" in host.process.stdout.readline()
+
+
+def test_a_cpp_caller_presents_a_capability(cpp_actors, tmp_path):
+    def ask(token, **options):
+        call = {"method": "ask", "type": "bank", "key": "ann", "message": {"type": "Add", "body": {"amount": 1}}}
+        environment = os.environ | {"ACTORS_TOKEN_FILE": site.file(token)}
+        command = [cpp_actors, "call", site.address]
+        return subprocess.check_output(command, input=json.dumps(call | options), env=environment, text=True).strip()
+
+    site, replies = Site(tmp_path), "bank.replies.ann"
+    with (site.start() as node, dlog.connect(node.bootstrap, timeout=PATIENCE_S) as owner,
+          owner.host(Account, "bank", partitions=1)):
+        owner.admin.create_topic(replies, partitions=1)
+        token = site.issue("--actor", "bank/ann", "--replies", replies)
+        assert ask(token, reply_to=replies) == "1"
+        assert site.run("actor", "ask", "bank", "ann", "Get", "--reply-to", replies, token=token) == "1"
+        assert "must start with" in site.run("actor", "ask", "bank", "ann", "Get", "--reply-to", "bank", code=2)
+        assert "does not permit the key" in ask(token, reply_to=replies, key="bob")
+        # This holder may send, but cannot fetch. On a busy machine, a call can time out before it learns that.
+        writer = site.issue("--key", "ann")
+        eventually(lambda: "Cannot read bank.replies: no permission" in ask(writer, timeout_ms=2000))

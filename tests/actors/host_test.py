@@ -369,6 +369,19 @@ def test_a_caller_needs_no_privilege_on_the_tables(own_node):
     assert (client.admin.topics(), client.admin.offsets("bank")) == (["bank"], {0: 1})
 
 
+def forbid_transactions(node):
+    allow = ["acl", "add", "--bootstrap", f"unix:{node.directory}/data/dlog.sock", "--allow", "ANONYMOUS"]
+    run_dlog(*allow, "--operation=all", "--topic=*", "--group=*", "--cluster")
+
+
+@pytest.mark.full
+def test_a_host_that_may_not_commit_stops_instead_of_keeping_its_shards(own_node):
+    forbid_transactions(own_node)
+    with (own_node.connect(timeout=PATIENCE_S).host(Account, "bank", partitions=1) as host,
+          pytest.raises(dlog.errors.PermissionDeniedError, match=r"needs write on bank\.shard")):
+        host.wait()
+
+
 @pytest.mark.full
 def test_hosts_continue_on_a_mirror_after_a_failover(own_node):
     source = own_node.connect(timeout=PATIENCE_S)

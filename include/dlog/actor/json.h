@@ -7,12 +7,14 @@
 /// | std::string | string | TEXT |
 /// | dlog::TimePoint, std::chrono::sys_time<D> | RFC 3339 string with an offset | TIMESTAMPTZ |
 /// | std::optional<T> | null, a missing member, or T | as T |
-/// | std::vector<T>; a map with string keys, a plain struct; Json | array; object; any | JSON |
+/// | std::vector<T>, std::array<T, N> | array | JSON |
+/// | a map with string keys, a plain struct; Json | object; any | JSON |
 ///
 /// A value that does not fit is an error: it is never truncated, and a struct's member may be
 /// missing only if it is a std::optional or a Json. Unknown members are ignored.
 #pragma once
 
+#include <array>
 #include <concepts>
 #include <cstdint>
 #include <limits>
@@ -111,6 +113,9 @@ concept JsonOptional = std::same_as<T, std::optional<typename T::value_type>>;
 template <class T>
 concept JsonArray = std::same_as<T, std::vector<typename T::value_type>>;
 template <class T>
+concept JsonFixedArray =
+    std::same_as<T, std::array<typename T::value_type, std::tuple_size<T>::value>>;
+template <class T>
 concept JsonMap =
     std::same_as<typename T::key_type, std::string> && requires { typename T::mapped_type; };
 template <class T>
@@ -159,7 +164,7 @@ void write_json(JsonWriter& out, const T& value) {
         out.time(value.time_since_epoch().count(), us_per_unit<T>());
     } else if constexpr (JsonOptional<T>) {
         value ? write_json(out, *value) : write_json(out, Json());
-    } else if constexpr (JsonArray<T>) {
+    } else if constexpr (JsonArray<T> || JsonFixedArray<T>) {
         out.text += '[';
         for (const typename T::value_type& each : value) out.element(), write_json(out, each);
         out.text += ']';
@@ -170,7 +175,11 @@ void write_json(JsonWriter& out, const T& value) {
     } else {
         out.text += '{';
         visit_fields(value, [&](std::string_view name, const auto& field) {
-            return out.member(name), write_json(out, field), true;
+            if (!out.problem.empty()) return false;
+            out.member(name);
+            write_json(out, field);
+            if (!out.problem.empty()) out.problem = std::string(name) + ": " + out.problem;
+            return true;
         });
         out.text += '}';
     }
@@ -208,6 +217,14 @@ bool read_json(JsonReader& in, std::string_view json, T& value) {
             typename T::value_type each{};
             if (!read_json(in, child.second, each)) return false;
             value.push_back(std::move(each));
+        }
+        return true;
+    } else if constexpr (JsonFixedArray<T>) {
+        if (!in.children(json, '[', children)) return false;
+        if (children.size() != value.size())
+            return in.problem = "expected an array of size " + std::to_string(value.size()), false;
+        for (std::size_t i = 0; i < value.size(); ++i) {
+            if (!read_json(in, children[i].second, value[i])) return false;
         }
         return true;
     } else if constexpr (JsonMap<T>) {

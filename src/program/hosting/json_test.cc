@@ -46,6 +46,17 @@ TEST_CASE("a JSON value that does not fit its type is an error") {
     CHECK_FALSE(Json::parse(std::string(201, '[') + std::string(201, ']')));
 }
 
+TEST_CASE("a std::array is a JSON array of its size") {
+    CHECK(through<Box<std::array<int, 2>>>(R"({"value":[1,2]})") == R"({"value":[1,2]})");
+    for (const char* text : {"[1]", "[1,2,3]", "[1,null]", "{}"})
+        CHECK(through<std::array<int, 2>>(text) == "error");
+}
+
+TEST_CASE("an error names the field that cannot be written") {
+    const std::vector<Box<Box<double>>> boxes = {{{std::nan("")}}, {{1}}};
+    CHECK(Json::from(boxes).error().text.view().starts_with("value: value: JSON has no"));
+}
+
 TEST_CASE("a timestamp needs an offset, and keeps its precision") {
     CHECK(through<TimePoint>(R"("2030-01-01 01:00:00.25+01")") == R"("2030-01-01T00:00:00.250Z")");
     CHECK(through<Microseconds>(R"("1969-12-31T23:59:59.000001+00:00")") ==

@@ -57,12 +57,17 @@ struct ReplySlot {
         if (outcome) return;
         std::string text(kind == ErrorKind::kClosed ? Core::kClosedText : "the call timed out");
         text += is_sent ? "; the message may still take effect" : "; the message was not sent";
-        if (is_sent && kind == ErrorKind::kTimedOut) text += ". Check that a host is running";
+        if (is_sent && kind == ErrorKind::kTimedOut)
+            text += ". " + (problem.empty() ? "Check that a host is running" : problem);
         outcome = std::unexpected(Error{.kind = kind,
                                         .is_retriable = !is_sent && kind == ErrorKind::kTimedOut,
                                         .is_unknown = is_sent,
                                         .text = text});
         settled.notify_all();
+    }
+    void note(const std::string& text) {
+        const std::lock_guard lock(mutex);
+        problem = text;
     }
 
     Instant deadline;
@@ -70,6 +75,7 @@ struct ReplySlot {
     std::condition_variable settled;
     std::optional<Result<Json>> outcome;
     bool is_sent = false;
+    std::string problem;  ///< the last failure to read replies, which explains a timeout
 };
 
 namespace {
@@ -327,7 +333,7 @@ port::Task<void> ActorCaller::listen([[maybe_unused]] port::Gate::Hold hold) {
     Instant sweep_at;
     while (!is_ending_) {
         const auto polled = co_await fetcher_->poll(core_.ports().clock.now() + seconds(1));
-        bool has_failed = !polled;
+        std::string problem = polled ? "" : polled.error().text();
         for (std::size_t i = 0; polled && i < polled->size(); ++i) {
             const client::Fetched& fetched = (*polled)[i];
             client::RecordCursor cursor(fetched);
@@ -339,9 +345,13 @@ port::Task<void> ActorCaller::listen([[maybe_unused]] port::Gate::Hold hold) {
                 co_await seek(std::vector(1, fetched.partition), client::kEarliestOffset))
                 continue;
             if (!is_ending_) fetcher_->seek(reply_to_, fetched.partition, fetched.next_offset);
-            has_failed = true;
+            problem = fetched.error->text();
         }
-        if (has_failed) static_cast<void>(co_await cluster_->wait(milliseconds(100), kNever));
+        if (!problem.empty()) {
+            problem = "Cannot read " + reply_to_ + ": " + problem;
+            for (const auto& [tag, call] : sent_) call->slot->note(problem);
+            static_cast<void>(co_await cluster_->wait(milliseconds(100), kNever));
+        }
         const Instant now = monotonic_now();
         if (now < sweep_at) continue;
         sweep_at = now + seconds(1);

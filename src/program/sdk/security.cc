@@ -77,7 +77,10 @@ Result<client::Security> security_of(const SecurityOptions& options) {
         const bool signs_in = settings.lower_bound("sasl.") != settings.lower_bound("sasl/") ||
                               protocol == SecurityProtocol::kSaslPlaintext ||
                               protocol == SecurityProtocol::kSaslSsl;
-        if (signs_in) set("sasl.mechanism", name_of(options.sasl_mechanism));
+        // A token file without a user name implies OAUTHBEARER, as a token source does.
+        const bool has_token_only =
+            settings.contains("sasl.token.file") && !settings.contains("sasl.username");
+        if (signs_in && !has_token_only) set("sasl.mechanism", name_of(options.sasl_mechanism));
     }
     set("security.protocol", name_of(protocol));
     auto security = client::parse_security(settings);

@@ -26,6 +26,8 @@ Task<std::expected<Offset, CallError>> send_message(client::Cluster* cluster,
                                                     std::string request) {
     std::vector<record::RecordHeader> headers;
     if (!request.empty()) headers.push_back({as_bytes(kRequestHeader), as_bytes(request)});
+    if (!message->reply_to.empty())
+        headers.push_back({as_bytes("actor-reply-to"), as_bytes(message->reply_to)});
     const client::ProducerConfig config{.delivery_timeout = cluster->config().request_timeout,
                                         .may_create_topics = false};
     const client::ProducerRecord record{.topic = message->type,
@@ -85,7 +87,8 @@ Task<std::expected<void, CallError>> tell(client::Cluster& cluster, Message mess
 Task<std::expected<Reply, CallError>> ask(client::Cluster& cluster, Message message) {
     DLOG_CO_TRY_ASSIGN(const std::int32_t shards, co_await count_shards(cluster, message.type));
     const std::int32_t shard = partition_for_key(as_bytes(message.key), shards);
-    const std::string topic = message.type + kRepliesSuffix;
+    const std::string topic =
+        message.reply_to.empty() ? message.type + kRepliesSuffix : message.reply_to;
     const Instant deadline = cluster.default_deadline();
     DLOG_CO_TRY_ASSIGN(const auto replies, co_await cluster.shape_of(topic, deadline));
     const std::vector<std::int32_t> partition(

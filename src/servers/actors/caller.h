@@ -16,6 +16,8 @@ struct Message {
     std::string type;   ///< the actor type
     std::string key;    ///< see `check_key`
     std::string value;  ///< see `message_value`
+    /// The reply topic of a request, if it is not TYPE.replies.
+    std::string reply_to = {};
 };
 
 struct CallError {

@@ -242,6 +242,8 @@ int main(int argc, char** argv) {
     if (argc != 3 && argc != 6) return 2;
     dlog::ClientOptions options;
     options.request_timeout = 120s;
+    if (const char* file = std::getenv("ACTORS_TOKEN_FILE"))
+        options.security.sasl_token_file = file;
     auto client = dlog::Client::connect(argv[2], options);
     if (!client) return fail(client.error());
     the_client = &*client;

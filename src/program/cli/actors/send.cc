@@ -72,7 +72,13 @@ int run_actor_call(const Invocation& invocation, const std::string& name, const 
     if (const auto valid = actors::check_key(key); !valid) return tell(kUsage, valid.error());
     const auto value = actors::message_value(name, body);
     if (!value) return tell(kUsage, value.error() + "\n  for example: Pay '{\"amount\":30}'");
-    const actors::Message message{.type = invocation.arguments.at(0), .key = key, .value = *value};
+    actors::Message message{.type = invocation.arguments.at(0), .key = key, .value = *value};
+    if (is_request && invocation.is_given("reply-to")) {
+        message.reply_to = invocation.option("reply-to");
+        const std::string prefix = message.type + actors::kRepliesSuffix + '.';
+        if (!(message.reply_to + '.').starts_with(prefix))
+            return tell(kUsage, "--reply-to must start with " + printable(prefix));
+    }
     return run_session(invocation, [&](Session& session) {
         return is_request ? ask_actor(session, message, invocation.is_on("json"))
                           : tell_actor(session, message, name);

@@ -83,6 +83,11 @@ port::Task<int> issue_capability(Session& session, const Invocation& invocation)
     client::TokenOptions options;
     if (invocation.is_given("owner")) options.owner = principal_text(invocation.option("owner"));
     const auto token = co_await client::create_token(session.cluster, options, session.deadline());
+    if (!token && token.error().code == protocol::ErrorCode::kDelegationTokenRequestNotAllowed) {
+        co_return tell(tell(token.error()),
+                       "authenticate with --profile, or run this on the node's machine with\n"
+                       "  --bootstrap unix:DATA_DIR/dlog.sock --owner USER");
+    }
     if (!token) co_return tell(token.error());
     const auto macaroon = narrowed(Macaroon::mint(token->id, token->password), invocation);
     if (macaroon && invocation.is_given("expires") &&

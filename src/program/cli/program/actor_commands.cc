@@ -79,7 +79,11 @@ std::vector<Command> actor_commands() {
                         "an error. After a\ntimeout the request stays in the mailbox, and may "
                         "still be processed.",
          .arguments = actor_message_arguments(),
-         .options = {{.name = "json", .documentation = "Print the whole reply, also an error."}},
+         .options = {{.name = "json", .documentation = "Print the whole reply, also an error."},
+                     {.name = "reply-to",
+                      .value_name = "TOPIC",
+                      .documentation = "Receive the reply in this existing topic, whose name "
+                                       "starts with TYPE.replies and a dot."}},
          .examples = {{"dlog actor ask accounts ann Deposit '{\"amount\":30}'",
                        "Deposit 30, and print the result"}}},
         {.name = "actor tell",

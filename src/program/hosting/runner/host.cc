@@ -61,7 +61,7 @@ Task<void> Host::assigned(client::TopicPartitions added) {
 }
 
 Task<void> Host::serve(Slot* slot, [[maybe_unused]] port::Gate::Hold hold) {
-    co_await slot->runner.run();
+    if (auto ended = co_await slot->runner.run(); !ended) stop(std::move(ended));
     co_await port::yield(ports_.spawn);  // The runner may have been resumed by its own `stop`.
     slot->has_ended = true;
     changed_.notify_all();

@@ -93,7 +93,8 @@ bool is_consistent(const std::string& saved, const std::string& current) {
 
 }  // namespace
 
-Setback::Setback(const client::Error& error) : kind(Kind::kOutage), text(error.text()) {
+Setback::Setback(const client::Error& error)
+    : kind(Kind::kOutage), text(error.text()), code(error.code) {
     if (error.code == ErrorCode::kProducerFenced || error.code == ErrorCode::kInvalidProducerEpoch)
         kind = Kind::kFenced;
 }
@@ -619,7 +620,7 @@ Runner::Runner(const port::Ports& ports, const HostConfig& config, Environment& 
 
 Runner::~Runner() = default;
 
-Task<void> Runner::run() {
+Task<client::Result<void>> Runner::run() {
     using enum Setback::Kind;
     const std::string name = "shard " + settings_.type + '/' + std::to_string(settings_.shard);
     while (!is_stopping_) {
@@ -628,6 +629,12 @@ Task<void> Runner::run() {
         co_await activation_->close();
         activation_.reset();
         if (ended || is_stopping_) continue;
+        // A host that retried would keep the shard from the hosts that can run it.
+        if (const ErrorCode code = ended.error().code;
+            code == ErrorCode::kTransactionalIdAuthorizationFailed && !has_started_) {
+            co_return unexpected(
+                client::broker_error(code, "a host needs write on " + settings_.type + ".shard.*"));
+        }
         const Setback::Kind kind = ended.error().kind;
         const char* const why =
             kind == kRejected ? " after a conflict or a rejected record: " : ": ";
@@ -644,6 +651,7 @@ Task<void> Runner::run() {
         while (!is_stopping_ && co_await changed_.wait_until(ports_.clock, until)) {
         }
     }
+    co_return {};
 }
 
 void Runner::stop() {

@@ -68,7 +68,8 @@ class Runner {
            std::int32_t shard);
     ~Runner();
 
-    [[nodiscard]] port::Task<void> run();
+    /// Fails if this host may not use the shard's transactional id, so that it can never start it.
+    [[nodiscard]] port::Task<client::Result<void>> run();
     /// Commits the completed work and releases the shard.
     void stop();
     /// Closes the connections without a commit.

@@ -155,6 +155,9 @@ class Host(Resource):
                 if error.fatal() or error.code() in _FATAL or isinstance(failure, errors.PermissionDeniedError):
                     raise failure
                 logger.warning("%s", failure)
+            for runner in self._runners.values():
+                if runner.failure:
+                    raise runner.failure
             if (now := time.monotonic()) >= publish_at:
                 publish_at = now + _OFFSET_INTERVAL_S
                 published = self._publish_offsets(published)

@@ -180,6 +180,7 @@ class Runner:
         self.must_restart = False
         self.stopping = threading.Event()
         self.is_lost = False
+        self.failure: errors.Error | None = None  # It ends the host.
         self._client = client
         self._settings = settings
         self._behavior = behavior
@@ -223,7 +224,12 @@ class Runner:
         """Fences the earlier host before it reads anything, so that no commit can follow the read."""
         settings, config = self._settings, self._client._config
         self.must_restart, self._partitions = False, {}
-        producer = TransactionalProducer(connections, config, f"{settings.type}.shard.{settings.shard}", _PRODUCER)
+        try:
+            producer = TransactionalProducer(connections, config, f"{settings.type}.shard.{settings.shard}", _PRODUCER)
+        except errors.PermissionDeniedError as error:
+            if not self._has_started:  # A host that retried would keep the shard from the hosts that can run it.
+                self.failure = errors.PermissionDeniedError(f"{error}; a host needs write on {settings.type}.shard.*")
+            raise
         progress = self._read_progress()
         stored = dataclasses.replace(progress)
         try:
