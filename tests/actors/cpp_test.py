@@ -37,6 +37,7 @@ test_open_transaction = host_test.test_a_message_waits_for_an_open_transaction_o
 test_lost_messages = host_test.test_a_shard_fails_if_its_mailbox_has_lost_messages
 test_acls = host_test.test_a_host_needs_only_the_documented_acls_and_survives_forbidden_output
 test_failover = host_test.test_hosts_continue_on_a_mirror_after_a_failover
+test_no_privileges = operations_test.test_a_message_waits_while_its_host_may_write_nothing
 test_unusual_keys = actor_hostile_test.test_keys_that_resemble_those_of_kafka_connect_are_ordinary_keys
 test_forged_headers = actor_hostile_test.test_forged_headers_do_not_restart_the_shard
 test_forged_supervisor = actor_hostile_test.test_a_forged_supervisor_does_not_make_a_host_write_to_another_topic
@@ -231,6 +232,14 @@ def test_a_host_with_too_many_hanging_handlers_stops_and_loses_nothing(client, n
         assert "restart the process" in host.process.stdout.readline()
     with python_host(client, Account, name):
         assert set(map(outcome_of, futures)) == {"failed"}
+
+
+def test_a_record_that_exceeds_the_request_limit_fails_only_its_message(client, name):
+    client.admin.create_topic(f"{name}-out", partitions=1)
+    ann = client.actor(name, "ann")
+    with client.host(Account, name, partitions=1):
+        assert "exceeds 16 MiB" in error_of(ann, {"Emit": {"topic": f"{name}-out", "size": 101 << 20}})[1]
+        assert ann.ask(Add(1)) == 1
 
 
 def test_a_host_continues_after_its_node_was_killed():

@@ -1,12 +1,14 @@
 """Actors under an operator's hands: restores, DDL, rebalancing, and the failure of a node."""
 
+import json
 import subprocess
+from datetime import UTC, datetime
 
 import dlog
 import pytest
 from dlog.actors import Actor, Supervision, create_type
 from host_test import GET, Account, Add, Pay, balances, dead_letters, error_of, run_dlog
-from node import NodeCluster
+from node import BINARY, NodeCluster, node_environment
 from waiting import PATIENCE_S, eventually
 
 pytestmark = pytest.mark.full
@@ -134,6 +136,65 @@ def test_a_restore_does_not_mix_the_topics_of_two_backups(node, client, name, tm
     with pytest.raises(subprocess.CalledProcessError):
         restore(node, tmp_path / "older", name + older)
     assert "at one snapshot" in capfd.readouterr().err and name + older not in client.admin.topics()
+
+
+def test_a_restore_resumes_after_it_has_promoted_only_the_mailbox(node, client, name, tmp_path):
+    back_up(node, client, name, tmp_path)
+    topics = [name + suffix for suffix in ("", "_state", "_shards")]
+    for topic in topics:
+        client.admin.delete_topic(topic)
+    restore(node, tmp_path, *topics)
+    (backup,) = backups_in(tmp_path)
+    for table in topics[1:]:
+        client.admin.alter_settings(table, {"mirror.source": f"{table} in backup {backup}"})
+    restore(node, tmp_path, *topics)
+    with client.host(Account, name):
+        assert client.actor(name, "ann").ask(GET) == 110
+
+
+def backups_in(folder):
+    command = [BINARY, "backup", "list", folder, "--json"]
+    return [backup["id"] for backup in json.loads(subprocess.check_output(command, env=node_environment()))]
+
+
+def test_a_restore_rejects_an_actor_type_without_one_snapshot(node, client, name, tmp_path, capfd):
+    first, second, copy = tmp_path / "first", tmp_path / "second", f"{name}_copy"
+    for _ in range(2):
+        back_up(node, client, name, first)
+    before_the_copy = ["--to", datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"]
+    restore(node, first, name, "--as", copy)
+    run_dlog("backup", "create", second, "--pattern", f"{copy}.*", "--bootstrap", node.address)
+    several = [f"--backup={backup}" for backup in backups_in(first)]
+    # The records of a copy have no commit timestamps from before it was made.
+    by_record_time = [(second, copy, *before_the_copy, *option) for option in (["--record-time"], [])]
+    for folder, *arguments in [(first, name, *several), *by_record_time]:
+        with pytest.raises(subprocess.CalledProcessError):
+            restore(node, folder, *arguments, "--as", f"{name}_mixed")
+        assert "at one snapshot" in capfd.readouterr().err
+
+
+def test_a_restore_does_not_take_an_ordinary_table_for_that_of_an_actor_type(node, client, name, tmp_path):
+    client.admin.create_topic(name, partitions=1)
+    client.execute(f"CREATE TABLE {name}_shards (mailbox_id INTEGER PRIMARY KEY, shard INTEGER)")
+    run_dlog("backup", "create", tmp_path, f"{name}_shards", "--bootstrap", node.address)
+    client.admin.delete_topic(f"{name}_shards")
+    restore(node, tmp_path, f"{name}_shards")
+
+
+def test_a_message_waits_while_its_host_may_write_nothing(own_node, caplog):
+    client, admin = own_node.connect(timeout=PATIENCE_S), ["--bootstrap", f"unix:{own_node.directory}/data/dlog.sock"]
+    everything = ["--topic=*", "--group=*", "--transactional-id=*", "--cluster"]
+    run_dlog("acl", "add", *admin, "--allow=ANONYMOUS", "--operation=all", *everything)
+    denial = [*admin, "--deny=ANONYMOUS", "--operation=write", "--topic=*"]
+    create_type(client, "audit", 1)
+    with client.host(Account, "bank", partitions=1):
+        client.actor("bank", "ann").ask(Add(1))
+        run_dlog("acl", "add", *denial)
+        run_dlog("actor", "tell", "bank", "ann", "Tell", '"audit"', *admin)
+        eventually(lambda: "restarts after" in caplog.text)
+        run_dlog("acl", "delete", *denial)
+        assert client.actor("bank", "ann").ask(GET) == 1001
+    assert dead_letters(client, "bank") == []
 
 
 @pytest.mark.parametrize("suffix", ["", "_state", ".replies", ".dead"])

@@ -115,19 +115,22 @@ void rename_state_table(TopicDefinition& view, const std::string& old_name) {
 }
 
 /// The suffixes of an actor type's mailbox and tables, which only fit together at one snapshot, and
-/// a column that identifies each (docs/formats/actors.md).
-constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kActorTopics{
-    {{"", "\"$Spawn\""}, {"_state", "actor_runtime"}, {"_shards", "mailbox_id"}}};
+/// two columns that identify each (docs/formats/actors.md).
+constexpr std::array<std::array<std::string_view, 3>, 3> kActorTopics{
+    {{"", "\"$Spawn\"", ""},
+     {"_state", "actor_runtime", "actor_due"},
+     {"_shards", "mailbox_id", "dead_letters"}}};
 
 /// Returns the names of those three topics, mailbox first, or nothing if `topic` is none of them.
 std::vector<std::string> actor_topics_of(const TopicDefinition& topic) {
     const std::string schema(transfer::value_in(topic.settings, "schema"));
     std::vector<std::string> names;
-    for (const auto& [suffix, column] : kActorTopics) {
-        if (!topic.name.ends_with(suffix) || !schema.contains(column)) continue;
+    for (const auto& [suffix, one, two] : kActorTopics) {
+        if (!topic.name.ends_with(suffix) || !schema.contains(one) || !schema.contains(two))
+            continue;
         if (topic.name.ends_with(".dead")) break;  // Dead letters have the mailbox's schema.
         const std::string type = topic.name.substr(0, topic.name.size() - suffix.size());
-        for (const auto& other : kActorTopics) names.push_back(type + std::string(other.first));
+        for (const auto& other : kActorTopics) names.push_back(type + std::string(other[0]));
         break;
     }
     return names;
@@ -147,7 +150,7 @@ class Restorer {
     Task<Result<void>> separate_from_renamed();
     Task<Result<void>> look_at(Plan* plan);
     void find_missing_dependencies(const std::vector<std::string>& present);
-    Result<void> check_actor_types(const std::vector<std::string>& present);
+    Result<void> check_actor_types();
     Result<void> reject_existing(Plan& plan, const std::string& why);
     Task<Result<void>> plan_endings();
     Task<Result<bool>> has_ending(const Plan* plan);
@@ -175,6 +178,7 @@ class Restorer {
     const RestoreOptions options_;
     Manifest manifest_;
     std::vector<Plan> plans_;
+    std::vector<std::string> present_;  ///< the cluster's topics before the restore
     Restored restored_;
 };
 
@@ -186,6 +190,7 @@ Task<Result<Restored>> Restorer::run() {
     DLOG_CO_TRY(plan_topics());
     DLOG_CO_TRY(co_await look_at_cluster());
     DLOG_CO_TRY(co_await plan_endings());
+    DLOG_CO_TRY(check_actor_types());
     DLOG_CO_TRY(co_await check_privileges());
     DLOG_CO_TRY(co_await check_view_owners());
     DLOG_CO_TRY(co_await check());
@@ -375,21 +380,25 @@ Task<Result<void>> Restorer::look_at_cluster() {
         at_.observer.noted(lack + "; the others stay empty");
     }
     find_missing_dependencies(present);
-    co_return check_actor_types(present);
+    present_ = present;
+    co_return {};
 }
 
 /// Hosts cannot tell that a mailbox and its tables are from different snapshots, and would lose or
 /// repeat messages.
-Result<void> Restorer::check_actor_types(const std::vector<std::string>& present) {
+Result<void> Restorer::check_actor_types() {
     if (options_.allows_partial) return {};
-    std::set<std::string_view> others(present.begin(), present.end());
+    std::set<std::string_view> others(present_.begin(), present_.end());
     for (const Plan& plan : plans_) {
         if (plan.stage <= Stage::kPromoting) others.erase(plan.copy.definition.name);
     }
-    const bool has_one_time =
-        options_.time ? !options_.uses_record_time : restored_.backups.size() == 1;
     for (const Plan& plan : plans_) {
-        if (!plan.takes_records()) continue;
+        // An interrupted restore has passed this check, and may have promoted the other topics.
+        if (plan.stage != Stage::kAbsent) continue;
+        const bool has_one_time =
+            options_.time ? !options_.uses_record_time &&
+                                std::ranges::none_of(plan.endings, &Ending::is_by_record_time)
+                          : restored_.backups.size() == 1;
         const std::vector<std::string> parts = actor_topics_of(plan.copy.definition);
         for (const std::string& part : parts) {
             if (has_one_time && !others.contains(part)) continue;
@@ -397,9 +406,9 @@ Result<void> Restorer::check_actor_types(const std::vector<std::string>& present
                 "nothing was restored: the actor type " + parts.front() + " needs " +
                     joined(parts, ", ") + " at one snapshot, but " +
                     (has_one_time ? part + " exists"
-                                  : "several backups or --record-time give none"),
-                "restore the three together from one backup, or use --partial to accept that "
-                "messages are lost or repeated");
+                                  : "several backups or a cutoff by record time give none"),
+                "restore the three together from one backup, leave them out with --exclude, or use "
+                "--partial to accept that messages are lost or repeated");
         }
     }
     return {};

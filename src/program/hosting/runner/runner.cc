@@ -36,6 +36,16 @@ constexpr Duration kTopicCheckAge = seconds(1);
 /// The limit of librdkafka. A small compressed batch can have enough headers to fill the memory.
 constexpr std::int32_t kMessageHeadersMax = 100'000;
 
+/// A broker closes the connection of a far larger request, which would pass for an outage.
+constexpr std::size_t kOutputBytesMax = 16 << 20;
+
+std::size_t size_of(const Output& output) {
+    const auto size = [](const NullableBytes& bytes) { return bytes ? bytes->size() : 0; };
+    std::size_t bytes = size(output.key) + size(output.value);
+    for (const auto& [name, value] : output.headers) bytes += name.size() + size(value);
+    return bytes;
+}
+
 /// These mean a read-only topic or a wrong clock, whatever the message.
 bool is_outage(ErrorCode code) {
     return code == ErrorCode::kPolicyViolation || code == ErrorCode::kInvalidTimestamp;
@@ -532,7 +542,16 @@ Task<Step<>> Runner::Activation::commit() {
         // A failure that ALTER TABLE has caused is not the message's fault.
         DLOG_CO_TRY(or_broken(co_await check_columns(cluster_, type_, runner_.config_.columns)));
     }
-    DLOG_CO_TRY(co_await write(&*prepared));
+    Step<> written = co_await write(&*prepared);
+    if (!written && written.error().kind == Setback::Kind::kRejected &&
+        written.error().code != ErrorCode::kInvalidRecord) {
+        // A host that has lost all its privileges may first fail at the output of any message.
+        topics_.clear();
+        const auto own = co_await partitions_of(state_table_, false);
+        if (!own && !is_unusable(own.error())) co_return unexpected(own.error());
+        if (!own) co_return rejected(*prepared, own.error(), state_table_, true);
+    }
+    if (!written) co_return written;
     shard_->committed(*prepared, offsets_);
     runner_.next_offset_ = progress.next_offset;
     if (!prepared->owners.empty()) runner_.failures_ = 0, runner_.is_row_suspect_ = false;
@@ -551,6 +570,11 @@ Task<Step<>> Runner::Activation::write(const Commit* commit) {
                                count.error().kind != client::ErrorKind::kRefused);
         }
         counts[output.topic] = *count;
+        if (size_of(output) > kOutputBytesMax) {
+            const auto error =
+                client::broker_error(ErrorCode::kMessageTooLarge, "a record exceeds 16 MiB");
+            co_return rejected(*commit, error, output.topic, false);
+        }
     }
     std::vector<Output> records;
     const auto add_row = [&](const std::string& table, std::int32_t partition, std::string key,

@@ -457,6 +457,9 @@ class Runner:
             try:
                 counts[target] = self._count_partitions(target, is_mailbox)
             except _UNUSABLE as error:
+                # A host that has lost all its privileges may first fail at the output of any message.
+                if not may_write(self._client, self._state):
+                    raise _RejectionError(commit, error, [self._state], True) from error
                 # A topic that is no mailbox may still accept the records that other handlers emit.
                 raise _RejectionError(commit, error, [target], not is_mailbox) from error
         kafka: Any = producer.kafka
