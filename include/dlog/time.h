@@ -66,7 +66,13 @@ struct TimePoint {
             SystemTime::clock::to_time_t(t);
         }
     // NOLINTNEXTLINE(google-explicit-constructor): made to convert
-    constexpr TimePoint(const SystemTime& t) : ms(TimeSpan(t.time_since_epoch()).ms()) {}
+    constexpr TimePoint(const SystemTime& t) {
+        using Period = typename SystemTime::period;
+        // Nanoseconds would overflow for dates such as 9999-12-31.
+        const long double units = t.time_since_epoch().count();
+        const long double exact = units * (1000.0L * Period::num) / Period::den;
+        ms = exact >= 9e18L ? INT64_MAX : exact <= -9e18L ? INT64_MIN : std::int64_t(exact);
+    }
 
     [[nodiscard]] constexpr bool is_set() const { return ms >= 0; }
     friend constexpr bool operator==(TimePoint, TimePoint) = default;

@@ -148,11 +148,10 @@ bool JsonReader::time(std::string_view json, std::int64_t us_per_unit, std::int6
     auto ms = parse_rfc3339(moment);
     if (!ms) ms = parse_rfc3339(moment + ":00");  // SQL omits the minutes of a whole-hour offset.
     if (!ms || !moment.contains(':')) return mismatch(*this, "a timestamp with an offset", json);
-    const bool is_too_fine = fraction.find_first_not_of('0', 6) != std::string::npos;
-    fraction.resize(6, '0');
+    fraction.resize(6, '0');  // Go and Java write nanoseconds, but TIMESTAMPTZ has microseconds.
     const std::int64_t us = *ms * 1000 + parse_prefix<std::int64_t>(fraction);
     units = us / us_per_unit;
-    if (!is_too_fine && us % us_per_unit == 0) return true;
+    if (us % us_per_unit == 0) return true;
     return mismatch(*this, "a timestamp in units of " + std::to_string(us_per_unit) + " us", json);
 }
 

@@ -61,6 +61,8 @@ TEST_CASE("a timestamp needs an offset, and keeps its precision") {
     CHECK(through<TimePoint>(R"("2030-01-01 01:00:00.25+01")") == R"("2030-01-01T00:00:00.250Z")");
     CHECK(through<Microseconds>(R"("1969-12-31T23:59:59.000001+00:00")") ==
           R"("1969-12-31T23:59:59.000001Z")");
+    CHECK(through<Microseconds>(R"("2030-01-01T00:00:00.123456789Z")") ==
+          R"("2030-01-01T00:00:00.123456Z")");
     for (const char* text :
          {R"("2030-01-01T00:00:00.0001Z")", R"("2030-01-01T00:00:00")", R"("2030-01-01")", "0"}) {
         CHECK(through<TimePoint>(text) == "error");

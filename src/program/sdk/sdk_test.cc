@@ -86,6 +86,9 @@ TEST_CASE("spans and points of <chrono> convert, and the farthest stay in bounds
     CHECK(TimeSpan(std::chrono::hours::min()).ns < 0);
     const std::chrono::system_clock::time_point epoch;
     CHECK(TimePoint(epoch + 1500ms) == TimePoint(1500));
+    CHECK(TimePoint(epoch + 1'798'600'000'000'999'999ns) == TimePoint(1'798'600'000'000));
+    CHECK(TimePoint(std::chrono::sys_days(std::chrono::year(9999) / 12 / 31)).ms ==
+          253'402'214'400'000);
     CHECK(!TimePoint().is_set());
 }
 
