@@ -1,4 +1,4 @@
-"""Hosts the same counter on DLog or on Restate: counter_host.py dlog BOOTSTRAP | restate PORT."""
+"""Hosts the same counter on DLog or on Restate: counter_host.py python BOOTSTRAP | restate PORT."""
 
 import asyncio
 import pathlib
@@ -46,4 +46,4 @@ def host_on_restate(port: str) -> None:
 
 
 if __name__ == "__main__":
-    {"dlog": host_on_dlog, "restate": host_on_restate}[sys.argv[1]](sys.argv[2])
+    {"python": host_on_dlog, "restate": host_on_restate}[sys.argv[1]](sys.argv[2])

@@ -1,6 +1,7 @@
 """Durable counters as DLog actors and as Restate's virtual objects.
 
-Each system has one server that syncs to disk before it responds, one Python host, and asyncio callers in this process.
+Each system has one server that syncs to disk before it responds, one host, and asyncio callers in this process.
+Restate's host is in Python, and DLog's in Python or C++.
 A request adds 1 to a random counter. The cold phase starts with no counter in the host's memory.
 """
 
@@ -43,8 +44,10 @@ def running(*command: object, **options) -> Iterator[subprocess.Popen]:
             process.kill()
 
 
-def host(*arguments: object):
-    return running(sys.executable, pathlib.Path(__file__).with_name("counter_host.py"), *arguments)
+def host(kind: str, address: str):
+    if kind == "cpp":
+        return running(ROOT / "build/bench-actors/counter_host", address)
+    return running(sys.executable, pathlib.Path(__file__).with_name("counter_host.py"), kind, address)
 
 
 @contextlib.contextmanager
@@ -90,7 +93,7 @@ async def measure(system: str, add: Add, server: int, hosted: int, options: argp
 
 
 async def measure_dlog(options: argparse.Namespace) -> dict[str, float]:
-    with dlog_type(options) as (node, client), host("dlog", node.bootstrap) as hosted:
+    with dlog_type(options) as (node, client), host(options.host, node.bootstrap) as hosted:
         await_hosts(client, 1)
         return await measure("DLog", lambda key: asyncio.wrap_future(client.actor("counters", key).request(ADD)),
                              node.pid, hosted.pid, options)
@@ -125,7 +128,8 @@ def requests(options: argparse.Namespace) -> None:
 
 
 def failover(options: argparse.Namespace) -> None:
-    with dlog_type(options) as (node, client), host("dlog", node.bootstrap) as victim, host("dlog", node.bootstrap):
+    with (dlog_type(options) as (node, client), host(options.host, node.bootstrap) as victim,
+          host(options.host, node.bootstrap)):
         await_hosts(client, 2)
         victim.kill()
         began = time.monotonic()
@@ -140,7 +144,7 @@ def idle(options: argparse.Namespace) -> None:
             if count:
                 rows = f"SELECT 'idle' || range, 1 FROM range({count})"
                 client.execute(f"INSERT INTO counters_state (actor_id, total) {rows}")
-            with host("dlog", node.bootstrap) as hosted:
+            with host(options.host, node.bootstrap) as hosted:
                 for reply in [client.actor("counters", str(key)).request(ADD, PATIENCE_S) for key in range(100)]:
                     reply.result()
                 print(f"{count} idle actors: the host has {psutil.Process(hosted.pid).memory_info().rss >> 20} MiB")
@@ -150,6 +154,7 @@ def main() -> None:
     parts = {part.__name__: part for part in (requests, failover, idle)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", choices=parts)
+    parser.add_argument("--host", choices=("python", "cpp"), default="python", help="the language of DLog's host")
     parser.add_argument("--seconds", type=float, default=10, help="the duration of each phase")
     parser.add_argument("--shards", type=int, help="by default the SDK's")
     parser.add_argument("--actors", type=int, default=1000, help="the number of counters that get requests")
