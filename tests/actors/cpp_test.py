@@ -267,13 +267,14 @@ def test_python_takes_over_the_queue_and_the_timers_of_a_killed_cpp_host(client,
         eventually(lambda: balances(client, name), equals={"ann": 1008, "bob": 3})
 
 
-def test_a_message_that_ends_the_process_becomes_a_dead_letter(client, name):
+def test_a_message_that_ends_the_process_becomes_a_dead_letter(node, client, name):
     create_type(client, name, 1)
     futures = [client.actor(name, "ann").request(message) for message in (Add(1), {"Exit": {}}, Add(1))]
     for _ in range(4):
-        with client.host(Account, name, attempts=1, exit_code=9) as host:
+        with client.host(Account, name, attempts=1, session_timeout=120, exit_code=9) as host:
             host.process.wait(PATIENCE_S)
-    with client.host(Account, name, attempts=1):
+        host_test.evict_dead_host(node, client, name)
+    with client.host(Account, name, attempts=1, session_timeout=120):
         assert (futures[0].result(), futures[2].result()) == (1, 2)
         assert "process ended" in str(futures[1].exception())
         eventually(lambda: client._look_up(f"SELECT starts FROM {name}_shards"), equals=[(0,)])

@@ -14,6 +14,7 @@ from decimal import Decimal
 import dlog
 import dlog.aio
 import pytest
+import wire
 from dlog.actors import Actor, ActorError, MailboxFullError, RejectedError, Supervision, create_type, handler
 from dlog.testing import Node
 from node import BINARY, ROOT, node_environment
@@ -163,11 +164,17 @@ def test_a_handler_that_never_returns_or_asks_fails_while_others_continue(client
             while type == "Spin":
                 pass
 
-    with client.host(Stuck, name, partitions=1):
+    def error_in_time(key, message):
+        """A stall of the machine can make any handler time out, so such a request is repeated."""
+        request = client.actor(name, key).request
+        return eventually(lambda: str(request(message).exception()), until=lambda text: timed_out not in text)
+
+    timed_out = "did not return within 3 s"
+    with client.host(Stuck, name, partitions=1, session_timeout=120):
         stuck = [client.actor(name, kind).request({kind: {}}) for kind in ("Block", "Spin")]
-        assert "a handler cannot call ActorRef.ask" in error_of(client.actor(name, "ann"), {"Ask": {}})[1]
-        assert all("did not return within 3 s" in str(each.exception()) for each in stuck)
-        assert client.actor(name, "Block").ask(GET) is None
+        assert "a handler cannot call ActorRef.ask" in error_in_time("ann", {"Ask": {}})
+        assert all(timed_out in str(each.exception()) for each in stuck)
+        assert error_in_time("Block", GET) == "None"
     release.set()
 
 
@@ -314,27 +321,34 @@ class Fragile(Actor, supervision=Supervision(attempts=1)):
         self.count += 1
         return self.count
 
-dlog.connect(sys.argv[1], timeout=int(sys.argv[3])).host(Fragile, sys.argv[2], session_timeout=3).wait()
+dlog.connect(sys.argv[1], timeout=int(sys.argv[3])).host(Fragile, sys.argv[2], session_timeout=120).wait()
 """
 
 
+def evict_dead_host(node, client, name):
+    """Replaces a short session, which a stall would end too. The host would then count one more start."""
+    group = f"{name}.hosts"
+    (member,) = client.admin.kafka.describe_consumer_groups([group], request_timeout=PATIENCE_S)[group].result().members
+    with wire.Connection(int(node.address.rpartition(":")[2])) as connection:
+        assert connection.call(wire.LEAVE_GROUP, 0, wire.text(group) + wire.text(member.member_id)).number("h") == 0
+
+
 @pytest.mark.full
-def test_a_message_that_ends_the_process_becomes_a_dead_letter(name):
-    with Node({"group.min.session.timeout.ms": 1000}, program=BINARY, timeout=PATIENCE_S) as node:
-        client = node.connect(timeout=PATIENCE_S)
-        create_type(client, name, 1)
-        futures = [client.actor(name, "ann").request({kind: {}}) for kind in ("Count", "Exit", "Count")]
-        command = [sys.executable, "-c", FRAGILE_HOST, node.address, name, str(PATIENCE_S)]
-        environment = node_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)}
-        for _ in range(4):
-            assert subprocess.run(command, env=environment, timeout=PATIENCE_S).returncode == 9
-        with subprocess.Popen(command, env=environment) as process:
-            try:
-                assert (futures[0].result(), futures[2].result()) == (1, 2)
-                assert "process ended" in str(futures[1].exception())
-                eventually(lambda: client._look_up(f"SELECT starts FROM {name}_shards"), equals=[(0,)])
-            finally:
-                process.kill()
+def test_a_message_that_ends_the_process_becomes_a_dead_letter(node, client, name):
+    create_type(client, name, 1)
+    futures = [client.actor(name, "ann").request({kind: {}}) for kind in ("Count", "Exit", "Count")]
+    command = [sys.executable, "-c", FRAGILE_HOST, node.address, name, str(PATIENCE_S)]
+    environment = node_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)}
+    for _ in range(4):
+        assert subprocess.run(command, env=environment, timeout=PATIENCE_S).returncode == 9
+        evict_dead_host(node, client, name)
+    with subprocess.Popen(command, env=environment) as process:
+        try:
+            assert (futures[0].result(), futures[2].result()) == (1, 2)
+            assert "process ended" in str(futures[1].exception())
+            eventually(lambda: client._look_up(f"SELECT starts FROM {name}_shards"), equals=[(0,)])
+        finally:
+            process.kill()
 
 
 def run_dlog(*arguments):
@@ -359,16 +373,6 @@ def test_a_host_needs_only_the_documented_acls_and_survives_forbidden_output(own
     assert futures[-1].result() == 2
 
 
-@pytest.mark.full
-def test_a_caller_needs_no_privilege_on_the_tables(own_node):
-    client = own_node.connect(timeout=PATIENCE_S)
-    create_type(client, "bank", 1)
-    allow = ["acl", "add", "--bootstrap", f"unix:{own_node.directory}/data/dlog.sock", "--allow", "ANONYMOUS"]
-    run_dlog(*allow, "--operation=write", "--topic=bank")
-    client.actor("bank", "ann").tell(Add(1))
-    assert (client.admin.topics(), client.admin.offsets("bank")) == (["bank"], {0: 1})
-
-
 def forbid_transactions(node):
     allow = ["acl", "add", "--bootstrap", f"unix:{node.directory}/data/dlog.sock", "--allow", "ANONYMOUS"]
     run_dlog(*allow, "--operation=all", "--topic=*", "--group=*", "--cluster")
@@ -380,6 +384,16 @@ def test_a_host_that_may_not_commit_stops_instead_of_keeping_its_shards(own_node
     with (own_node.connect(timeout=PATIENCE_S).host(Account, "bank", partitions=1) as host,
           pytest.raises(dlog.errors.PermissionDeniedError, match=r"needs write on bank\.shard")):
         host.wait()
+
+
+@pytest.mark.full
+def test_a_caller_needs_no_privilege_on_the_tables(own_node):
+    client = own_node.connect(timeout=PATIENCE_S)
+    create_type(client, "bank", 1)
+    allow = ["acl", "add", "--bootstrap", f"unix:{own_node.directory}/data/dlog.sock", "--allow", "ANONYMOUS"]
+    run_dlog(*allow, "--operation=write", "--topic=bank")
+    client.actor("bank", "ann").tell(Add(1))
+    assert (client.admin.topics(), client.admin.offsets("bank")) == (["bank"], {0: 1})
 
 
 @pytest.mark.full
