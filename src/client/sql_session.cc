@@ -177,7 +177,7 @@ port::Task<Result<ByteView>> SqlSession::read_message() {
                 co_return there.first(wanted);
             }
         }
-        std::memmove(input_.data(), there.data(), there.size());
+        if (!there.empty()) std::memmove(input_.data(), there.data(), there.size());
         filled_ = there.size();
         handled_ = 0;
         input_.resize(std::max(input_.size(), std::max(wanted, filled_ + kReadBytes)));
