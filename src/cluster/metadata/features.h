@@ -71,8 +71,11 @@ inline constexpr std::int16_t kLiveOptionsLevel = 16;
 /// Adds the schema registry, change data capture, rules, ACL conditions, functions and triggers.
 inline constexpr std::int16_t kRulesLevel = 17;
 
+/// Adds tiered storage: remote.storage.enable, the topic `__tiers`, and log state in Install.
+inline constexpr std::int16_t kTiersLevel = 18;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 17;
+inline constexpr std::int16_t kLatestFeatureLevel = 18;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

@@ -38,9 +38,11 @@ enum CallKind : std::uint16_t {
     kTreeCall = 301,         ///< ledger/replica_trees
     kCountersignCall = 302,  ///< ledger/countersign
     kKeyringCall = 308,
-    kLookCall = 309,    ///< console/reporter
-    kAlertsCall = 310,  ///< alerts/service
-    kLocksCall = 311,   ///< lockmanager/lock_manager
+    kLookCall = 309,        ///< console/reporter
+    kAlertsCall = 310,      ///< alerts/service
+    kLocksCall = 311,       ///< lockmanager/lock_manager
+    kTierListCall = 320,    ///< tiercoordinator
+    kTierStatusCall = 321,  ///< tiermanager
 };
 /// RPC types from this number on are not handled by this module, but passed to its Observer.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -77,6 +79,8 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kLookCall:
         case kAlertsCall:
         case kLocksCall:
+        case kTierListCall:
+        case kTierStatusCall:
             return true;
     }
     return false;

@@ -9,6 +9,20 @@ namespace dlog::storage {
 
 enum class TimestampType : std::uint8_t { kCreateTime, kLogAppendTime };
 
+/// The tiered storage settings of a topic (KIP-405, KIP-950, KIP-1241).
+struct TierConfig {
+    bool is_enabled = false;          ///< remote.storage.enable
+    bool is_copy_disabled = false;    ///< remote.log.copy.disable
+    bool deletes_on_disable = false;  ///< remote.log.delete.on.disable
+    bool has_source = false;          ///< remote.source: history from another cluster's objects
+    std::int64_t local_retention_ms = -2;     ///< local.retention.ms, -2 for retention.ms
+    std::int64_t local_retention_bytes = -2;  ///< local.retention.bytes, -2 for retention.bytes
+    std::int64_t copy_lag_ms = 0;             ///< remote.copy.lag.ms
+    std::int64_t copy_lag_bytes = -1;         ///< remote.copy.lag.bytes
+
+    bool operator==(const TierConfig&) const = default;
+};
+
 struct LogConfig {
     std::int64_t segment_bytes = std::int64_t{1} << 30;           ///< segment.bytes
     std::int64_t segment_ms = std::int64_t{7} * 24 * 3600'000;    ///< segment.ms
@@ -34,6 +48,7 @@ struct LogConfig {
     bool is_copy = false;                                 ///< mirror.source is set
     std::int64_t producer_id_expiration_ms = 86'400'000;  ///< producer.id.expiration.ms
     CompactionStrategy strategy = {};                     ///< compaction.strategy
+    TierConfig tier = {};
 
     bool operator==(const LogConfig&) const = default;
 };
