@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,8 @@
 #include "port/net.h"
 
 namespace dlog::node {
+
+struct TierSettings;
 
 inline constexpr std::uint32_t kNoConnectionLimit = INT32_MAX;
 
@@ -105,6 +108,8 @@ struct NodeConfig {
     std::uint64_t metadata_snapshot_bytes = 20'971'520;
 
     ProofConfig proofs;
+    /// Null if the node has no `tier.url` (tier_settings.h).
+    std::shared_ptr<const TierSettings> tier;
 
     std::size_t tail_bytes = 64 << 20;           ///< Newest batches in memory, per core.
     std::size_t open_files_max = 4096;           ///< Segment files kept open, per core.
