@@ -100,6 +100,9 @@ dlog_module(leaves)
 dlog_module(ledger TEST_LIBRARIES dlog_sim)
 dlog_module(keyrings TEST_LIBRARIES dlog_sim)
 
+# tiering
+dlog_module(tier)
+
 # copies
 dlog_module(transfer TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(backup TEST_LIBRARIES dlog_broker dlog_sim)
