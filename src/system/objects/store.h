@@ -1,4 +1,4 @@
-/// The interface of an object store: a directory or an S3 bucket.
+/// The interface of an object store: a directory, or a bucket of S3, GCS or Azure.
 #pragma once
 
 #include <cstddef>
@@ -53,7 +53,7 @@ struct Entry {
 
 struct WriteOptions {
     /// Fails with kExists if the object exists. Of two concurrent such writes, at most one
-    /// succeeds.
+    /// succeeds. The vendors' SDKs cannot do this, so their stores fail with kInvalid.
     bool only_if_absent = false;
     /// Makes the file readable only by its owner. In S3, the bucket policy controls access instead.
     bool is_secret = false;
