@@ -102,6 +102,7 @@ dlog_module(keyrings TEST_LIBRARIES dlog_sim)
 
 # tiering
 dlog_module(tier)
+dlog_module(tierreader TEST_LIBRARIES dlog_sim)
 
 # copies
 dlog_module(transfer TEST_LIBRARIES dlog_broker dlog_sim)
