@@ -1,0 +1,89 @@
+/// The state machine of a remote segment list. A coordinator applies requests to it, and stores the
+/// whole list as one record, so every change is atomic.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tier/segment_list.h"
+
+namespace dlog::tier {
+
+/// The values are sent between nodes. Each comment names the request's fields that apply.
+enum class ListOperation : std::uint8_t {
+    kGet = 0,
+    /// `leader`. Gives a later leader a new claim, which fences the previous one.
+    kClaim = 1,
+    // These four also need the current `claim`, and the `sequence` that the sender last saw.
+    kAdd = 2,  ///< `segments`, which continue the list.
+    /// Replaces the pages and recent entries that overlap [from, to) by `pages` or by `segments`,
+    /// which cover the same offsets, and unlists the old segments that overlap [from, to) unless
+    /// `keeps_segments` is set. The list must still have `sequence`.
+    kRewrite = 3,
+    /// `from` is the log start offset. `pages` may hold the first page without its expired entries.
+    kTrim = 4,
+    kDisable = 5,  ///< Unlists everything, because tiering was turned off.
+    // These need no claim, because they follow from the committed list or the metadata.
+    kDelete = 6,           ///< Unlists everything, because the topic was deleted.
+    kManifestWritten = 7,  ///< `sequence`
+    kCollected = 8,        ///< All objects that were unlisted up to `sequence` are deleted.
+    kPurged = 9,           ///< All objects of the retired list with this `sequence` are deleted.
+};
+
+struct ListRequest {
+    ListOperation operation = ListOperation::kGet;
+    PartitionKey key = {};
+    LeaderTerm leader = {};
+    ClaimId claim = {};
+    std::int64_t sequence = 0;
+    Offset from = {};
+    Offset to = {};
+    bool keeps_segments = false;
+    std::vector<ListPage> pages = {};
+    std::vector<RemoteSegment> segments = {};
+    bool operator==(const ListRequest&) const = default;
+};
+
+/// The values up to kUnavailable are sent between nodes.
+enum class ListFault : std::uint8_t {
+    kFenced = 1,    ///< A later leader has claimed the list.
+    kConflict = 2,  ///< The request does not fit the list: a gap, an overlap, or an old sequence.
+    kRetired = 3,   ///< The list is not active. A claim succeeds again once its objects are gone.
+    kFull = 4,      ///< The list would exceed kListItemsMax.
+    kUnavailable = 5,  ///< No coordinator responded. A change may still have been committed.
+    kStore = 6,        ///< The object store failed, or an object is missing or corrupt.
+};
+
+struct ListContext {
+    std::string_view cluster_id;
+    Timestamp now;
+    Duration delete_delay;
+};
+
+/// Returns the list after the request. It equals `list` if the request repeats an earlier one, and
+/// has sequence 0 if it must be removed. Segments of another owner are never unlisted for deletion.
+[[nodiscard]] std::expected<SegmentList, ListFault> apply(SegmentList list,
+                                                          const ListRequest& request,
+                                                          const ListContext& context);
+
+/// Returns the time from which the list has objects to delete, if it has any.
+[[nodiscard]] std::optional<Timestamp> next_collection(const SegmentList& list);
+
+/// Returns the range of the pages and recent entries that overlap [from, to), with their totals.
+[[nodiscard]] Extent overlapping(const SegmentList& list, Offset from, Offset to);
+
+/// Returns `entries` with `replacement` in place of the entries that it overlaps, or nullopt if it
+/// would split one of them above `log_start`.
+[[nodiscard]] std::optional<std::vector<RemoteSegment>> splice(
+    std::span<const RemoteSegment> entries, std::span<const RemoteSegment> replacement,
+    Offset log_start);
+
+[[nodiscard]] std::string encode_request(const ListRequest& request);
+[[nodiscard]] storage::Result<ListRequest> decode_request(ByteView bytes);
+
+}  // namespace dlog::tier

@@ -1,0 +1,158 @@
+/// Reads and changes remote segment lists from any core of any node.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/lru.h"
+#include "node/part.h"
+#include "objects/store.h"
+#include "port/stop_signal.h"
+#include "port/task.h"
+#include "tier/list_machine.h"
+#include "tier/manifest.h"
+
+namespace dlog::tiercoordinator {
+
+struct Error {
+    tier::ListFault fault = tier::ListFault::kUnavailable;
+    std::string text;  ///< What failed, with the object's name and the next step.
+};
+template <class T>
+using Result = std::expected<T, Error>;
+using ListPtr = std::shared_ptr<const tier::SegmentList>;
+
+/// A leader's right to change one list.
+struct Claim {
+    tier::PartitionKey key;
+    tier::ClaimId id;
+};
+
+/// A visitor's decision about a page or a segment. For a segment, kOpen equals kNext.
+enum class Visit : std::uint8_t { kNext, kOpen, kStop };
+/// `segment` is null for a page, whose entries are read and visited only after kOpen.
+using Visitor = std::function<Visit(const tier::Extent& extent, const tier::RemoteSegment* segment)>;
+
+class Coordinators;
+
+/// One per core, on every node. It also runs the coordinators of the `__tiers` partitions that the
+/// core leads. Every returned list is committed. A request to a coordinator is retried for a few
+/// seconds, and then fails with kUnavailable; each change may be repeated after that.
+class SegmentLists final : public node::Part {
+  public:
+    explicit SegmentLists(node::Core& core);
+    ~SegmentLists() override;
+
+    /// Sets the store, which must stay valid while calls are in progress. Without one, calls that
+    /// need a page or a manifest fail with kStore.
+    void set_store(objects::Store* store) { store_ = store; }
+    /// Makes calls in progress end soon, and later ones fail. For a caller's own shutdown.
+    void interrupt() { stopping_.raise(); }
+
+    /// Returns the current list, with one request to its coordinator. A list that was never claimed
+    /// is empty. Use this, not `cached`, to decide on dropping or deleting anything.
+    [[nodiscard]] port::Task<Result<ListPtr>> get(tier::PartitionKey key);
+    /// Returns the list that this core saw last, which may be stale, or null. It never waits.
+    [[nodiscard]] ListPtr cached(tier::PartitionKey key);
+    /// Makes the next search read the current list. Call it when a listed object is missing.
+    void invalidate(tier::PartitionKey key);
+
+    /// Calls `visitor` in order for the pages and segments that end after `from`. The first page's
+    /// extent may include entries below `from`. Opened pages are cached. If one cannot be read, the
+    /// call fails after the earlier visits.
+    [[nodiscard]] port::Task<Result<void>> visit(ListPtr list, Offset from, Visitor visitor);
+    /// Returns the first `limit` segments that overlap [from, until) and match. `matches` must hold
+    /// for a page if it holds for one of its entries, as `max_timestamp >= t` and `latest_commit >
+    /// t` do; null matches all. It uses the cached list, and reads the current one before it reports
+    /// too few segments for offsets beyond that list's end.
+    [[nodiscard]] port::Task<Result<std::vector<tier::RemoteSegment>>> search(
+        tier::PartitionKey key, Offset from, Offset until, std::size_t limit,
+        std::function<bool(const tier::Extent&)> matches = nullptr);
+    /// Returns the segment that holds `offset`, or nullopt if the current list has none.
+    [[nodiscard]] port::Task<Result<std::optional<tier::RemoteSegment>>> find(
+        tier::PartitionKey key, Offset offset);
+
+    /// The same leader gets the same `claim` again. It needs no store.
+    [[nodiscard]] port::Task<Result<ListPtr>> claim(tier::PartitionKey key,
+                                                    tier::LeaderTerm leader);
+    /// Appends 1 to kPageEntriesMax consecutive segments. The first begins at the list's end; in an
+    /// empty list it holds the list's start, so `trim` first. A segment has this claim, or another
+    /// owner, in which case its objects are never deleted.
+    [[nodiscard]] port::Task<Result<ListPtr>> add(Claim claim,
+                                                  std::vector<tier::RemoteSegment> segments);
+    /// Replaces whole entries by up to kPageEntriesMax segments with the same offsets. Only the
+    /// first entry may be replaced in part, from the list's start on.
+    [[nodiscard]] port::Task<Result<ListPtr>> replace(Claim claim,
+                                                      std::vector<tier::RemoteSegment> segments);
+    /// Moves the list's start to the committed log start offset, also beyond the list's end, and
+    /// unlists the entries below. If the page that holds `start` cannot be read, that page's expired
+    /// entries stay until a later call.
+    [[nodiscard]] port::Task<Result<ListPtr>> trim(Claim claim, Offset start);
+    /// Unlists everything, after tiering was turned off and the log start has moved. `collect` does
+    /// the rest. Until then `claim` fails with kRetired.
+    [[nodiscard]] port::Task<Result<ListPtr>> disable(Claim claim);
+
+    /// Moves recent entries to a page if there are many, writes the manifest, and removes older
+    /// ones. Call it whenever `needs_manifest()`: unlisted objects are not deleted before.
+    [[nodiscard]] port::Task<Result<ListPtr>> publish(Claim claim);
+    /// Writes the topic's manifest from this core's metadata, unless the store has it already. The
+    /// leader of partition 0 calls it after its claim, and after each change of the topic.
+    [[nodiscard]] port::Task<Result<void>> publish_topic(Claim claim);
+
+    /// Deletes the unlisted objects that are due, and all objects of deleted topics and disabled
+    /// lists, for the lists that this core coordinates. Call it periodically on every core, one call
+    /// at a time. Without work it performs no I/O. Returns the number of deleted segments.
+    [[nodiscard]] port::Task<Result<std::uint64_t>> collect();
+    /// Deletes the segments and pages of older claims that were never listed and are older than
+    /// `tier.orphan.age.ms`. It lists all of the partition's objects, so call it rarely. Returns
+    /// the number of deleted objects.
+    [[nodiscard]] port::Task<Result<std::uint64_t>> remove_orphans(tier::PartitionKey key);
+
+    [[nodiscard]] port::Task<void> stop() override;
+    void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
+    void leadership_changed(TopicId topic) override;
+    [[nodiscard]] std::vector<node::Call> calls() override;
+    [[nodiscard]] Coordinators& coordinators() { return *coordinators_; }
+
+  private:
+    using Entries = std::vector<tier::RemoteSegment>;
+    using EntriesPtr = std::shared_ptr<const Entries>;
+
+    [[nodiscard]] tier::Owner owner_of(tier::PartitionKey key) const;
+    [[nodiscard]] Result<void> check_store() const;
+    [[nodiscard]] port::Task<Result<ListPtr>> send(tier::ListRequest request);
+    [[nodiscard]] port::Task<Result<ListPtr>> cached_or_current(tier::PartitionKey key);
+    [[nodiscard]] port::Task<Result<EntriesPtr>> load_page(tier::PartitionKey key,
+                                                           tier::ListPage page);
+    [[nodiscard]] port::Task<Result<Entries>> entries_of(ListPtr list, tier::Extent range);
+    /// Writes the entries to new pages, and sends the request with them.
+    [[nodiscard]] port::Task<Result<ListPtr>> rewrite_pages(tier::ListRequest request,
+                                                            Entries entries);
+    [[nodiscard]] port::Task<Result<ListPtr>> move_to_page(Claim claim, ListPtr list);
+    [[nodiscard]] port::Task<Result<bool>> is_listed(ListPtr list, tier::RemoteSegment segment);
+    [[nodiscard]] port::Task<Result<void>> check_not_behind(tier::PartitionKey key);
+    [[nodiscard]] port::Task<Result<ListPtr>> write_manifest(ListPtr list);
+    [[nodiscard]] port::Task<Result<void>> mark_topic_deleted(TopicId topic);
+    [[nodiscard]] port::Task<Result<std::uint64_t>> collect_list(tier::PartitionKey key,
+                                                                 bool is_deleted);
+    [[nodiscard]] port::Task<Result<Entries>> segments_of(tier::PartitionKey key,
+                                                          tier::Unlisted unlisted);
+    [[nodiscard]] port::Task<Result<void>> remove(std::string name);
+    [[nodiscard]] port::Task<Result<void>> purge(ListPtr list);
+
+    node::Core& core_;
+    objects::Store* store_ = nullptr;
+    std::unique_ptr<Coordinators> coordinators_;
+    Lru<ListPtr> lists_;
+    Lru<EntriesPtr> pages_;
+    /// `collect` continues after this list, so that one that fails does not starve the others.
+    tier::PartitionKey collected_last_;
+    port::StopSignal stopping_;
+};
+
+}  // namespace dlog::tiercoordinator
