@@ -40,6 +40,7 @@ nav:
           - security.md
           - capabilities.md
           - tunnel.md
+          - tiered-storage.md
           - backup.md
           - mirror.md
           - move-from-kafka.md
@@ -110,6 +111,7 @@ nav:
           - formats/column-files.md
           - formats/table-file.md
           - formats/dataset.md
+          - formats/tiered-storage.md
           - formats/backup.md
           - formats/mirror-journal.md
           - formats/tree.md
@@ -183,4 +185,5 @@ nav:
           - decisions/0058-actors.md
           - decisions/0059-wireguard-tunnel.md
           - decisions/0060-capabilities.md
+          - decisions/0061-tiered-storage.md
   - FAQ: faq.md

@@ -28,7 +28,7 @@ storage::Result<void> SegmentBuilder::add(ByteView batches) {
         }
         // The hash would otherwise certify a batch that was corrupted on the local disk.
         if (!record::verify_crc(bytes)) return unexpected(storage::Error::kBadChecksum);
-        if (chunk_.extent.size_bytes + bytes.size() > chunk_bytes_) {
+        if (chunk_.range.size_bytes + bytes.size() > chunk_bytes_) {
             hasher_.update({std::exchange(unhashed, bytes.data()), bytes.data()});
             close_chunk();
         }
@@ -60,15 +60,15 @@ void SegmentBuilder::note(const record::BatchHeader& header) {
     }
     end_ = header.next_offset();
     chunk_.end = end_;
-    chunk_.extent.size_bytes += header.size_bytes();
+    chunk_.range.size_bytes += header.size_bytes();
     chunk_.max_timestamp = std::max(chunk_.max_timestamp, header.max_timestamp);
     segment_.log_bytes += header.size_bytes();
     segment_.max_timestamp = std::max(segment_.max_timestamp, header.max_timestamp);
 }
 
 void SegmentBuilder::close_chunk() {
-    if (chunk_.extent.size_bytes == 0) return;
-    chunk_.extent.hash = std::exchange(hasher_, {}).finish();
+    if (chunk_.range.size_bytes == 0) return;
+    chunk_.range.hash = std::exchange(hasher_, {}).finish();
     index_.chunks.push_back(std::exchange(chunk_, {}));
 }
 
@@ -88,7 +88,7 @@ void SegmentBuilder::add_commit_page(storage::CommitPage page, Offset end) {
 void SegmentBuilder::attach(SectionKind kind, Offset start, Offset end, Buffer bytes) {
     DLOG_ASSERT(start <= end && bytes.size() <= kIndexBytesMax, start, end, bytes.size());
     index_.sections.push_back(
-        {.extent = {.size_bytes = bytes.size(), .hash = proof::blake3(bytes.view())},
+        {.range = {.size_bytes = bytes.size(), .hash = proof::blake3(bytes.view())},
          .kind = kind,
          .start = start,
          .end = end});

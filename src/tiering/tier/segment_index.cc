@@ -16,17 +16,17 @@ constexpr std::size_t kEpochEntryBytes = 2;
 constexpr std::size_t kAbortedEntryBytes = 4;
 constexpr std::size_t kSectionEntryBytes = 37;
 
-void put_extent(FieldWriter& fields, const Extent& extent) {
-    fields.size(extent.size_bytes);
-    fields.hash(extent.hash);
+void put_range(FieldWriter& fields, const ObjectRange& range) {
+    fields.size(range.size_bytes);
+    fields.hash(range.hash);
 }
 
-/// Advances `position` past the extent.
-Extent take_extent(FieldReader& fields, std::uint64_t& position, std::size_t bytes_max) {
-    const Extent extent{
+/// Advances `position` past the range.
+ObjectRange take_range(FieldReader& fields, std::uint64_t& position, std::size_t bytes_max) {
+    const ObjectRange range{
         .position = position, .size_bytes = fields.size(bytes_max), .hash = fields.hash()};
-    position += extent.size_bytes;
-    return extent;
+    position += range.size_bytes;
+    return range;
 }
 
 std::vector<Chunk> take_chunks(FieldReader& fields, const RemoteSegment& segment) {
@@ -34,10 +34,10 @@ std::vector<Chunk> take_chunks(FieldReader& fields, const RemoteSegment& segment
     std::uint64_t position = 0;
     Offset end = segment.start();
     for (Chunk& chunk : chunks) {
-        chunk.extent = take_extent(fields, position, record::kBatchBytesMax);
+        chunk.range = take_range(fields, position, record::kBatchBytesMax);
         chunk.end = end + fields.number(segment.end.since(end));
         chunk.max_timestamp = fields.timestamp();
-        fields.require(chunk.end > end && chunk.extent.size_bytes >= record::kBatchHeaderSize);
+        fields.require(chunk.end > end && chunk.range.size_bytes >= record::kBatchHeaderSize);
         end = chunk.end;
     }
     fields.require(position == segment.log_bytes);
@@ -75,7 +75,7 @@ std::vector<Section> take_sections(FieldReader& fields, const RemoteSegment& seg
     std::uint64_t position = segment.index_bytes;
     Offset commits_end = segment.start();
     for (Section& section : sections) {
-        section.extent = take_extent(fields, position, kIndexBytesMax);
+        section.range = take_range(fields, position, kIndexBytesMax);
         section.kind = static_cast<SectionKind>(fields.number(UINT8_MAX));
         section.start.value = fields.number();
         section.end = section.start + fields.number(INT64_MAX - section.start.value);
@@ -112,7 +112,7 @@ std::size_t SegmentIndex::memory_bytes() const {
            std::span(aborted).size_bytes() + std::span(sections).size_bytes();
 }
 
-Extent index_extent(const RemoteSegment& segment) {
+ObjectRange index_range(const RemoteSegment& segment) {
     return {.position = 0, .size_bytes = segment.index_bytes, .hash = segment.index_hash};
 }
 
@@ -124,7 +124,7 @@ std::string encode_index(const SegmentIndex& index, Offset start, Offset end) {
     fields.number(end.value);
     fields.size(index.chunks.size());
     for (Offset last = start; const Chunk& chunk : index.chunks) {
-        put_extent(fields, chunk.extent);
+        put_range(fields, chunk.range);
         fields.number(chunk.end.since(last));
         fields.timestamp(chunk.max_timestamp);
         last = chunk.end;
@@ -145,7 +145,7 @@ std::string encode_index(const SegmentIndex& index, Offset start, Offset end) {
     }
     fields.size(index.sections.size());
     for (const Section& section : index.sections) {
-        put_extent(fields, section.extent);
+        put_range(fields, section.range);
         fields.number(static_cast<std::int64_t>(section.kind));
         fields.number(section.start.value);
         fields.number(section.end.since(section.start));
@@ -179,9 +179,9 @@ storage::Result<storage::CommitPage> decode_commit_page(const Section& section, 
     return page;
 }
 
-storage::Result<void> check_extent(const Extent& extent, ByteView bytes) {
-    if (bytes.size() != extent.size_bytes) return unexpected(storage::Error::kBadLength);
-    if (proof::blake3(bytes) != extent.hash) return unexpected(storage::Error::kBadChecksum);
+storage::Result<void> check_range(const ObjectRange& range, ByteView bytes) {
+    if (bytes.size() != range.size_bytes) return unexpected(storage::Error::kBadLength);
+    if (proof::blake3(bytes) != range.hash) return unexpected(storage::Error::kBadChecksum);
     return {};
 }
 

@@ -22,16 +22,16 @@ namespace dlog::tier {
 inline constexpr std::size_t kIndexBytesMax = std::size_t{64} << 20;
 
 /// A range of an object, with the BLAKE3 hash of its bytes.
-struct Extent {
+struct ObjectRange {
     std::uint64_t position = 0;
     std::size_t size_bytes = 0;
     proof::Hash hash = {};
-    bool operator==(const Extent&) const = default;
+    bool operator==(const ObjectRange&) const = default;
 };
 
 /// Whole batches in the `.log` object: the unit of download, verification and caching.
 struct Chunk {
-    Extent extent;
+    ObjectRange range;
     Offset end;  ///< The offset after its last batch.
     Timestamp max_timestamp = kNoTimestamp;
     bool operator==(const Chunk&) const = default;
@@ -46,7 +46,7 @@ enum class SectionKind : std::uint8_t {
 /// Data about the offsets [start, end) that follows the index in the `.meta` object. It is
 /// downloaded only when it is needed.
 struct Section {
-    Extent extent;
+    ObjectRange range;
     SectionKind kind = SectionKind::kCommitPage;
     Offset start;
     Offset end;
@@ -71,10 +71,10 @@ struct SegmentIndex {
 };
 
 /// The range of the `.meta` object that holds the index.
-[[nodiscard]] Extent index_extent(const RemoteSegment& segment);
-/// Positions are not encoded, because extents are contiguous.
+[[nodiscard]] ObjectRange index_range(const RemoteSegment& segment);
+/// Positions are not encoded, because ranges are contiguous.
 [[nodiscard]] std::string encode_index(const SegmentIndex& index, Offset start, Offset end);
-/// Decodes the bytes of `index_extent(segment)`, whose hash the caller has checked. Fails if they
+/// Decodes the bytes of `index_range(segment)`, whose hash the caller has checked. Fails if they
 /// are malformed or contradict `segment`. The result takes at most 16 times the input's memory.
 [[nodiscard]] storage::Result<SegmentIndex> decode_index(const RemoteSegment& segment,
                                                          ByteView bytes);
@@ -82,8 +82,8 @@ struct SegmentIndex {
 [[nodiscard]] storage::Result<storage::CommitPage> decode_commit_page(const Section& section,
                                                                       ByteView bytes);
 
-/// Fails with kBadLength or kBadChecksum unless `bytes` are the extent's.
-[[nodiscard]] storage::Result<void> check_extent(const Extent& extent, ByteView bytes);
+/// Fails with kBadLength or kBadChecksum unless `bytes` are the range's.
+[[nodiscard]] storage::Result<void> check_range(const ObjectRange& range, ByteView bytes);
 /// Checks that `bytes` are whole batches in offset order that fit chunk `number`. It reads only
 /// their headers, so check the hash too.
 [[nodiscard]] storage::Result<void> check_batches(const SegmentIndex& index, std::size_t number,

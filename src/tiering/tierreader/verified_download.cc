@@ -29,13 +29,13 @@ unexpected<objects::Error> unreadable_object(const std::string& name, objects::E
     return unexpected(std::move(error));
 }
 
-std::string range_text(const tier::Extent& extent) {
-    return "bytes " + std::to_string(extent.position) + " to " +
-           std::to_string(extent.position + extent.size_bytes);
+std::string range_text(const tier::ObjectRange& range) {
+    return "bytes " + std::to_string(range.position) + " to " +
+           std::to_string(range.position + range.size_bytes);
 }
 
-std::string malformed_text(const tier::Extent& extent, storage::Error error) {
-    return range_text(extent) + " cannot be decoded: " + std::string(storage::error_text(error));
+std::string malformed_text(const tier::ObjectRange& range, storage::Error error) {
+    return range_text(range) + " cannot be decoded: " + std::string(storage::error_text(error));
 }
 
 Task<proof::Hash> hash_in_pool(port::Spawn* spawn, Buffer bytes) {
@@ -53,23 +53,24 @@ Task<proof::Hash> hash_in_pool(port::Spawn* spawn, Buffer bytes) {
 
 }  // namespace
 
-Task<objects::Result<Buffer>> Downloader::extent(std::string name, tier::Extent extent) const {
+Task<objects::Result<Buffer>> Downloader::bytes_of(std::string name,
+                                                   tier::ObjectRange range) const {
     objects::Result<Buffer> bytes = Buffer();
-    if (extent.size_bytes > 0) bytes = co_await store->read(name, extent.position, extent.size_bytes);
+    if (range.size_bytes > 0) bytes = co_await store->read(name, range.position, range.size_bytes);
     if (!bytes) co_return unreadable_object(name, std::move(bytes.error()));
-    if (bytes->size() != extent.size_bytes) {
-        co_return corrupt_object(*store, name, "it is truncated within " + range_text(extent));
+    if (bytes->size() != range.size_bytes) {
+        co_return corrupt_object(*store, name, "it is truncated within " + range_text(range));
     }
-    if (co_await hash_in_pool(spawn, *bytes) != extent.hash) {
-        co_return corrupt_object(*store, name, range_text(extent) + " have the wrong hash");
+    if (co_await hash_in_pool(spawn, *bytes) != range.hash) {
+        co_return corrupt_object(*store, name, range_text(range) + " have the wrong hash");
     }
     co_return std::move(bytes);
 }
 
 Task<objects::Result<tier::SegmentIndex>> Downloader::index(tier::RemoteSegment segment) const {
     const std::string name = tier::index_object_name(segment.id);
-    const tier::Extent range = tier::index_extent(segment);
-    DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await extent(name, range));
+    const tier::ObjectRange range = tier::index_range(segment);
+    DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await bytes_of(name, range));
     auto decoded = tier::decode_index(segment, bytes.view());
     if (!decoded) co_return corrupt_object(*store, name, malformed_text(range, decoded.error()));
     co_return *std::move(decoded);
@@ -78,8 +79,8 @@ Task<objects::Result<tier::SegmentIndex>> Downloader::index(tier::RemoteSegment 
 Task<objects::Result<Buffer>> Downloader::chunk(tier::SegmentId id, const tier::SegmentIndex* index,
                                                 std::size_t number) const {
     const std::string name = tier::log_object_name(id);
-    const tier::Extent range = index->chunks[number].extent;
-    DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await extent(name, range));
+    const tier::ObjectRange range = index->chunks[number].range;
+    DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await bytes_of(name, range));
     // A segment of another cluster may have correct hashes of malformed batches.
     if (const auto checked = tier::check_batches(*index, number, bytes.view()); !checked) {
         co_return corrupt_object(*store, name, malformed_text(range, checked.error()));
@@ -90,9 +91,9 @@ Task<objects::Result<Buffer>> Downloader::chunk(tier::SegmentId id, const tier::
 Task<objects::Result<storage::CommitPage>> Downloader::commit_page(tier::SegmentId id,
                                                                    tier::Section section) const {
     const std::string name = tier::index_object_name(id);
-    DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await extent(name, section.extent));
+    DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await bytes_of(name, section.range));
     auto page = tier::decode_commit_page(section, bytes.view());
-    if (!page) co_return corrupt_object(*store, name, malformed_text(section.extent, page.error()));
+    if (!page) co_return corrupt_object(*store, name, malformed_text(section.range, page.error()));
     co_return *std::move(page);
 }
 
@@ -112,7 +113,7 @@ Task<objects::Result<void>> Downloader::verify(tier::RemoteSegment segment) cons
         if (section.kind == tier::SectionKind::kCommitPage) {
             DLOG_CO_TRY(co_await commit_page(segment.id, section));
         } else {
-            DLOG_CO_TRY(co_await extent(tier::index_object_name(segment.id), section.extent));
+            DLOG_CO_TRY(co_await bytes_of(tier::index_object_name(segment.id), section.range));
         }
     }
     for (std::size_t number = 0; number < contents.chunks.size(); ++number) {

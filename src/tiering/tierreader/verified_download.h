@@ -22,7 +22,7 @@ struct Downloader {
     objects::Store* store = nullptr;
     port::Spawn* spawn = nullptr;
 
-    port::Task<objects::Result<Buffer>> extent(std::string name, tier::Extent extent) const;
+    port::Task<objects::Result<Buffer>> bytes_of(std::string name, tier::ObjectRange range) const;
     port::Task<objects::Result<tier::SegmentIndex>> index(tier::RemoteSegment segment) const;
     /// Returns the whole batches of chunk `number`.
     port::Task<objects::Result<Buffer>> chunk(tier::SegmentId id, const tier::SegmentIndex* index,
