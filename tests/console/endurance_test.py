@@ -1,77 +1,36 @@
-"""What viewers cost a large node, and what hours of records cost a page."""
+"""What viewers cost a large node, and what hours of records cost a page. bench/console measures the CPU time."""
 
-import collections
+import concurrent.futures
+import itertools
 import json
 import re
-import statistics
-import threading
-import time
 
-import confluent_kafka
 import pytest
-from confluent_kafka.admin import AdminClient, NewTopic
-from node import Node, cpu_s
+from large_node import TOPICS, browser_of, fill
+from node import Node
 from playwright.sync_api import expect
-from web import Visitor, add_user, dlog, password_of
+from waiting import eventually
+from web import Visitor, dlog
 
 pytestmark = pytest.mark.full
-TOPICS = 10_000
-ROUND_S = 60
 
 
-def fill(node: Node) -> confluent_kafka.Producer:
-    admin = AdminClient({"bootstrap.servers": node.bootstrap})
-    for first in range(0, TOPICS, 1000):
-        for made in admin.create_topics([NewTopic(f"topic-{n}", 1) for n in range(first, first + 1000)]).values():
-            made.result()
-    for user in range(10):
-        add_user(node, f"user-{user}")
-    dlog(node, "acl", "add", "--allow", "*", "--operation", "all", "--topic", "topic-*", "--group", "*", "--cluster")
-    for group in range(100):
-        dlog(node, "group", "reset", f"group-{group}", "--topic", f"topic-{group}", "--to", "end")
-    return confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
-
-
-def browser_of(node: Node, user: str) -> Visitor:
-    """A browser sends its password only once."""
-    answer = Visitor(node).ask("POST", "/v1/sign-in", {"user": user, "password": password_of(user)})
-    return Visitor(node, Cookie=answer.headers["Set-Cookie"].split(";")[0])
-
-
-def look(visitor: Visitor, end: float) -> None:
-    """As the first screen does."""
-    past_at = 0
-    for _ in visitor.events("/v1/cluster"):
-        if time.monotonic() > end:
-            return
-        if time.monotonic() > past_at:
-            past_at = time.monotonic() + visitor.get("/v1/cluster/past?minutes=30")["step_ms"] / 1000
-
-
-def test_ten_viewers_of_10000_topics_take_less_than_a_hundredth_of_a_core(tmp_path):
-    """Compares with a node that has no console. Each viewer is another user, and the numbers keep changing."""
-    with Node(tmp_path / "with") as node, Node(tmp_path / "without", {"http": "off"}) as other:
-        producers = [fill(node), fill(other)]
+def test_ten_viewers_of_10000_topics_share_one_snapshot_in_ten_seconds(tmp_path):
+    """A snapshot is identified by its time. A slow machine can only make the snapshots rarer."""
+    with Node(tmp_path) as node:
+        fill(node)
         browsers = [browser_of(node, f"user-{n}") for n in range(10)]
-        shares = collections.defaultdict(list)
-        for count in (0, 10) * 3:
-            end = time.monotonic() + ROUND_S
-            viewers = [threading.Thread(target=look, args=(browser, end)) for browser in browsers[:count]]
-            before = cpu_s(node.pid) - cpu_s(other.pid)
-            for viewer in viewers:
-                viewer.start()
-            while time.monotonic() < end:
-                for producer in producers:
-                    producer.produce("topic-7", "a record")
-                time.sleep(1)
-            shares[count].append(round((cpu_s(node.pid) - cpu_s(other.pid) - before) / ROUND_S * 100, 3))
-            for viewer in viewers:
-                viewer.join()
-        for producer in producers:
-            producer.flush()
-        print(f"percent of a core, by viewers: {dict(shares)}")
-        print(f"resident bytes: {node.resident_bytes()} with a console, {other.resident_bytes()} without")
-        assert statistics.median(shares[10]) < 1 and statistics.median(shares[0]) < 0.2
+        eventually(lambda: len(next(browsers[0].events("/v1/cluster"))["topics"]), equals=TOPICS, interval_s=1)
+
+        def first_events(browser: Visitor) -> list[dict]:
+            return list(itertools.islice(browser.events("/v1/cluster"), 3))
+
+        with concurrent.futures.ThreadPoolExecutor(len(browsers)) as pool:
+            streams = list(pool.map(first_events, browsers))
+    times = sorted({event["time_ms"] for events in streams for event in events})
+    assert len(times) >= 3 and all(later - earlier >= 9900 for earlier, later in itertools.pairwise(times)), times
+    # The topics have not changed, so each viewer gets their list once.
+    assert [["topics" in event for event in events] for events in streams] == [[True, False, False]] * len(browsers)
 
 
 def test_a_page_that_follows_for_hours_does_not_grow(visit, node):
