@@ -89,6 +89,13 @@ groups:
     annotations:
       summary: The p99 produce latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}.
       description: Produce requests wait for fsync on the replicas, so check for a slow disk or network.
+  - alert: DLogTierUploadLagging
+    expr: dlog_tier_upload_lag_seconds > 1800
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Records on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for their upload to tiered storage.
+      description: They stay on disk until they are uploaded, so the disk may fill. `dlog tier status` shows the cause.
   - alert: DLogGroupLagGrowing
     expr: |
       sum by (job, group, topic) (dlog_group_lag_records) > 10000

@@ -16,6 +16,13 @@ storage:
   # Empty selects the default storage class.
   className: ""
 
+# Tiered storage: docs/tiered-storage.md.
+tier:
+  # The object store, such as s3://bucket/prefix. Empty disables tiered storage.
+  url: ""
+  # A secret whose entries become the nodes' environment, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  environmentSecret: ""
+
 resources:
   requests:
     cpu: "1"

@@ -25,6 +25,7 @@ func cluster(values string) ([]*unstructured.Unstructured, error) {
 // Each string tries to add a field or an object.
 var hostile = strings.ReplaceAll(`{
 	"generate": {"tls": false, "credentials": false}, "superUsers": [@], "extraNames": [@],
+	"tier": {"url": @, "environmentSecret": @},
 	"storage": {"size": @, "className": @}, "resources": {"limits": {"memory": @}},
 	"config": {"log.retention.bytes": 10000000000, "observe": true, "log.level": @},
 	"external": {"type": @, "domain": "example.org", "annotations": {@: @}, "sourceRanges": [@]},

@@ -118,9 +118,13 @@ spec:
             - --cluster-listen=0.0.0.0:9190
             - --cluster-secret-file=/etc/dlog/peer/secret
             - {{ print "--super-users=User:" (prepend .Values.superUsers "admin" | join ";User:") | toJson }}
+            {{- with .Values.tier.url }}
+            - {{ print "--tier=" . | toJson }}
+            {{- end }}
             {{- $reserved := list "config" "node.id" "data.dir" "rack" "listen" "listeners" "advertise" "postgres"
                 "advertised.listeners" "listener.security.protocol.map" "http" "http.allowed.hosts" "super.users"
-                "ssl.keystore.location" "ssl.key.location" "cluster.listen" "cluster.nodes" "cluster.secret.file" }}
+                "ssl.keystore.location" "ssl.key.location" "cluster.listen" "cluster.nodes" "cluster.secret.file"
+                "tier" "tier.url" }}
             {{- range $key, $value := .Values.config }}
             {{- if or (kindIs "map" $value) (not (regexMatch "^[a-z0-9.]+$" $key)) }}
               {{- fail (printf "config has %q: write each setting as one key, such as log.retention.hours" $key) }}
@@ -129,6 +133,9 @@ spec:
             {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
             - {{ printf "--%s=%s" (replace "." "-" $key) $text | toJson }}
             {{- end }}
+          {{- with .Values.tier.environmentSecret }}
+          envFrom: [{secretRef: {name: {{ toJson . }}}}]
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
