@@ -44,14 +44,15 @@ void SegmentBuilder::note(const record::BatchHeader& header) {
     }
     // The number of records after the segment's start is not in the header of such a batch.
     if (header.base_offset < end_ && header.record_count > 0) {
-        segment_.record_count = storage::kNotCounted;
+        chunk_.record_count = storage::kNotCounted;
     }
-    storage::count_records(segment_.record_count, header);
+    storage::count_records(chunk_.record_count, header);
     if (header.is_transactional()) {
         std::vector<TransactionPart>& parts = transactions_[header.producer_id];
         if (!header.is_control()) {
-            if (parts.empty() || parts.back().has_marker) {
-                parts.push_back({.first_offset = header.base_offset});
+            if (parts.empty() || parts.back().has_marker ||
+                parts.back().chunk < index_.chunks.size()) {
+                parts.push_back({.offset = header.last_offset(), .chunk = index_.chunks.size()});
             }
             parts.back().record_count += header.record_count;
         } else if (!parts.empty()) {
@@ -73,10 +74,14 @@ void SegmentBuilder::close_chunk() {
 }
 
 void SegmentBuilder::add_commit_page(storage::CommitPage page, Offset end) {
+    // A search by commit timestamp must find the offsets without a page, and fail there.
+    if (page.start > commits_end_ && commits_end_ < end && !page.entries.empty()) {
+        segment_.latest_commit = std::max(segment_.latest_commit, page.entries.front().latest);
+    }
     page.truncate_end(end);
     if (page.entries.empty() || page.end() <= commits_end_) return;
     page.truncate_start(commits_end_);
-    if (commits_end_ == segment_.start()) segment_.earliest_commit = page.entries.front().earliest;
+    if (page.start == segment_.start()) segment_.earliest_commit = page.entries.front().earliest;
     segment_.latest_commit = std::max(segment_.latest_commit, page.entries.back().latest);
     commits_end_ = page.end();
     std::string bytes;
@@ -96,6 +101,25 @@ void SegmentBuilder::attach(SectionKind kind, Offset start, Offset end, Buffer b
     sections_.push_back(std::move(bytes));
 }
 
+void SegmentBuilder::count_committed() {
+    for (const storage::AbortedTransaction& aborted : index_.aborted) {
+        std::vector<TransactionPart>& parts = transactions_[aborted.producer_id];
+        auto part =
+            std::ranges::lower_bound(parts, aborted.first_offset, {}, &TransactionPart::offset);
+        for (; part != parts.end() && part->offset < aborted.marker_offset; ++part) {
+            std::int64_t& count = index_.chunks[part->chunk].record_count;
+            if (count != storage::kNotCounted) count -= std::exchange(part->record_count, 0);
+        }
+    }
+    for (const Chunk& chunk : index_.chunks) {
+        if (chunk.record_count == storage::kNotCounted) {
+            segment_.record_count = storage::kNotCounted;
+            return;
+        }
+        segment_.record_count += chunk.record_count;
+    }
+}
+
 storage::Result<BuiltSegment> SegmentBuilder::finish(
     Offset end, std::vector<storage::AbortedTransaction> aborted, Timestamp last_append) && {
     DLOG_ASSERT(end > segment_.start() && end >= end_ && end >= commits_end_, end, end_);
@@ -103,16 +127,8 @@ storage::Result<BuiltSegment> SegmentBuilder::finish(
     std::erase_if(aborted, [&](const storage::AbortedTransaction& transaction) {
         return transaction.marker_offset < segment_.start() || transaction.first_offset >= end;
     });
-    for (const storage::AbortedTransaction& transaction : aborted) {
-        if (segment_.record_count == storage::kNotCounted) break;
-        std::vector<TransactionPart>& parts = transactions_[transaction.producer_id];
-        const auto part = std::ranges::lower_bound(parts, transaction.first_offset, {},
-                                                   &TransactionPart::first_offset);
-        if (part != parts.end() && part->first_offset < transaction.marker_offset) {
-            segment_.record_count -= std::exchange(part->record_count, 0);
-        }
-    }
     index_.aborted = std::move(aborted);
+    count_committed();
     const std::string index = encode_index(index_, segment_.start(), end);
     if (index.size() > kIndexBytesMax) return unexpected(storage::Error::kBadLength);
     segment_.end = end;

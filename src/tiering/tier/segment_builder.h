@@ -53,10 +53,12 @@ class SegmentBuilder {
   private:
     void note(const record::BatchHeader& header);
     void close_chunk();
+    void count_committed();
 
-    /// The records that one transaction has in this segment.
+    /// The records that one transaction has in one chunk.
     struct TransactionPart {
-        Offset first_offset;
+        Offset offset;  ///< The last offset of the first batch.
+        std::size_t chunk = 0;
         std::int64_t record_count = 0;
         bool has_marker = false;
     };

@@ -1,8 +1,11 @@
 #include "tier/segment_index.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "record/batch.h"
+#include "storage/record_count.h"
 #include "tier/segment_fields.h"
 
 namespace dlog::tier {
@@ -10,8 +13,10 @@ namespace {
 
 constexpr std::string_view kIndexMagic = "DLRS";
 constexpr std::int64_t kIndexVersion = 1;
+/// Keeps the sum over a segment's chunks from overflowing.
+constexpr std::int64_t kChunkRecordsMax = std::int64_t{1} << 40;
 // The minimum encoded sizes, which limit what a count can allocate.
-constexpr std::size_t kChunkEntryBytes = 42;
+constexpr std::size_t kChunkEntryBytes = 43;
 constexpr std::size_t kEpochEntryBytes = 2;
 constexpr std::size_t kAbortedEntryBytes = 4;
 constexpr std::size_t kSectionEntryBytes = 37;
@@ -37,6 +42,7 @@ std::vector<Chunk> take_chunks(FieldReader& fields, const RemoteSegment& segment
         chunk.range = take_range(fields, position, record::kBatchBytesMax);
         chunk.end = end + fields.number(segment.end.since(end));
         chunk.max_timestamp = fields.timestamp();
+        chunk.record_count = fields.number(kChunkRecordsMax) + storage::kNotCounted;
         fields.require(chunk.end > end && chunk.range.size_bytes >= record::kBatchHeaderSize);
         end = chunk.end;
     }
@@ -107,6 +113,32 @@ std::vector<storage::AbortedTransaction> SegmentIndex::aborted_in(Offset from, O
     return found;
 }
 
+std::optional<std::int64_t> SegmentIndex::count_committed(ByteView batches, Offset from,
+                                                          Offset to) const {
+    std::map<std::pair<ProducerId, Offset>, Offset> first_by_marker;
+    for (const storage::AbortedTransaction& entry : aborted_in(from, to)) {
+        first_by_marker[{entry.producer_id, entry.marker_offset}] = entry.first_offset;
+    }
+    std::int64_t count = 0;
+    for (record::BatchSplitter splitter(batches); !splitter.rest().empty();) {
+        const auto batch = splitter.next();
+        if (!batch) return std::nullopt;
+        const record::BatchHeader& header = (*batch)->header;
+        const std::int64_t offsets =
+            std::min(header.next_offset(), to).since(std::max(header.base_offset, from));
+        if (offsets <= 0 || header.is_control() || header.record_count == 0) continue;
+        const auto ended = first_by_marker.lower_bound({header.producer_id, header.base_offset});
+        if (header.is_transactional() && ended != first_by_marker.end() &&
+            ended->first.first == header.producer_id && ended->second <= header.last_offset()) {
+            continue;
+        }
+        const std::int64_t batch_offsets = header.next_offset().since(header.base_offset);
+        if (offsets < batch_offsets && header.record_count != batch_offsets) return std::nullopt;
+        count += std::min<std::int64_t>(offsets, header.record_count);
+    }
+    return count;
+}
+
 std::size_t SegmentIndex::memory_bytes() const {
     return sizeof(SegmentIndex) + std::span(chunks).size_bytes() + std::span(epochs).size_bytes() +
            std::span(aborted).size_bytes() + std::span(sections).size_bytes();
@@ -127,6 +159,7 @@ std::string encode_index(const SegmentIndex& index, Offset start, Offset end) {
         put_range(fields, chunk.range);
         fields.number(chunk.end.since(last));
         fields.timestamp(chunk.max_timestamp);
+        fields.number(chunk.record_count - storage::kNotCounted);
         last = chunk.end;
     }
     fields.size(index.epochs.size());
@@ -186,7 +219,7 @@ storage::Result<void> check_range(const ObjectRange& range, ByteView bytes) {
 }
 
 storage::Result<void> check_batches(const SegmentIndex& index, std::size_t number, ByteView bytes) {
-    Offset end = number == 0 ? Offset{} : index.chunks[number - 1].end;
+    Offset end = index.chunk_start(number);
     for (record::BatchSplitter splitter(bytes); !splitter.rest().empty();) {
         const auto batch = splitter.next();
         if (!batch) return unexpected(storage::Error::kBadBatch);

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,6 +35,8 @@ struct Chunk {
     ObjectRange range;
     Offset end;  ///< The offset after its last batch.
     Timestamp max_timestamp = kNoTimestamp;
+    /// The number of records that a read_committed consumer gets, or storage::kNotCounted.
+    std::int64_t record_count = 0;
     bool operator==(const Chunk&) const = default;
 };
 
@@ -64,8 +67,16 @@ struct SegmentIndex {
 
     /// Returns the number of the first chunk that ends after `offset`, or `chunks.size()`.
     [[nodiscard]] std::size_t find_chunk(Offset offset) const;
+    /// The offset after the previous chunk, or 0 for the first one.
+    [[nodiscard]] Offset chunk_start(std::size_t number) const {
+        return number == 0 ? Offset{} : chunks[number - 1].end;
+    }
     /// The aborted transactions that may have records or a marker in [from, to).
     [[nodiscard]] std::vector<storage::AbortedTransaction> aborted_in(Offset from, Offset to) const;
+    /// Counts the read_committed records in [from, to) of a chunk's batches. Returns nullopt if a
+    /// bound is inside a compacted batch.
+    [[nodiscard]] std::optional<std::int64_t> count_committed(ByteView batches, Offset from,
+                                                              Offset to) const;
     [[nodiscard]] std::size_t memory_bytes() const;
     bool operator==(const SegmentIndex&) const = default;
 };

@@ -44,8 +44,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (std::size_t number = 0; number < index->chunks.size(); ++number) {
         const Chunk& chunk = index->chunks[number];
         DLOG_ASSERT(index->find_chunk(chunk.end - 1) == number);
-        (void)check_batches(*index, number,
-                            part_of(log, chunk.range.position, chunk.range.size_bytes));
+        const ByteView batches = part_of(log, chunk.range.position, chunk.range.size_bytes);
+        if (!check_batches(*index, number, batches)) continue;
+        (void)index->count_committed(batches, segment->start(), segment->end);
     }
     return 0;
 }

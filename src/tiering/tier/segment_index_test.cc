@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -103,13 +104,19 @@ TEST_CASE("chunks end at batch boundaries, however the batches were passed to th
     TestSegment at_once(Offset(100));
     at_once.add(Buffer::copy_of(as_bytes(segment.log)));
     at_once.finish();
-    CHECK(index_of(at_once).chunks == index.chunks);
+    CHECK(std::ranges::equal(index_of(at_once).chunks, index.chunks, {}, &Chunk::range,
+                             &Chunk::range));
 }
 
 TEST_CASE("a remote segment has the aborted transactions that cross its ends") {
     const TestSegment segment = segment_with_transactions();
     const SegmentIndex index = index_of(segment);
     CHECK(segment.entry.record_count == 3 + 5);
+    for (const Chunk& chunk : index.chunks) {
+        CHECK(index.count_committed(range_in(segment.log, chunk.range), Offset(0), chunk.end) ==
+              chunk.record_count);
+    }
+    CHECK(index.count_committed(as_bytes(segment.log), Offset(104), Offset(113)) == 2 + 2);
     CHECK(index.aborted.size() == 3);
     CHECK(index.aborted_in(Offset(100), Offset(102)) ==
           std::vector{aborted_range(1, 95, 102, 103)});

@@ -211,12 +211,16 @@ std::size_t DownloadCache::window_of(const CacheKey& key) const {
     return found == entries_.end() ? 0 : found->second->window;
 }
 
-Task<void> DownloadCache::stop() {
+void DownloadCache::interrupt() {
     stopping_.raise();
     if (is_armed()) ports_.clock.disarm(*this);
     std::vector<EntryPtr> pending(queued_.begin(), queued_.end());
     pending.insert(pending.end(), loading_.begin(), loading_.end());
     for (const EntryPtr& entry : pending) entry->finished.notify_all();
+}
+
+Task<void> DownloadCache::stop() {
+    interrupt();
     while (work_.held() > 0) co_await work_.left().wait();
 }
 

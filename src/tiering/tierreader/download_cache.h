@@ -70,7 +70,7 @@ class DownloadCache : private port::Timer {
     /// Returns the contents, or null if they are not cached.
     [[nodiscard]] ContentsPtr find(const CacheKey& key);
     /// Returns the contents, and downloads them if necessary. At the deadline it returns the error
-    /// of the previous attempt, or null if there was none. It also returns null after `stop`.
+    /// of the previous attempt, or null if there was none. It also returns null after `interrupt`.
     [[nodiscard]] port::Task<objects::Result<ContentsPtr>> get(CacheKey key, Loader loader,
                                                                Instant deadline);
     /// Starts a download that no reader needs yet, unless the key is known. Returns false if the
@@ -78,7 +78,9 @@ class DownloadCache : private port::Timer {
     bool read_ahead(CacheKey key, Loader loader, std::size_t window);
     [[nodiscard]] std::size_t window_of(const CacheKey& key) const;
 
-    /// Ends all waits, and returns when the downloads have ended.
+    /// Ends all waits, and starts no more downloads.
+    void interrupt();
+    /// Interrupts, and returns when the downloads have ended.
     [[nodiscard]] port::Task<void> stop();
 
     /// Includes the space that is reserved for downloads.
