@@ -67,7 +67,6 @@ bool list_covers(const tier::SegmentList& list, Offset from, Offset to) {
 
 TierReader::TierReader(node::Core& core, objects::Store* store)
     : core_(core),
-      store_(store),
       lists_(core.part<tiercoordinator::SegmentLists>()),
       segments_(core.ports, store, cache_bytes_of(core)),
       trusted_to_(kPartitionsKept),
@@ -85,7 +84,6 @@ Task<void> TierReader::stop() {
 }
 
 void TierReader::measure(node::MetricSums& sums) const {
-    if (store_ == nullptr) return;
     segments_.measure(sums);
     sums.counter("dlog_tier_read_errors_total",
                  "Reads of remote records that failed. The log names the objects.", failed_reads_);

@@ -83,7 +83,6 @@ class TierReader final : public node::Part,
     port::Task<void> count_in_background(Key key, Offset from, Offset to, std::string name);
 
     node::Core& core_;
-    objects::Store* store_;
     tiercoordinator::SegmentLists& lists_;
     CachedSegments segments_;
     /// The local log start offset of each partition when its list was last read. An unclean
