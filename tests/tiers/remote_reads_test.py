@@ -87,7 +87,7 @@ def test_an_aborted_transaction_stays_hidden_on_both_sides_of_the_local_log_star
 
 def test_consumers_read_and_search_by_time_across_the_local_log_start(node):
     create_tiered(node, "events")
-    times = [10, 30, 20, 90, 50, 60, 70, 80]
+    times = [10, 30, 20, 90, 50, 85, 70, 80]
     values = [b"%d.%d" % (number, i) for number in range(len(times)) for i in range(3)]
     with wire.Connection(node.port) as client:
         for number, time in enumerate(times):
@@ -102,8 +102,14 @@ def test_consumers_read_and_search_by_time_across_the_local_log_start(node):
         found = [client.offset_at("events", 0, TIME_MS + time) for time in (0, 11, 20, 31, 70, 91)]
         assert found == [0, 3, 3, 9, 9, -1]
     admin = kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
-    (latest,) = admin.list_offsets({kafka.TopicPartition("events", 0): kafka.admin.OffsetSpec.max_timestamp()}).values()
-    assert latest.result(PATIENCE_S).offset == 9
+
+    def offset_of_max_timestamp() -> int:
+        request = {kafka.TopicPartition("events", 0): kafka.admin.OffsetSpec.max_timestamp()}
+        return next(iter(admin.list_offsets(request).values())).result(PATIENCE_S).offset
+
+    assert offset_of_max_timestamp() == 9
+    next(iter(admin.delete_records([kafka.TopicPartition("events", 0, 12)]).values())).result(PATIENCE_S)
+    assert offset_of_max_timestamp() == 15
 
 
 def test_sql_scans_counts_and_travels_in_time_in_the_object_store(node):

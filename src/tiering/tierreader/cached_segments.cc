@@ -209,6 +209,27 @@ Task<objects::Result<std::optional<std::int64_t>>> CachedSegments::count(
     co_return total;
 }
 
+Task<objects::Result<Timestamp>> CachedSegments::max_timestamp(tier::RemoteSegment segment,
+                                                               Offset from, Timestamp floor) {
+    if (from <= segment.start() || segment.max_timestamp <= floor) {
+        co_return std::max(floor, segment.max_timestamp);
+    }
+    DLOG_CO_TRY_ASSIGN(const IndexPtr contents, co_await index(segment));
+    const std::size_t first = contents->find_chunk(from);
+    for (std::size_t at = first + 1; at < contents->chunks.size(); ++at) {
+        floor = std::max(floor, contents->chunks[at].max_timestamp);
+    }
+    if (first == contents->chunks.size() || contents->chunks[first].max_timestamp <= floor) {
+        co_return floor;
+    }
+    DLOG_CO_TRY_ASSIGN(const Buffer batches, co_await chunk(segment.id, contents, first));
+    for (record::BatchSplitter splitter(batches.view()); !splitter.rest().empty();) {
+        const record::BatchHeader header = splitter.next().value().value().header;
+        if (header.next_offset() > from) floor = std::max(floor, header.max_timestamp);
+    }
+    co_return floor;
+}
+
 void CachedSegments::interrupt() {
     indexes_.interrupt();
     chunks_.interrupt();

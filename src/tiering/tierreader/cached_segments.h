@@ -51,6 +51,11 @@ class CachedSegments {
     /// inside. Returns nullopt if the count needs decoded records.
     [[nodiscard]] port::Task<objects::Result<std::optional<std::int64_t>>> count(
         tier::RemoteSegment segment, Offset from, Offset to);
+    /// Returns the largest timestamp of the batches that end after `from`, or `floor` if that is
+    /// larger.
+    [[nodiscard]] port::Task<objects::Result<Timestamp>> max_timestamp(tier::RemoteSegment segment,
+                                                                       Offset from,
+                                                                       Timestamp floor);
 
     void interrupt();
     [[nodiscard]] port::Task<void> stop();

@@ -249,11 +249,16 @@ TierReader::Step<std::optional<partition::RemoteScan>> TierReader::find_time_onc
 }
 
 TierReader::Outcome<Timestamp> TierReader::max_timestamp(Key key, Offset from, Offset to) {
-    DLOG_CO_TRY_ASSIGN(const Overlap found, co_await attempt<Overlap>(
-                                                key, from, [&] { return overlap(key, from, to); }));
+    return attempt<Timestamp>(key, from, [=, this] { return max_timestamp_once(key, from, to); });
+}
+
+TierReader::Step<Timestamp> TierReader::max_timestamp_once(Key key, Offset from, Offset to) {
+    DLOG_CO_TRY_ASSIGN(const Overlap found, co_await overlap(key, from, to));
     Timestamp latest = kNoTimestamp;
     for (const tier::Extent& extent : found.inside) latest = std::max(latest, extent.max_timestamp);
-    for (const auto& segment : found.others) latest = std::max(latest, segment.max_timestamp);
+    for (const tier::RemoteSegment& segment : found.others) {
+        DLOG_CO_TRY_ASSIGN(latest, co_await segments_.max_timestamp(segment, from, latest));
+    }
     co_return latest;
 }
 

@@ -78,6 +78,7 @@ class TierReader final : public node::Part,
     port::Task<void> read_ahead(Key key, Offset from, Offset limit, std::size_t window);
     Step<std::optional<partition::RemoteScan>> find_time_once(Key key, Timestamp time, Offset from,
                                                               Offset to);
+    Step<Timestamp> max_timestamp_once(Key key, Offset from, Offset to);
     Step<storage::CommitPage> read_index_once(Key key, Offset from);
     Step<std::optional<std::int64_t>> count_once(Key key, Offset from, Offset to);
     port::Task<void> count_in_background(Key key, Offset from, Offset to, std::string name);
