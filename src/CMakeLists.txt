@@ -102,6 +102,7 @@ dlog_module(keyrings TEST_LIBRARIES dlog_sim)
 
 # tiering
 dlog_module(tier)
+dlog_module(tiercoordinator COLD TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(tierreader TEST_LIBRARIES dlog_sim)
 
 # copies
@@ -193,7 +194,10 @@ set_target_properties(dlog PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DI
 include(${CMAKE_SOURCE_DIR}/cmake/commit.cmake)
 dlog_embed_commit(dlog)
 # `dlog` does not depend on the engine, so that ./run can start the node while the engine compiles.
-add_custom_target(programs DEPENDS dlog dlog-engine dlog-schemas dlog-functions)
+add_custom_target(programs DEPENDS dlog dlog-engine dlog-schemas)
+add_custom_target(components DEPENDS dlog-functions)
+add_dependencies(programs components)
+include(${CMAKE_SOURCE_DIR}/cmake/arrow.cmake)
 
 # Planted bugs that the Raft tests and the simulator's checkers must detect.
 include(${CMAKE_SOURCE_DIR}/cmake/mutants.cmake)

@@ -60,8 +60,9 @@ bool seems_to_commit(const replicas::Leaders& leaders, const node::TopicView& to
 
 bool allows_unclean_election(const node::TopicView& topic) {
     // Losing a transaction's end record would commit the transaction in only some of its
-    // partitions.
-    const bool needs_own_setting = topic.topic->name == "__transaction_state";
+    // partitions. Losing a list entry would hide records that are only in the object store.
+    const bool needs_own_setting =
+        topic.topic->name == "__transaction_state" || topic.topic->name == "__tiers";
     return topic.config.unclean_leader_election &&
            (!needs_own_setting || metadata::sets_unclean_election(topic.topic->configs));
 }

@@ -37,11 +37,11 @@ struct LedPartition {
 /// are batched into the next. If a write fails, all pending requests fail and the coordinator is
 /// rebuilt from the log.
 ///
-/// `Machine` binds a coordinator state machine to a core (see group_machine.h). The template is
-/// instantiated in coordinator_shard.cc. `Machine` provides:
+/// `Machine` binds a coordinator state machine to a core (see group_machine.h). To instantiate the
+/// template, include coordinator_shard_impl.h. `Machine` provides:
 /// - the types Input (a variant; requests have a `ticket`), Reply (`ticket`), Counts and Effects
 ///   (`records`, `replies`, `wake_at`, and optionally `producer` and `transaction_end`);
-/// - kTopicName;
+/// - kTopicName, and kSkipsUnreadable: if false, an unreadable record makes it unavailable;
 /// - a constructor that takes the core, the partition's log and its LedPartition;
 /// - replay(batch, record), begin(), step(input), tick() and topics_changed(deleted);
 /// - optionally written(effects), which is called once the records are committed.

@@ -22,6 +22,7 @@ class GroupMachine {
     using Reply = coordination::Reply;
     using Counts = coordination::GroupCounts;
     static constexpr std::string_view kTopicName = kOffsetsTopicName;
+    static constexpr bool kSkipsUnreadable = true;
 
     GroupMachine(node::Core& core, partition::PartitionPtr log, const LedPartition& led);
 

@@ -23,6 +23,7 @@ class TransactionMachine {
     using Reply = coordination::transaction::Reply;
     using Counts = coordination::transaction::Counts;
     static constexpr std::string_view kTopicName = kTransactionsTopicName;
+    static constexpr bool kSkipsUnreadable = true;
 
     TransactionMachine(node::Core& core, const partition::PartitionPtr& log,
                        const LedPartition& led);

@@ -66,6 +66,10 @@ bool may_change_internal_topics(const Request& request) {
     return request.client_id == "__admin_client";
 }
 
+bool is_protected(const node::TopicView& topic, bool may_change_internal) {
+    return topic.is_internal && (!may_change_internal || topic.topic->name == "__tiers");
+}
+
 std::optional<std::string> check_internal_record(const node::TopicView& topic,
                                                  std::int32_t partition,
                                                  const record::Record& record) {

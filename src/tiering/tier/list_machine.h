@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,20 +18,26 @@ enum class ListOperation : std::uint8_t {
     kGet = 0,
     /// `leader`. Gives a later leader a new claim, which fences the previous one.
     kClaim = 1,
-    // These four also need the current `claim`, and the `sequence` that the sender last saw.
-    kAdd = 2,  ///< `segments`, which continue the list.
-    /// Replaces the pages and recent entries that overlap [from, to) by `pages` or by `segments`,
-    /// which cover the same offsets, and unlists the old segments that overlap [from, to) unless
-    /// `keeps_segments` is set. The list must still have `sequence`.
-    kRewrite = 3,
+    // These five also need the current `claim`.
+    kAdd =
+        2,  ///< `segments`, which continue the list, and the `sequence` that the sender saw last.
+    /// `pages` hold the recent entries, and possibly those of the last page. The list must still
+    /// have `sequence`.
+    kMoveToPages = 3,
+    /// Unlists the entries that end after `from`, and appends `segments`. `from` is the start of an
+    /// entry, the list's end, or at most the list's start, which then becomes `from`. If it is
+    /// inside a page, `pages` holds that page up to `from`. The list must still have `sequence`.
+    kReplaceTail = 4,
     /// `from` is the log start offset. `pages` may hold the first page without its expired entries.
-    kTrim = 4,
-    kDisable = 5,  ///< Unlists everything, because tiering was turned off.
+    kTrim = 5,
+    kDisable = 6,  ///< Unlists everything, because tiering was turned off.
     // These need no claim, because they follow from the committed list or the metadata.
-    kDelete = 6,           ///< Unlists everything, because the topic was deleted.
-    kManifestWritten = 7,  ///< `sequence`
-    kCollected = 8,        ///< All objects that were unlisted up to `sequence` are deleted.
-    kPurged = 9,           ///< All objects of the retired list with this `sequence` are deleted.
+    /// Unlists everything, because the topic no longer exists. If an unclean recovery of the
+    /// metadata may have lost the topic, it removes the list instead, and the objects stay.
+    kDelete = 7,
+    kManifestWritten = 8,  ///< `sequence`
+    kCollected = 9,        ///< All objects that were unlisted up to `sequence` are deleted.
+    kPurged = 10,          ///< All objects of the retired list with this `sequence` are deleted.
 };
 
 struct ListRequest {
@@ -42,8 +47,6 @@ struct ListRequest {
     ClaimId claim = {};
     std::int64_t sequence = 0;
     Offset from = {};
-    Offset to = {};
-    bool keeps_segments = false;
     std::vector<ListPage> pages = {};
     std::vector<RemoteSegment> segments = {};
     bool operator==(const ListRequest&) const = default;
@@ -63,6 +66,7 @@ struct ListContext {
     std::string_view cluster_id;
     Timestamp now;
     Duration delete_delay;
+    std::int64_t metadata_recoveries = 0;
 };
 
 /// Returns the list after the request. It equals `list` if the request repeats an earlier one, and
@@ -73,15 +77,6 @@ struct ListContext {
 
 /// Returns the time from which the list has objects to delete, if it has any.
 [[nodiscard]] std::optional<Timestamp> next_collection(const SegmentList& list);
-
-/// Returns the range of the pages and recent entries that overlap [from, to), with their totals.
-[[nodiscard]] Extent overlapping(const SegmentList& list, Offset from, Offset to);
-
-/// Returns `entries` with `replacement` in place of the entries that it overlaps, or nullopt if it
-/// would split one of them above `log_start`.
-[[nodiscard]] std::optional<std::vector<RemoteSegment>> splice(
-    std::span<const RemoteSegment> entries, std::span<const RemoteSegment> replacement,
-    Offset log_start);
 
 [[nodiscard]] std::string encode_request(const ListRequest& request);
 [[nodiscard]] storage::Result<ListRequest> decode_request(ByteView bytes);

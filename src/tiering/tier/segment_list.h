@@ -61,7 +61,7 @@ struct ListPage {
     std::uint64_t random = 0;
     std::uint64_t size_bytes = 0;
     proof::Hash hash = {};
-    /// The entries of the page that count. After a trim the object has earlier ones too.
+    /// The entries of the page that count. After a trim or a replacement the object has more.
     Extent extent = {};
     bool operator==(const ListPage&) const = default;
 };
@@ -95,10 +95,12 @@ struct SegmentList {
     ListState state = ListState::kInactive;
     LeaderTerm leader = {};
     ClaimId claim = {};
-    /// Raised by each change of the entries, the start or the state. It is 0 before the first claim.
+    /// Raised by each change of the entries, the start or the state. It is 0 before the first
+    /// claim.
     std::int64_t sequence = 0;
-    /// The sequence number at the last activation. Requests from before it are rejected.
-    std::int64_t first_sequence = 0;
+    std::int64_t replaced_sequence = 0;  ///< The sequence number of the last replacement.
+    /// The number of unclean recoveries of the cluster's metadata at the last claim.
+    std::int64_t metadata_recoveries = 0;
     /// The newest sequence number whose manifest is known to be in the store.
     std::int64_t manifest_sequence = 0;
     /// From this time on, all remaining objects of a disabled or deleted list may be deleted.

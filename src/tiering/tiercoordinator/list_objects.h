@@ -21,8 +21,8 @@ struct Newest {
     std::vector<std::string> skipped = {};
 };
 
-/// Both list the manifests again if a writer removes one meanwhile. They fail if the store does, and
-/// with kInvalid for an intact manifest that this version cannot read. Errors name the object.
+/// Both list the manifests again if a writer removes one meanwhile. They fail if the store does,
+/// and with kInvalid for an intact manifest that this version cannot read. Errors name the object.
 [[nodiscard]] port::Task<objects::Result<Newest<tier::PartitionManifest>>> read_partition_manifest(
     objects::Store* store, tier::Owner owner);
 [[nodiscard]] port::Task<objects::Result<Newest<tier::TopicManifest>>> read_topic_manifest(
@@ -36,10 +36,5 @@ struct Newest {
 /// Returns the versions of the manifests or pages under `prefix`, newest first.
 [[nodiscard]] port::Task<objects::Result<std::vector<tier::ManifestVersion>>> list_versions(
     objects::Store* store, std::string prefix);
-
-/// Writes the encoded manifest under its name, and then removes all older versions.
-[[nodiscard]] port::Task<objects::Result<void>> supersede(objects::Store* store, std::string prefix,
-                                                          tier::ManifestVersion version,
-                                                          std::string contents);
 
 }  // namespace dlog::tiercoordinator

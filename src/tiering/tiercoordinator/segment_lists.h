@@ -7,10 +7,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "base/lru.h"
 #include "node/part.h"
+#include "node/tier_settings.h"
 #include "objects/store.h"
 #include "port/stop_signal.h"
 #include "port/task.h"
@@ -25,6 +28,20 @@ struct Error {
 };
 template <class T>
 using Result = std::expected<T, Error>;
+/// Converts the failure of a call to the store.
+template <class T>
+[[nodiscard]] Result<T> from_store(objects::Result<T> result) {
+    if (!result) {
+        const objects::Error& error = result.error();
+        return std::unexpected(Error{tier::ListFault::kStore,
+                                     error.text + (error.hint.empty() ? "" : "; " + error.hint)});
+    }
+    if constexpr (std::is_void_v<T>) {
+        return {};
+    } else {
+        return *std::move(result);
+    }
+}
 using ListPtr = std::shared_ptr<const tier::SegmentList>;
 
 /// A leader's right to change one list.
@@ -36,7 +53,8 @@ struct Claim {
 /// A visitor's decision about a page or a segment. For a segment, kOpen equals kNext.
 enum class Visit : std::uint8_t { kNext, kOpen, kStop };
 /// `segment` is null for a page, whose entries are read and visited only after kOpen.
-using Visitor = std::function<Visit(const tier::Extent& extent, const tier::RemoteSegment* segment)>;
+using Visitor =
+    std::function<Visit(const tier::Extent& extent, const tier::RemoteSegment* segment)>;
 
 class Coordinators;
 
@@ -68,8 +86,8 @@ class SegmentLists final : public node::Part {
     [[nodiscard]] port::Task<Result<void>> visit(ListPtr list, Offset from, Visitor visitor);
     /// Returns the first `limit` segments that overlap [from, until) and match. `matches` must hold
     /// for a page if it holds for one of its entries, as `max_timestamp >= t` and `latest_commit >
-    /// t` do; null matches all. It uses the cached list, and reads the current one before it reports
-    /// too few segments for offsets beyond that list's end.
+    /// t` do; null matches all. It uses the cached list, and reads the current one before it
+    /// reports too few segments for offsets beyond that list's end.
     [[nodiscard]] port::Task<Result<std::vector<tier::RemoteSegment>>> search(
         tier::PartitionKey key, Offset from, Offset until, std::size_t limit,
         std::function<bool(const tier::Extent&)> matches = nullptr);
@@ -85,13 +103,14 @@ class SegmentLists final : public node::Part {
     /// owner, in which case its objects are never deleted.
     [[nodiscard]] port::Task<Result<ListPtr>> add(Claim claim,
                                                   std::vector<tier::RemoteSegment> segments);
-    /// Replaces whole entries by up to kPageEntriesMax segments with the same offsets. Only the
-    /// first entry may be replaced in part, from the list's start on.
-    [[nodiscard]] port::Task<Result<ListPtr>> replace(Claim claim,
-                                                      std::vector<tier::RemoteSegment> segments);
+    /// Atomically unlists the entries that end after `from`, and appends 0 to kPageEntriesMax
+    /// segments as `add` does. `from` is the start of an entry or the list's end; if it is at most
+    /// the list's start, all entries are unlisted, and it becomes the start.
+    [[nodiscard]] port::Task<Result<ListPtr>> replace_tail(
+        Claim claim, Offset from, std::vector<tier::RemoteSegment> segments);
     /// Moves the list's start to the committed log start offset, also beyond the list's end, and
-    /// unlists the entries below. If the page that holds `start` cannot be read, that page's expired
-    /// entries stay until a later call.
+    /// unlists the entries below. If the page that holds `start` cannot be read, that page's
+    /// expired entries stay until a later call.
     [[nodiscard]] port::Task<Result<ListPtr>> trim(Claim claim, Offset start);
     /// Unlists everything, after tiering was turned off and the log start has moved. `collect` does
     /// the rest. Until then `claim` fails with kRetired.
@@ -105,8 +124,8 @@ class SegmentLists final : public node::Part {
     [[nodiscard]] port::Task<Result<void>> publish_topic(Claim claim);
 
     /// Deletes the unlisted objects that are due, and all objects of deleted topics and disabled
-    /// lists, for the lists that this core coordinates. Call it periodically on every core, one call
-    /// at a time. Without work it performs no I/O. Returns the number of deleted segments.
+    /// lists, for the lists that this core coordinates. Call it periodically on every core, one
+    /// call at a time. Without work it performs no I/O. Returns the number of deleted segments.
     [[nodiscard]] port::Task<Result<std::uint64_t>> collect();
     /// Deletes the segments and pages of older claims that were never listed and are older than
     /// `tier.orphan.age.ms`. It lists all of the partition's objects, so call it rarely. Returns
@@ -122,27 +141,36 @@ class SegmentLists final : public node::Part {
   private:
     using Entries = std::vector<tier::RemoteSegment>;
     using EntriesPtr = std::shared_ptr<const Entries>;
+    using Versions = std::vector<tier::ManifestVersion>;
 
     [[nodiscard]] tier::Owner owner_of(tier::PartitionKey key) const;
     [[nodiscard]] Result<void> check_store() const;
+    [[nodiscard]] const node::TierSettings& settings() const;
     [[nodiscard]] port::Task<Result<ListPtr>> send(tier::ListRequest request);
     [[nodiscard]] port::Task<Result<ListPtr>> cached_or_current(tier::PartitionKey key);
     [[nodiscard]] port::Task<Result<EntriesPtr>> load_page(tier::PartitionKey key,
                                                            tier::ListPage page);
     [[nodiscard]] port::Task<Result<Entries>> entries_of(ListPtr list, tier::Extent range);
     /// Writes the entries to new pages, and sends the request with them.
-    [[nodiscard]] port::Task<Result<ListPtr>> rewrite_pages(tier::ListRequest request,
-                                                            Entries entries);
+    [[nodiscard]] port::Task<Result<ListPtr>> write_pages(tier::ListRequest request,
+                                                          Entries entries);
     [[nodiscard]] port::Task<Result<ListPtr>> move_to_page(Claim claim, ListPtr list);
     [[nodiscard]] port::Task<Result<bool>> is_listed(ListPtr list, tier::RemoteSegment segment);
-    [[nodiscard]] port::Task<Result<void>> check_not_behind(tier::PartitionKey key);
+    /// Fails if the store has a manifest that is newer than the committed list.
+    [[nodiscard]] port::Task<Result<void>> check_not_behind(ListPtr list, Versions versions);
+    /// Writes a manifest, and then removes the `listed` ones that are not newer.
+    [[nodiscard]] port::Task<Result<void>> supersede(std::string prefix,
+                                                     tier::ManifestVersion version,
+                                                     std::string contents, Versions listed);
     [[nodiscard]] port::Task<Result<ListPtr>> write_manifest(ListPtr list);
-    [[nodiscard]] port::Task<Result<void>> mark_topic_deleted(TopicId topic);
+    /// Without a `manifest`, it marks the newest one as deleted.
+    [[nodiscard]] port::Task<Result<void>> write_topic_manifest(
+        TopicId topic, tier::ClaimId claim, std::optional<tier::TopicManifest> manifest);
     [[nodiscard]] port::Task<Result<std::uint64_t>> collect_list(tier::PartitionKey key,
                                                                  bool is_deleted);
-    [[nodiscard]] port::Task<Result<Entries>> segments_of(tier::PartitionKey key,
-                                                          tier::Unlisted unlisted);
-    [[nodiscard]] port::Task<Result<void>> remove(std::string name);
+    [[nodiscard]] port::Task<Result<std::uint64_t>> remove_unlisted(tier::Owner owner,
+                                                                    tier::Unlisted unlisted);
+    [[nodiscard]] port::Task<Result<void>> remove(std::vector<std::string> names);
     [[nodiscard]] port::Task<Result<void>> purge(ListPtr list);
 
     node::Core& core_;

@@ -67,7 +67,7 @@ port::Task<Response> handle_delete_records(Request request) {
     DeleteRecordsResponse response;
     NamedPartitions named;
     const auto check = [&](const node::TopicView& topic, const auto& asked) {
-        if (topic.is_internal && !may_change_internal_topics(request)) {
+        if (is_protected(topic, may_change_internal_topics(request))) {
             return ErrorCode::kInvalidTopicException;
         }
         return named.take(topic, asked.partition_index);

@@ -479,7 +479,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     const ErrorCode error = named.error_of(answer.index);
     if (error != ErrorCode::kNone) return reject_produce(answer, error);
     const node::TopicView* const topic = named.topic;
-    if (topic->is_internal && !work.may_write_internal) {
+    if (is_protected(*topic, work.may_write_internal)) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               std::string(kInternalTopicText));
     }

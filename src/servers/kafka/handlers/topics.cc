@@ -90,7 +90,7 @@ metadata::Rejection check_topic_change(const Request& request,
         topic.name.empty() ? view.find(topic.id) : view.find(topic.name);
     if (found == nullptr) return {};
     if (!may_change_topic(request, found->topic->name)) return not_allowed();
-    if (found->is_internal && !may_change_internal_topics(request)) return internal_topic();
+    if (is_protected(*found, may_change_internal_topics(request))) return internal_topic();
     const bool is_admitted =
         admit_mutations(request, static_cast<std::size_t>(found->partition_count()),
                         request.version >= kFirstThrottledDeleteTopics);
@@ -103,7 +103,7 @@ metadata::Rejection check_topic_change(const Request& request, const metadata::M
     if (!may_use_topic(request, more.name)) return not_allowed();
     const node::TopicView* const found = request.core->view->find(more.name);
     if (found == nullptr || more.count <= found->partition_count()) return {};
-    if (found->is_internal && !may_change_internal_topics(request)) return internal_topic();
+    if (is_protected(*found, may_change_internal_topics(request))) return internal_topic();
     if (is_live(*found)) return {ErrorCode::kInvalidTopicException, std::string(kLiveTopicText)};
     const auto added = static_cast<std::size_t>(more.count - found->partition_count());
     const bool is_admitted =

@@ -1,9 +1,9 @@
-#include "coordinators/core_shards.h"
+/// The definitions of CoreShards, for the files that instantiate it.
+#pragma once
 
 #include <utility>
 
-#include "coordinators/group_machine.h"
-#include "coordinators/transaction_machine.h"
+#include "coordinators/core_shards.h"
 #include "node/core.h"
 
 namespace dlog::coordinators {
@@ -92,8 +92,5 @@ std::uint64_t CoreShards<Machine>::unreadable_records() const {
     for (const auto& [partition, shard] : shards_) sum += shard->unreadable_records();
     return sum;
 }
-
-template class CoreShards<GroupMachine>;
-template class CoreShards<TransactionMachine>;
 
 }  // namespace dlog::coordinators

@@ -1,0 +1,342 @@
+/// The methods of SegmentLists that write manifests and delete objects.
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+#include "base/log.h"
+#include "base/result.h"
+#include "control/catalog_calls.h"
+#include "metadata/topic_config.h"
+#include "node/core.h"
+#include "port/entropy.h"
+#include "port/run_all.h"
+#include "tiercoordinator/coordinators.h"
+#include "tiercoordinator/list_objects.h"
+#include "tiercoordinator/segment_lists.h"
+
+namespace dlog::tiercoordinator {
+
+using port::Task;
+using tier::ListFault;
+using tier::ListOperation;
+
+namespace {
+
+constexpr Duration kMetadataTimeout = seconds(3);
+constexpr std::size_t kConcurrentRemovals = 16;
+
+tier::TopicManifest describe_topic(const node::MetadataSnapshot& view,
+                                   const metadata::TopicState& topic) {
+    const metadata::Definition& definition = topic.catalog.current;
+    tier::TopicManifest manifest{
+        .id = topic.id,
+        .name = topic.catalog.is_hidden() ? definition.name : topic.name,
+        .first_name = topic.catalog.first_name,
+        .owner = definition.owner,
+        .created_at = topic.catalog.created_at,
+        .visibility = std::to_underlying(definition.visibility),
+        .partition_count = static_cast<std::int32_t>(topic.partitions.size()),
+        .replication_factor = static_cast<std::int32_t>(topic.partitions.at(0).wanted().size()),
+        .start_offsets = definition.start_offsets,
+        .settings = topic.configs};
+    for (const metadata::TopicConfigDefinition& setting : metadata::topic_config_table()) {
+        auto described = metadata::describe_topic_config(setting, topic.configs, view.broker());
+        if (described.source != metadata::ConfigSource::kTopic &&
+            described.source != metadata::ConfigSource::kDefault) {
+            manifest.inherited.emplace(setting.definition.name, std::move(described.value));
+        }
+    }
+    return manifest;
+}
+
+Task<void> remove_object(objects::Store* store, std::string name, Result<void>* outcome) {
+    auto removed = from_store(co_await store->remove(std::move(name)));
+    if (!removed) *outcome = std::move(removed);
+}
+
+/// Returns the pages that an orphan search must keep.
+std::set<std::string> pages_in_use(const tier::Owner& owner, const tier::SegmentList& list) {
+    std::set<std::string> names;
+    for (const tier::ListPage& page : list.pages) names.insert(tier::page_object_name(owner, page));
+    for (const tier::Unlisted& unlisted : list.unlisted) {
+        if (unlisted.page) names.insert(tier::page_object_name(owner, *unlisted.page));
+    }
+    return names;
+}
+
+/// True if the segment may be unlisted and waiting for its delay, which `collect` observes.
+bool may_await_deletion(const tier::SegmentList& list, const tier::SegmentId& id) {
+    return std::ranges::any_of(list.unlisted, [&](const tier::Unlisted& one) {
+        return one.segment ? one.segment->id == id
+                           : id.start >= one.page->extent.start && id.start < one.page->extent.end;
+    });
+}
+
+}  // namespace
+
+Task<Result<void>> SegmentLists::remove(std::vector<std::string> names) {
+    Result<void> outcome;
+    for (std::size_t next = 0; next < names.size() && outcome;) {
+        DLOG_CO_TRY(check_store());
+        std::vector<Task<void>> removals;
+        while (next < names.size() && removals.size() < kConcurrentRemovals) {
+            removals.push_back(remove_object(store_, std::move(names[next++]), &outcome));
+        }
+        co_await port::run_all(&core_.ports.spawn, std::move(removals));
+    }
+    co_return outcome;
+}
+
+/// `listed` was read before the write, so two writers never remove each other's manifests.
+Task<Result<void>> SegmentLists::supersede(std::string prefix, tier::ManifestVersion version,
+                                           std::string contents, Versions listed) {
+    DLOG_CO_TRY(from_store(co_await store_->put(tier::manifest_name(prefix, version),
+                                                Buffer::copy_of(as_bytes(contents)))));
+    std::vector<std::string> older;
+    for (const tier::ManifestVersion& one : listed) {
+        if (std::tie(one.claim, one.sequence) <= std::tie(version.claim, version.sequence)) {
+            older.push_back(tier::manifest_name(prefix, one));
+        }
+    }
+    co_return co_await remove(std::move(older));
+}
+
+Task<Result<void>> SegmentLists::check_not_behind(ListPtr list, Versions versions) {
+    const auto is_ahead = [&list](const tier::ManifestVersion& version) {
+        return version.claim > list->claim || version.sequence > list->sequence;
+    };
+    if (std::ranges::none_of(versions, is_ahead)) co_return {};
+    // The list may have changed since it was read.
+    DLOG_CO_TRY_ASSIGN(list, co_await get(list->key));
+    const auto ahead = std::ranges::find_if(versions, is_ahead);
+    if (ahead == versions.end()) co_return {};
+    const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
+    co_return unexpected(Error{
+        ListFault::kStore,
+        tier::manifest_name(prefix, *ahead) + " in " + store_->location() +
+            " is newer than the remote segment list: __tiers has lost records, or a copy of this "
+            "cluster uses the same store; no objects are deleted; run dlog tier recover, or "
+            "delete that object to keep the current list"});
+}
+
+Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
+    if (!list->needs_manifest()) co_return list;
+    DLOG_CO_TRY(check_store());
+    const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
+    DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
+    DLOG_CO_TRY(co_await check_not_behind(list, listed));
+    tier::PartitionManifest manifest{.written = core_.ports.clock.wall_now(), .list = *list};
+    manifest.list.unlisted.clear();
+    const tier::ManifestVersion version{list->claim, list->sequence, core_.ports.entropy.next()};
+    std::string contents = tier::encode_manifest(tier::manifest_name(prefix, version), manifest);
+    DLOG_CO_TRY(co_await supersede(prefix, version, std::move(contents), listed));
+    co_return co_await send({.operation = ListOperation::kManifestWritten,
+                             .key = list->key,
+                             .sequence = list->sequence});
+}
+
+Task<Result<ListPtr>> SegmentLists::publish(Claim claim) {
+    DLOG_CO_TRY_ASSIGN(ListPtr list, co_await get(claim.key));
+    if (list->claim != claim.id || list->state != tier::ListState::kActive) {
+        co_return unexpected(Error{ListFault::kFenced, "the claim is no longer valid"});
+    }
+    // A full list shrinks only after its manifest is written.
+    const auto moved = co_await move_to_page(claim, list);
+    if (!moved && moved.error().fault != ListFault::kFull) co_return moved;
+    co_return co_await write_manifest(moved.value_or(list));
+}
+
+Task<Result<void>> SegmentLists::write_topic_manifest(TopicId topic, tier::ClaimId claim,
+                                                      std::optional<tier::TopicManifest> manifest) {
+    DLOG_CO_TRY(check_store());
+    const std::string cluster_id = core_.view->state().cluster_id();
+    const std::string prefix = tier::topic_manifest_prefix(cluster_id, topic);
+    DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
+    DLOG_CO_TRY_ASSIGN(const auto newest,
+                       from_store(co_await read_topic_manifest(store_, cluster_id, topic)));
+    if (!manifest) {
+        if (!newest.manifest) co_return {};
+        manifest = newest.manifest;
+        manifest->visibility = tier::TopicManifest::kDeleted;
+    }
+    if (newest.manifest && newest.version.claim == claim && listed.size() == 1) {
+        manifest->written = newest.manifest->written;
+        if (manifest == newest.manifest) co_return {};
+    }
+    manifest->written = core_.ports.clock.wall_now();
+    // The time also puts this version after an earlier write that failed and may still arrive.
+    const std::int64_t last = listed.empty() ? 0 : std::min(listed.front().sequence, INT64_MAX - 1);
+    const tier::ManifestVersion version{claim, std::max(last + 1, manifest->written.ms),
+                                        core_.ports.entropy.next()};
+    std::string contents = tier::encode_manifest(tier::manifest_name(prefix, version), *manifest);
+    if (contents.size() > tier::kManifestBytesMax) {
+        co_return unexpected(Error{ListFault::kFull, "the topic's settings exceed 16 MiB"});
+    }
+    co_return co_await supersede(prefix, version, std::move(contents), listed);
+}
+
+Task<Result<void>> SegmentLists::publish_topic(Claim claim) {
+    const node::TopicView* const topic = core_.view->find(claim.key.topic);
+    if (topic == nullptr) co_return {};
+    co_return co_await write_topic_manifest(claim.key.topic, claim.id,
+                                            describe_topic(*core_.view, *topic->topic));
+}
+
+Task<Result<std::uint64_t>> SegmentLists::remove_unlisted(tier::Owner owner,
+                                                          tier::Unlisted unlisted) {
+    DLOG_CO_TRY(check_store());
+    Entries segments;
+    if (unlisted.segment) segments.push_back(*unlisted.segment);
+    if (unlisted.page && unlisted.from < unlisted.to) {
+        auto read = co_await read_page(store_, owner, *unlisted.page);
+        // A missing page was deleted by an earlier attempt, after its segments. The segments of a
+        // corrupt page become orphans.
+        if (read || (read.error().fault != objects::Fault::kNotFound &&
+                     read.error().fault != objects::Fault::kInvalid)) {
+            DLOG_CO_TRY_ASSIGN(segments, from_store(std::move(read)));
+        }
+        std::erase_if(segments, [&](const tier::RemoteSegment& segment) {
+            return segment.end <= unlisted.from || segment.start() >= unlisted.to;
+        });
+    }
+    std::vector<std::string> names;
+    for (const tier::RemoteSegment& segment : segments) {
+        if (segment.id.owner != owner) continue;
+        names.push_back(tier::log_object_name(segment.id));
+        names.push_back(tier::index_object_name(segment.id));
+    }
+    const std::uint64_t count = names.size() / 2;
+    DLOG_CO_TRY(co_await remove(std::move(names)));
+    if (unlisted.page && !unlisted.keeps_page) {
+        DLOG_CO_TRY(co_await remove({tier::page_object_name(owner, *unlisted.page)}));
+    }
+    co_return count;
+}
+
+Task<Result<void>> SegmentLists::purge(ListPtr list) {
+    const tier::Owner owner = owner_of(list->key);
+    std::vector<std::string> prefixes{tier::object_prefix(owner)};
+    if (owner.partition == PartitionId(0)) {
+        prefixes.push_back(tier::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
+    }
+    std::vector<std::string> names;
+    for (const std::string& prefix : prefixes) {
+        DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(prefix)));
+        for (objects::Entry& entry : entries) names.push_back(std::move(entry.name));
+    }
+    // Another coordinator may have finished meanwhile, after which tiering can be turned on again.
+    // If the list is still retired now, none of these names belongs to a later claim.
+    DLOG_CO_TRY_ASSIGN(const ListPtr current, co_await get(list->key));
+    if (!current->is_retired() || current->sequence != list->sequence) co_return {};
+    DLOG_CO_TRY(co_await remove(std::move(names)));
+    if (list->state == tier::ListState::kDeleted) {
+        DLOG_CO_TRY(from_store(co_await store_->remove_unfinished(prefixes.front())));
+    }
+    const auto purged = co_await send(
+        {.operation = ListOperation::kPurged, .key = list->key, .sequence = list->sequence});
+    if (!purged && purged.error().fault != ListFault::kConflict) {
+        co_return unexpected(purged.error());
+    }
+    co_return {};
+}
+
+Task<Result<std::uint64_t>> SegmentLists::collect_list(tier::PartitionKey key, bool is_deleted) {
+    const ListOperation operation = is_deleted ? ListOperation::kDelete : ListOperation::kGet;
+    DLOG_CO_TRY_ASSIGN(ListPtr list, co_await send({.operation = operation, .key = key}));
+    if (is_deleted && list->sequence == 0) {
+        core_.ports.log.warn(
+            "kept the objects of a topic that an unclean recovery of the controllers may have "
+            "lost; "
+            "restore it with dlog tier recover, or delete them",
+            {{"prefix", tier::object_prefix(owner_of(key))}});
+    }
+    if (list->is_retired() && list->needs_manifest()) {
+        if (list->state == tier::ListState::kDeleted && key.partition == PartitionId(0)) {
+            DLOG_CO_TRY(co_await write_topic_manifest(key.topic, list->claim + 1, std::nullopt));
+        }
+        DLOG_CO_TRY_ASSIGN(list, co_await write_manifest(list));
+    }
+    const Timestamp now = core_.ports.clock.wall_now();
+    const auto is_due = [now](Timestamp time) { return time != kNoTimestamp && time <= now; };
+    std::uint64_t count = 0;
+    std::int64_t collected = 0;
+    // The order matters: a page is deleted after the segments that earlier trims took from it.
+    for (const tier::Unlisted& unlisted : list->unlisted) {
+        if (!is_due(unlisted.deletable_at)) break;
+        DLOG_CO_TRY_ASSIGN(const auto removed, co_await remove_unlisted(owner_of(key), unlisted));
+        count += removed;
+        collected = unlisted.sequence;
+    }
+    if (collected > 0) {
+        DLOG_CO_TRY_ASSIGN(
+            list, co_await send(
+                      {.operation = ListOperation::kCollected, .key = key, .sequence = collected}));
+    }
+    if (list->unlisted.empty() && is_due(list->purge_at)) DLOG_CO_TRY(co_await purge(list));
+    co_return count;
+}
+
+Task<Result<std::uint64_t>> SegmentLists::collect() {
+    std::vector<Coordinators::Due> due = coordinators_->due(core_);
+    if (due.empty()) co_return 0;
+    DLOG_CO_TRY(check_store());
+    // These lists exist, so current metadata has their topics unless they were deleted.
+    if (std::ranges::any_of(due, &Coordinators::Due::lacks_topic) &&
+        !co_await control::catch_up_with_controller(&core_,
+                                                    core_.ports.clock.now() + kMetadataTimeout)) {
+        co_return unexpected(
+            Error{ListFault::kUnavailable, "no controller confirms the deletion of a topic"});
+    }
+    std::ranges::rotate(
+        due, std::ranges::upper_bound(due, collected_last_, {}, &Coordinators::Due::key));
+    std::uint64_t count = 0;
+    for (const auto& [key, lacked_topic] : due) {
+        collected_last_ = key;
+        const bool is_deleted = lacked_topic && core_.view->find(key.topic) == nullptr;
+        DLOG_CO_TRY_ASSIGN(const std::uint64_t removed, co_await collect_list(key, is_deleted));
+        count += removed;
+    }
+    co_return count;
+}
+
+Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key) {
+    DLOG_CO_TRY(check_store());
+    const tier::Owner owner = owner_of(key);
+    const std::string prefix = tier::object_prefix(owner);
+    // An object of an older claim that this list lacks can never be listed later.
+    DLOG_CO_TRY_ASSIGN(const ListPtr list, co_await get(key));
+    if (list->state != tier::ListState::kActive || list->needs_manifest()) co_return 0;
+    DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(prefix)));
+    const std::int64_t newest_ms = core_.ports.clock.wall_now().ms - settings().orphan_age.ms();
+    const std::set<std::string> pages = pages_in_use(owner, *list);
+    Versions manifests;
+    std::vector<std::string> orphans;
+    for (objects::Entry& entry : entries) {
+        bool is_orphan = false;
+        if (const auto id = tier::parse_object_name(entry.name)) {
+            // Beyond the list's end, an object may be the only copy of its records.
+            if (id->claim >= list->claim || id->created.ms > newest_ms || id->start >= list->end ||
+                may_await_deletion(*list, *id)) {
+                continue;
+            }
+            // Names sort by offset, so each page is read once.
+            const tier::Extent range{.start = id->start, .end = id->start + 1};
+            DLOG_CO_TRY_ASSIGN(const Entries listed, co_await entries_of(list, range));
+            is_orphan = listed.empty() || listed.front().id != *id;
+            co_await port::yield(core_.ports.spawn);
+        } else if (const auto page = tier::parse_manifest_name(prefix + "pages/", entry.name)) {
+            is_orphan = page->claim < list->claim && page->sequence <= newest_ms &&
+                        !pages.contains(entry.name);
+        } else if (const auto version =
+                       tier::parse_manifest_name(prefix + "manifests/", entry.name)) {
+            manifests.push_back(*version);
+        }
+        if (is_orphan) orphans.push_back(std::move(entry.name));
+    }
+    DLOG_CO_TRY(co_await check_not_behind(list, std::move(manifests)));
+    const std::uint64_t count = orphans.size();
+    DLOG_CO_TRY(co_await remove(std::move(orphans)));
+    co_return count;
+}
+
+}  // namespace dlog::tiercoordinator

@@ -1,0 +1,107 @@
+#include "tiercoordinator/list_objects.h"
+
+#include <algorithm>
+#include <functional>
+#include <string_view>
+#include <utility>
+
+#include "base/result.h"
+
+namespace dlog::tiercoordinator {
+namespace {
+
+/// A writer leaves at most one invalid manifest for each failed attempt, so this is generous.
+constexpr std::size_t kSkippedManifestsMax = 1'000;
+constexpr int kManifestListingsMax = 8;
+
+objects::Error invalid_object(const objects::Store& store, const std::string& name,
+                              storage::Error error) {
+    return {.fault = objects::Fault::kInvalid,
+            .text = "cannot read " + name + " in " + store.location() + ": " +
+                    std::string(storage::error_text(error)),
+            .hint = error == storage::Error::kBadVersion
+                        ? "use the version of dlog that wrote it"
+                        : "restore the object from an earlier version or a copy of the store"};
+}
+
+template <class Manifest>
+using Decode = storage::Result<Manifest> (*)(std::string_view name, ByteView bytes);
+
+/// Fails with kNotFound if a listed manifest has been removed.
+template <class Manifest>
+port::Task<objects::Result<Newest<Manifest>>> read_listed(objects::Store* store, std::string prefix,
+                                                          Decode<Manifest> decode) {
+    DLOG_CO_TRY_ASSIGN(const auto versions, co_await list_versions(store, prefix));
+    Newest<Manifest> newest;
+    for (const tier::ManifestVersion& version : versions) {
+        if (newest.skipped.size() == kSkippedManifestsMax) break;
+        const std::string name = tier::manifest_name(prefix, version);
+        const auto bytes = co_await store->get(name, tier::kManifestBytesMax);
+        if (!bytes && bytes.error().fault != objects::Fault::kTooLarge) {
+            co_return unexpected(bytes.error());
+        }
+        auto manifest = decode(name, bytes ? bytes->view() : ByteView{});
+        if (manifest) {
+            newest.manifest = *std::move(manifest);
+            newest.name = name;
+            newest.version = version;
+            break;
+        }
+        if (manifest.error() != storage::Error::kBadChecksum) {
+            co_return unexpected(invalid_object(*store, name, manifest.error()));
+        }
+        newest.skipped.push_back(name);
+    }
+    co_return newest;
+}
+
+template <class Manifest>
+port::Task<objects::Result<Newest<Manifest>>> read_newest(objects::Store* store, std::string prefix,
+                                                          Decode<Manifest> decode) {
+    for (int listings = 1;; ++listings) {
+        auto newest = co_await read_listed(store, prefix, decode);
+        // A listing is not atomic, so it can miss both a new manifest and the one that it replaces.
+        const bool repeats = newest ? !newest->manifest && listings == 1
+                                    : newest.error().fault == objects::Fault::kNotFound;
+        if (!repeats || listings == kManifestListingsMax) co_return newest;
+    }
+}
+
+}  // namespace
+
+port::Task<objects::Result<std::vector<tier::ManifestVersion>>> list_versions(objects::Store* store,
+                                                                              std::string prefix) {
+    DLOG_CO_TRY_ASSIGN(const auto entries, co_await store->list(prefix));
+    std::vector<tier::ManifestVersion> versions;
+    for (const objects::Entry& entry : entries) {
+        if (const auto one = tier::parse_manifest_name(prefix, entry.name))
+            versions.push_back(*one);
+    }
+    std::ranges::sort(versions, std::greater());
+    co_return versions;
+}
+
+port::Task<objects::Result<Newest<tier::PartitionManifest>>> read_partition_manifest(
+    objects::Store* store, tier::Owner owner) {
+    return read_newest(store, tier::partition_manifest_prefix(owner),
+                       &tier::decode_partition_manifest);
+}
+
+port::Task<objects::Result<Newest<tier::TopicManifest>>> read_topic_manifest(objects::Store* store,
+                                                                             std::string cluster_id,
+                                                                             TopicId topic) {
+    return read_newest(store, tier::topic_manifest_prefix(cluster_id, topic),
+                       &tier::decode_topic_manifest);
+}
+
+port::Task<objects::Result<std::vector<tier::RemoteSegment>>> read_page(objects::Store* store,
+                                                                        tier::Owner owner,
+                                                                        tier::ListPage page) {
+    const std::string name = tier::page_object_name(owner, page);
+    DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await store->read(name, 0, page.size_bytes + 1));
+    auto segments = tier::decode_page(page, bytes.view());
+    if (!segments) co_return unexpected(invalid_object(*store, name, segments.error()));
+    co_return *std::move(segments);
+}
+
+}  // namespace dlog::tiercoordinator
