@@ -163,6 +163,9 @@ void switch_to(node::Core& core, const Changes& changes, node::MetadataPtr next,
     if (core.view->state().feature_level() >= metadata::kCommitTimesLevel) {
         core.shard.hybrid_clock().enable();
     }
+    if (core.view->state().feature_level() >= metadata::kTiersLevel) {
+        core.shard.enable_install_state();
+    }
     for (const Place& place : changes.reconfigured) {
         core.shard.set_config(place.topic->topic->id, PartitionId(place.partition),
                               place.topic->log_config);

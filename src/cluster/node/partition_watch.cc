@@ -6,6 +6,7 @@
 #include "node/core.h"
 #include "node/log_start.h"
 #include "partition/partition.h"
+#include "partition/tiered_log.h"
 
 namespace dlog::node {
 
@@ -28,7 +29,8 @@ bool has_moved(const Core& owner, const partition::Partition& partition,
     return partition.is_closed() ||
            partition.readable_to(watched.isolation) != watched.readable_to ||
            fetch_start(owner, partition, watched.isolation) != watched.log_start_offset ||
-           partition.leader_epoch() != watched.leader_epoch;
+           partition.leader_epoch() != watched.leader_epoch ||
+           (watched.downloads && partition.tier().downloads() != *watched.downloads);
 }
 
 /// Raises its alarm when the notifier is signalled. If it watches a partition, it does so only if

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 
 #include "base/ids.h"
@@ -24,6 +25,8 @@ struct WatchedPartition {
     partition::Isolation isolation = partition::Isolation::kUncommitted;
     Offset log_start_offset;
     LeaderEpoch leader_epoch = kNoEpoch;
+    /// `TieredLog::downloads`, if the fetch waits for a read of tiered storage.
+    std::optional<std::uint64_t> downloads = {};
 };
 
 /// Returns when one of `partitions` (grouped by owner) has changed since it was read, when the node

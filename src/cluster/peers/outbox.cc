@@ -30,6 +30,7 @@ std::size_t text_bytes_max(const raft::Message& message) {
         }
     }
     if (const auto* install = std::get_if<raft::Install>(&message)) {
+        bytes += install->state.size();
         add_voters(install->configuration);
     }
     return bytes;

@@ -9,12 +9,14 @@
 #include "consensus/raft/frame.h"
 #include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
+#include "partition/tiered_log.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "record/batch.h"
 #include "record/builder.h"
 #include "replicas/group_journal.h"
 #include "storage/leader_epochs.h"
+#include "storage/remote_range.h"
 
 namespace dlog::replicas {
 
@@ -180,8 +182,9 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
     const Duration head_start =
         services.options.election_stagger + services.options.election_retry * 3;
     const Duration delay = is_new && !start.stands_first ? head_start : Duration{};
-    // The log start offset never passes the commit offset.
-    const raft::LogPosition committed = history->first_position_at(partition->log_start_offset());
+    // Neither the log start offset nor the first segment passes the commit offset.
+    const raft::LogPosition committed = history->first_position_at(
+        std::max(partition->log_start_offset(), partition->first_offset()));
     const bool is_refilling = services.refilling_since && !is_alone;
     const bool answers_from_memory = partition->config().write_caching;
     auto replica = std::make_shared<Replica>(
@@ -224,6 +227,14 @@ void Replica::received(NodeId from, raft::Message message, Buffer records) {
     // Drop a message whose unclean recovery id differs from this replica's. The state machine would
     // ignore it, but receive_bounds() would accept its offsets.
     if (raft::rescue_of(message) != group_.rescue()) return;
+    if (const auto* install = std::get_if<raft::Install>(&message);
+        install && !storage::decode_install_image(as_bytes(install->state), install->start.end)) {
+        services_.ports.log.warn("received a corrupt log state from another node",
+                                 {{"node", from},
+                                  {"topic", partition_->key().topic},
+                                  {"partition", partition_->key().partition}});
+        return;
+    }
     Event event;
     if (const raft::Append* append = as_append(message); append && has_records(*append)) {
         auto run = batches_of(*append, records);
@@ -393,6 +404,7 @@ void Replica::feed(Event event) {
     if (is_stepping_) return;
     is_stepping_ = true;
     if (partition_->config().write_caching) group_.ack_before_sync();
+    group_.set_install_start(partition_->tier().install_start());
     while (!events_.empty()) {
         Event next = std::move(events_.front());
         events_.pop_front();
@@ -418,6 +430,11 @@ void Replica::perform(raft::Effects effects, Event event) {
         start_changing();
     }
     for (raft::Outgoing& outgoing : effects.messages) {
+        if (auto* const install = std::get_if<raft::Install>(&outgoing.message)) {
+            services_.ports.spawn.spawn(
+                send_install(shared_from_this(), outgoing.to, std::move(*install)));
+            continue;
+        }
         add_bounds(outgoing.message);
         add_times(outgoing.to, outgoing.message);
         auto* const append = std::get_if<raft::Append>(&outgoing.message);
@@ -475,6 +492,21 @@ Task<void> Replica::persist_ballot(std::shared_ptr<Replica> self, raft::Ballot b
     }
 }
 
+/// Adds the log's state to an Install and sends it. Suspends only to read the commit index of a
+/// tiered log. If the Install is obsolete by then, the leader probes again after its timeout.
+Task<void> Replica::send_install(std::shared_ptr<Replica> self, NodeId to, raft::Install install) {
+    const port::Gate::Hold hold = self->work_.enter();
+    const auto state = co_await self->partition_->tier().install_state(install.start.end);
+    const raft::Group& group = self->group_;
+    const auto follower = group.followers().find(to);
+    const bool is_awaited = group.role() == raft::Role::kLeader && group.term() == install.term &&
+                            follower != group.followers().end() &&
+                            follower->second.next() == install.start;
+    if (!state || !is_awaited || self->closing_.is_raised()) co_return;
+    install.state = as_text(state->view());
+    self->services_.outbox.send(to, self->id_, std::move(install), {});
+}
+
 /// Reads the records that a follower lacks. Does not suspend if they are in memory.
 Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
     const port::Gate::Hold hold = self->work_.enter();
@@ -522,6 +554,12 @@ Task<std::optional<Replica::Records>> Replica::read_whole(ReadRequest request) {
 Task<std::optional<Replica::Records>> Replica::read(raft::Load load) {
     ReadRequest request{
         .from = load.from.end, .max_bytes = load.bytes, .at_least_one = true, .limit = load.until};
+    // Followers need the batches that mark offsets as remote-only, not the records of the tier.
+    if (const Offset local = partition_->local_log_start_offset();
+        partition_->tier().has_remote_range() && request.from < local) {
+        request.limit = std::min(load.until, local);
+        load.extent = raft::Extent::kAsHeld;
+    }
     if (load.extent == raft::Extent::kWhole) co_return co_await read_whole(request);
     Records records;
     auto read = co_await partition_->read(request);
@@ -666,7 +704,8 @@ bool Replica::append(const raft::WriteLog& write, Entries entries) {
 Task<bool> Replica::restart_empty(raft::Install install) {
     const std::uint64_t life = life_;
     // A crash between these two steps leaves an empty log and a journal with extra epochs.
-    const auto reset = co_await partition_->reset_to(install.start.end);
+    const auto reset =
+        co_await partition_->reset_to(install.start.end, Buffer::copy_of(as_bytes(install.state)));
     if (!reset || life != life_ || closing_.is_raised()) co_return false;
     const raft::Epoch epoch{.term = install.start.term,
                             .start = install.start.end,

@@ -123,8 +123,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// Transfers leadership to the most up-to-date live voter that is not stopping. Returns false
     /// if there is none.
     bool hand_over();
-    /// Sets a recently committed offset. A follower that lags behind it is catching up and may be
-    /// throttled.
+    /// Sets a recently committed offset. A follower that lags behind it may be throttled.
     void set_expected(Offset end) { expected_ = end; }
     /// Sets the non-voting nodes that this replica replicates to while it leads.
     void set_learners(std::vector<NodeId> nodes);
@@ -218,6 +217,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
         Offset end;
         std::string times;
     };
+    static port::Task<void> send_install(std::shared_ptr<Replica> self, NodeId to,
+                                         consensus::raft::Install install);
     static port::Task<void> load(std::shared_ptr<Replica> self, consensus::raft::Load load);
     [[nodiscard]] port::Task<std::optional<Records>> read(consensus::raft::Load load);
     [[nodiscard]] port::Task<std::optional<Records>> read_whole(partition::ReadRequest request);

@@ -114,10 +114,10 @@ Offset Replica::held_by_all() const {
     return least;
 }
 
-/// Returns true if this replica reports its fsynced offset. Only compacted logs that acknowledge
-/// before fsync need to.
+/// Returns true if this replica reports its fsynced offset. Only compacted and tiered logs that
+/// acknowledge before fsync need to.
 bool Replica::tells_syncs() const {
-    return partition_->config().write_caching && partition_->config().compacts;
+    return partition::needs_synced_offsets(partition_->config());
 }
 
 /// Returns the offset up to which `node` has fsynced the leader's log, as reported in this term.

@@ -12,6 +12,7 @@
 #include "partition/partition.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "storage/log.h"
 
@@ -141,7 +142,43 @@ Task<Result<void>> CommitTimes::advance_to(HybridTime time, Instant deadline) {
     }
 }
 
+bool CommitTimes::is_remote(Offset offset) const {
+    return log_.is_remote(offset) && offset < index_.start();
+}
+
 Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
+    const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
+    auto cut = co_await find_local_cut(time);
+    const bool precedes_index =
+        cut.has_value() && cut->has_value() && (*cut)->end <= index_.start();
+    if (!precedes_index || !is_remote(log_.log_start_offset())) co_return std::move(cut);
+    co_return co_await find_remote_cut(time);
+}
+
+Task<Result<storage::CutResult>> CommitTimes::find_remote_cut(HybridTime time) {
+    const std::uint64_t generation = log_.generation();
+    const Result<storage::CutResult> unknown(
+        std::in_place, std::unexpect, storage::CommitGap{.earliest = {}, .latest = time + 1});
+    DLOG_CO_TRY_ASSIGN(Offset next, co_await state_.owner.tier().find_commit_time(
+                                        time, log_.log_start_offset(), index_.start()));
+    storage::CutFinder finder(time);
+    while (!finder.is_done() && next < index_.recent().start) {
+        DLOG_CO_TRY_ASSIGN(const CommitPage page, co_await read_index(next));
+        if (page.start > next && next >= log_.log_start_offset()) co_return unknown;
+        // Start again if retention has deleted the pages so far.
+        if (page.start > next) finder = storage::CutFinder(time);
+        finder.add(page);
+        next = page.end();
+    }
+    if (generation != log_.generation()) co_return unexpected(Error::kNotLeader);
+    finder.add(index_.recent());
+    storage::CutResult cut = finish_cut(finder);
+    // The timestamps of another cluster's segments do not tell when their records appeared here.
+    if (cut && !cut->has_commit_times && log_.config().tier.has_source) co_return unknown;
+    co_return Result<storage::CutResult>(std::in_place, std::move(cut));
+}
+
+Task<Result<storage::CutResult>> CommitTimes::find_local_cut(HybridTime time) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const PartitionState::Work work = state_.begin_work();
     storage::CutFinder finder(time);
@@ -173,9 +210,13 @@ Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
         finder.add(*page);
         next = page->end();
     }
+    co_return Result<storage::CutResult>(std::in_place, finish_cut(finder));
+}
+
+storage::CutResult CommitTimes::finish_cut(storage::CutFinder& finder) const {
     std::vector<storage::TransactionStart> open;
     for (const auto& [first, producer] : log_.producers().open()) open.push_back({first, producer});
-    co_return Result<storage::CutResult>(std::in_place, finder.finish(open));
+    return finder.finish(open);
 }
 
 bool CommitTimes::is_open(const storage::TransactionStart& transaction) const {
@@ -222,15 +263,25 @@ void CommitTimes::inherit_compacted_end(Offset end) {
 
 Task<Result<CommitPage>> CommitTimes::read_index(Offset from) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
-    const PartitionState::Work work = state_.begin_work();
+    const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
     std::optional<CommitPage> page;
     while (!page) {
+        if (const Offset first = std::max(from, log_.log_start_offset()); is_remote(first)) {
+            auto remote = co_await partition->tier().read_index(first);
+            if (!remote && remote.error() == Error::kOffsetOutOfRange) continue;
+            if (!remote) co_return unexpected(remote.error());
+            page = *std::move(remote);
+            page->truncate_end(std::max(index_.start(), first + 1));
+            break;
+        }
         from = std::max(from, index_.start());
         if (const CommitFile* const found = file_with(index_, from)) {
+            const PartitionState::Work work = state_.begin_work();
             const CommitFile file = *found;
             page = co_await read_page(file, from);
             if (state_.is_closed) co_return unexpected(Error::kClosed);
-            from = file.end;
+            // Local retention may have deleted the file meanwhile.
+            if (!is_remote(from)) from = file.end;
         } else {
             page = index_.recent_page(from, state_.high_watermark, kMessageEntriesMax,
                                       log_.producers().first_open());
@@ -324,7 +375,14 @@ std::string CommitTimes::path_of(const CommitFile& file) const {
 }
 
 Task<void> CommitTimes::seal() {
-    index_.truncate_start(log_.segments().front().base_offset);
+    Offset start = log_.segments().front().base_offset;
+    if (log_.has_remote_range()) {
+        // The entry before the first segment stays, so that a recent cut never needs the tier. A
+        // topic that follows a remote source keeps all entries, because the tier lacks them.
+        const bool follows = log_.config().tier.has_source && log_.config().is_copy;
+        start = std::min(start - 1, follows ? log_.log_start_offset() : start);
+    }
+    index_.truncate_start(start);
     // The durable checkpoint of a truncated log may list a file that a new one would overwrite.
     while (!log_.needs_checkpoint()) {
         const Offset limit = std::min(state_.high_watermark, log_.persisted_offset());

@@ -42,6 +42,8 @@ class CommitTimes {
     /// kNotLeader, kTimedOut, kClosed, kStorageFull, kStorageFailed.
     [[nodiscard]] port::Task<Result<void>> advance_to(HybridTime time, Instant deadline);
     /// Returns the cut at `time` (see storage::CutFinder). An unreadable file counts as a gap.
+    /// A cut that ends before the local entries needs tiered storage, and can fail with
+    /// kRemoteFailed.
     [[nodiscard]] port::Task<Result<storage::CutResult>> find_cut(HybridTime time);
     /// True if the log has no marker for the transaction, committed or not.
     [[nodiscard]] bool is_open(const storage::TransactionStart& transaction) const;
@@ -99,6 +101,11 @@ class CommitTimes {
     void release(bool keeps_files);
 
   private:
+    /// True if the entry of `offset` is only in tiered storage.
+    [[nodiscard]] bool is_remote(Offset offset) const;
+    [[nodiscard]] port::Task<Result<storage::CutResult>> find_local_cut(HybridTime time);
+    [[nodiscard]] port::Task<Result<storage::CutResult>> find_remote_cut(HybridTime time);
+    [[nodiscard]] storage::CutResult finish_cut(storage::CutFinder& finder) const;
     /// Like `compacted_end`, but it can exceed the log end.
     [[nodiscard]] Offset highest_compacted_end() const;
     [[nodiscard]] std::string encode_entries(const storage::CommitPage& page) const;

@@ -50,6 +50,13 @@ storage::SwapFileName swap_name(const Segment& segment) {
     return {segment.base_offset, segment.end_offset};
 }
 
+/// Tombstones and markers stay until every copy of the log has them: the replicas and the tier.
+Offset deletions_end(const PartitionState& state) {
+    const storage::TierConfig& tier = state.config().tier;
+    const Offset end = tier.is_enabled ? state.kept_for_tier : Offset(INT64_MAX);
+    return state.consensus == nullptr ? end : std::min(end, state.consensus->held_by_all());
+}
+
 }  // namespace
 
 LogCleaner::LogCleaner(PartitionState& state, LogWriter& writer, CommitTimes& times)
@@ -59,7 +66,9 @@ LogCleaner::LogCleaner(PartitionState& state, LogWriter& writer, CommitTimes& ti
 /// may still lose, and open transactions. Under write.caching it also excludes unsynced records: if
 /// one replaced an older record and was then lost, the key would have neither.
 std::span<const Segment> LogCleaner::committed_segments() const {
-    Offset end = std::min(state_.last_stable_offset(), state_.kept_from);
+    // A tombstone must outlive the records that it cancels, and remote-only ones are not compacted.
+    if (log_.has_remote_range()) return {};
+    Offset end = std::min(state_.last_stable_offset(), state_.kept_for_ledger);
     if (state_.config().write_caching) {
         end = std::min(end, log_.persisted_offset());
         if (state_.consensus != nullptr) end = std::min(end, state_.consensus->synced_by_quorum());
@@ -191,8 +200,7 @@ Task<bool> LogCleaner::clean_segments(std::vector<Segment> segments, Timestamp n
         .map_end = scan->end(),
         .now = now,
         .delete_retention_ms = state_.config().delete_retention_ms,
-        .deletions_end =
-            state_.consensus == nullptr ? Offset(INT64_MAX) : state_.consensus->held_by_all(),
+        .deletions_end = deletions_end(state_),
         .index_interval_bytes = state_.config().index_interval_bytes,
         .producer_tails = storage::producer_tails(log_.producers().states()),
         .aborted = scan->aborted(),

@@ -7,9 +7,11 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "partition/decode_offload.h"
+#include "partition/partition.h"
 #include "partition/partition_state.h"
 #include "partition/segment_reader.h"
 #include "partition/services.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "port/turn.h"
 #include "record/batch.h"
@@ -54,21 +56,16 @@ Result<std::optional<TimestampOffset>> find_time_in(ByteView batch, Timestamp ti
 
 }  // namespace
 
-LogReader::LogReader(PartitionState& state, SegmentReader& segments)
+LogReader::LogReader(PartitionState& state, SegmentReader& segments, TieredLog& tier)
     : state_(state),
       services_(state.services),
       log_(*state.log),
       segments_(segments),
+      tier_(tier),
       outlined_to_(log_.log_end_offset()) {}
 
 Offset LogReader::limit_of(const ReadRequest& request) const {
     return request.limit.value_or(state_.readable_to(request.isolation));
-}
-
-ReadResult LogReader::empty_read() const {
-    return {.high_watermark = state_.high_watermark,
-            .last_stable_offset = state_.last_stable_offset(),
-            .log_start_offset = log_.log_start_offset()};
 }
 
 /// Must be called before compaction can run, because it drops aborted records and their metadata.
@@ -79,7 +76,9 @@ void LogReader::add_aborted(const ReadRequest& request, ReadResult& result) cons
 
 std::optional<Result<ReadResult>> LogReader::read_now(const ReadRequest& request) {
     // A request with a limit comes from replication, which copies placeholder batches unchanged.
-    if (!request.limit && may_be_outlined(request.from)) return std::nullopt;
+    if (!request.limit && (may_be_outlined(request.from) || log_.is_remote(request.from))) {
+        return std::nullopt;
+    }
     auto read = read_held_now(request);
     const bool is_corrupt = read && !*read && read->error() == Error::kCorrupt;
     return is_corrupt ? std::nullopt : std::move(read);
@@ -87,8 +86,39 @@ std::optional<Result<ReadResult>> LogReader::read_now(const ReadRequest& request
 
 Task<Result<ReadResult>> LogReader::read(ReadRequest request) {
     // A request with a limit comes from replication, which copies the log unchanged.
-    if (request.limit) return read_held(request);
-    return state_.config().spreads_records ? read_spread(request) : read_skipping_empty(request);
+    return request.limit ? read_held(request) : read_for_client(request);
+}
+
+/// True if the tier must serve `from` although a local read was tried. Local retention may have
+/// dropped the segment during that read, and its aborted transactions with it. Or this replica has
+/// a corrupt copy or a placeholder, and the other replicas have dropped theirs.
+bool LogReader::needs_tier(Offset from, std::optional<Error> local_error) const {
+    const bool lacks_records = local_error == Error::kOutOfReach || local_error == Error::kCorrupt;
+    return log_.is_remote(from) || (lacks_records && from < tier_.uploaded_end());
+}
+
+Task<Result<ReadResult>> LogReader::read_for_client(ReadRequest request) {
+    const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
+    if (!log_.is_remote(request.from)) {
+        auto reading =
+            state_.config().spreads_records ? read_spread(request) : read_skipping_empty(request);
+        auto local = co_await std::move(reading);
+        const auto error = local ? std::nullopt : std::optional(local.error());
+        if (!needs_tier(request.from, error)) co_return std::move(local);
+    }
+    co_return co_await tier_.read(request);
+}
+
+Task<Result<Buffer>> LogReader::read_records(ReadRequest request) {
+    const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
+    if (!log_.is_remote(request.from)) {
+        auto local = co_await read_replicas(request);
+        const auto error = local ? std::nullopt : std::optional(local.error());
+        if (!needs_tier(request.from, error)) co_return std::move(local);
+    }
+    request.at_least_one = request.waits_for_tier = true;
+    DLOG_CO_TRY_ASSIGN(ReadResult remote, co_await tier_.read(request));
+    co_return remote.parts.empty() ? Buffer() : std::get<Buffer>(std::move(remote.parts.front()));
 }
 
 std::optional<Result<ReadResult>> LogReader::read_held_now(const ReadRequest& request) {
@@ -103,7 +133,7 @@ std::optional<Result<ReadResult>> LogReader::read_held_now(const ReadRequest& re
     if (std::holds_alternative<storage::CorruptRead>(*plan)) {
         return Result<ReadResult>(unexpected(Error::kCorrupt));
     }
-    ReadResult result = empty_read();
+    ReadResult result = state_.empty_read();
     if (auto* memory = std::get_if<storage::MemoryRead>(&*plan)) {
         DLOG_ASSERT(memory->parts.empty() || memory->next_offset <= limit_of(request));
         result.size_bytes = memory->size_bytes;
@@ -160,7 +190,7 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     const Offset segment = file_read.segment.base_offset;
     DLOG_CO_TRY_ASSIGN(storage::FileSlice slice, co_await segments_.fetch(std::move(file_read)));
 
-    ReadResult result = empty_read();
+    ReadResult result = state_.empty_read();
     result.size_bytes = slice.size_bytes;
     result.next_offset = slice.next_offset;
     if (slice.size_bytes == 0) co_return result;
@@ -188,24 +218,32 @@ Error LogReader::reject_corrupt() {
 
 // The functions below look up offsets by timestamp.
 
-Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offload offload) {
-    const PartitionState::Work work = state_.begin_work();
+Task<Result<TimestampOffset>> LogReader::scan_segment(storage::TimeScan scan, Offload offload) {
     if (scan.needs_index) {
+        const PartitionState::Work work = state_.begin_work();
         for (const storage::Segment& segment : log_.segments()) {
             if (segment.base_offset != scan.segment) continue;
             const storage::Segment wanted = segment;
             const auto index = co_await segments_.index_for(wanted);
             // Without the index the segment is read from its beginning.
-            if (!index && index.error() == Error::kReplaced) break;
+            if (!index && (index.error() == Error::kReplaced || log_.is_remote(scan.from))) break;
             if (!index) co_return unexpected(index.error());
             scan.from = std::max(scan.from, (*index)->time_floor(scan.time));
             break;
         }
     }
+    co_return co_await scan_time(scan.time, scan.from, Offset(INT64_MAX), std::move(offload));
+}
+
+/// Finds the first record from `first` on with a timestamp of at least `time`. It may stop at
+/// `end`.
+Task<Result<TimestampOffset>> LogReader::scan_time(Timestamp time, Offset first, Offset end,
+                                                   Offload offload) {
     record::ReaderScratch scratch;
-    Offset from = scan.from;
+    Offset from = first;
     while (!state_.is_closed) {
         from = std::max(from, log_.log_start_offset());
+        if (from >= end) co_return TimestampOffset{};
         DLOG_CO_TRY_ASSIGN(const Buffer bytes,
                            co_await read_records({.from = from, .max_bytes = kScanBytes}));
         if (bytes.empty()) co_return TimestampOffset{};
@@ -214,14 +252,14 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offlo
             const auto item = splitter.next();
             if (!item || !item->has_value()) break;
             from = (*item)->header.next_offset();
-            if ((*item)->header.max_timestamp < scan.time) continue;
+            if ((*item)->header.max_timestamp < time) continue;
             co_await port::yield_if_due(services_.ports);
             // The log start may have advanced during the scan.
-            const Offset first = std::max(scan.from, log_.log_start_offset());
+            first = std::max(first, log_.log_start_offset());
             const ByteView batch = (*item)->bytes;
             Result<std::optional<TimestampOffset>> found;
             co_await run_decoder(offload, &scratch, batch, [&](record::ReaderScratch& own) {
-                found = find_time_in(batch, scan.time, first, own);
+                found = find_time_in(batch, time, first, own);
             });
             if (!found) co_return unexpected(found.error());
             if (*found) co_return **found;
@@ -232,17 +270,40 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offlo
 
 Task<Result<TimestampOffset>> LogReader::offset_for_timestamp(Timestamp time, Offload offload,
                                                               Offset from) {
+    const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
+    // Both starts can advance during each step.
+    while (log_.is_remote(std::max(from, log_.log_start_offset()))) {
+        from = std::max(from, log_.log_start_offset());
+        const Offset local = log_.local_log_start_offset();
+        DLOG_CO_TRY_ASSIGN(const auto remote, co_await tier_.find_time(time, from, local));
+        if (remote) {
+            const auto found =
+                co_await scan_time(time, std::max(from, remote->from), remote->end, offload);
+            if (!found || found->offset != kNoOffset) co_return found;
+        }
+        from = remote ? remote->end : local;
+    }
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const auto scan = log_.find_time(time, from);
     if (!scan) co_return TimestampOffset{};
-    co_return co_await scan_time(*scan, std::move(offload));
+    co_return co_await scan_segment(*scan, std::move(offload));
 }
 
 Task<Result<TimestampOffset>> LogReader::offset_of_max_timestamp(Offload offload, Offset from) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
-    const auto scan = log_.find_max_time(from);
+    const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
+    auto scan = log_.find_max_time(from);
+    if (const Offset first = std::max(from, log_.log_start_offset()); log_.is_remote(first)) {
+        DLOG_CO_TRY_ASSIGN(const Timestamp remote,
+                           co_await tier_.max_timestamp(first, log_.local_log_start_offset()));
+        if (remote >= (scan ? scan->time : Timestamp{0})) {
+            const auto found = co_await offset_for_timestamp(remote, offload, first);
+            // The record with that timestamp may precede the log start.
+            if (!found || found->offset != kNoOffset) co_return found;
+        }
+    }
     if (!scan) co_return TimestampOffset{};
-    co_return co_await scan_time(*scan, std::move(offload));
+    co_return co_await scan_segment(*scan, std::move(offload));
 }
 
 }  // namespace dlog::partition

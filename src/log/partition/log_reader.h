@@ -1,5 +1,5 @@
-/// Reads a partition's log from memory, from segment files, or from other replicas if this one
-/// lacks the records.
+/// Reads a partition's log from memory, from segment files, or, if this replica lacks the records,
+/// from other replicas or tiered storage.
 #pragma once
 
 #include <optional>
@@ -15,13 +15,14 @@
 namespace dlog::partition {
 
 class SegmentReader;
+class TieredLog;
 struct PartitionState;
 struct ShardServices;
 
 /// Owned by one core. Methods are documented at their counterparts in `Partition`.
 class LogReader {
   public:
-    LogReader(PartitionState& state, SegmentReader& segments);
+    LogReader(PartitionState& state, SegmentReader& segments, TieredLog& tier);
 
     [[nodiscard]] std::optional<Result<ReadResult>> read_now(const ReadRequest& request);
     [[nodiscard]] port::Task<Result<ReadResult>> read(ReadRequest request);
@@ -45,17 +46,21 @@ class LogReader {
 
   private:
     [[nodiscard]] std::optional<Result<ReadResult>> read_held_now(const ReadRequest& request);
+    [[nodiscard]] port::Task<Result<ReadResult>> read_for_client(ReadRequest request);
+    [[nodiscard]] bool needs_tier(Offset from, std::optional<Error> local_error) const;
     [[nodiscard]] port::Task<Result<ReadResult>> read_skipping_empty(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_file(ReadRequest request);
     [[nodiscard]] Error reject_corrupt();
-    [[nodiscard]] ReadResult empty_read() const;
     [[nodiscard]] Offset limit_of(const ReadRequest& request) const;
     void add_aborted(const ReadRequest& request, ReadResult& result) const;
-    [[nodiscard]] port::Task<Result<TimestampOffset>> scan_time(storage::TimeScan scan,
-                                                                Offload offload);
+    [[nodiscard]] port::Task<Result<TimestampOffset>> scan_segment(storage::TimeScan scan,
+                                                                   Offload offload);
+    [[nodiscard]] port::Task<Result<TimestampOffset>> scan_time(Timestamp time, Offset first,
+                                                                Offset end, Offload offload);
 
     // The functions below serve reads under replication.mode=record (log_reader_remote.cc).
     [[nodiscard]] bool may_be_outlined(Offset from) const;
+    [[nodiscard]] port::Task<Result<Buffer>> read_replicas(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_spread(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_whole(ReadRequest request);
 
@@ -63,6 +68,7 @@ class LogReader {
     ShardServices& services_;
     storage::Log& log_;
     SegmentReader& segments_;
+    TieredLog& tier_;
     Offset outlined_to_;  ///< There are no placeholder batches after this offset.
     Instant repaired_until_{
         /// Until this time, reads of corrupt data get a retriable error. 0 if there was no such

@@ -59,7 +59,8 @@ bool LogReader::may_be_outlined(Offset from) const {
     return state_.config().spreads_records && from < outlined_to_;
 }
 
-Task<Result<Buffer>> LogReader::read_records(ReadRequest request) {
+/// Reads records from this replica or another one, but not from tiered storage.
+Task<Result<Buffer>> LogReader::read_replicas(ReadRequest request) {
     const PartitionState::Work work = state_.begin_work();
     Offset next = limit_of(request);
     request.at_least_one = true;
@@ -97,8 +98,8 @@ Task<Result<ReadResult>> LogReader::read_spread(ReadRequest request) {
 
 /// Reads complete records, from other replicas if necessary.
 Task<Result<ReadResult>> LogReader::read_whole(ReadRequest request) {
-    DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await read_records(request));
-    ReadResult result = empty_read();
+    DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await read_replicas(request));
+    ReadResult result = state_.empty_read();
     const bool is_too_large = bytes.size() > request.max_bytes && !request.at_least_one;
     if (bytes.empty() || is_too_large) co_return result;
     result.size_bytes = bytes.size();

@@ -15,6 +15,7 @@
 #include "port/clock.h"
 #include "storage/checkpoint.h"
 #include "storage/log.h"
+#include "storage/remote_range.h"
 #include "storage/truncation_scan.h"
 
 namespace dlog::partition {
@@ -39,12 +40,12 @@ Task<Result<void>> LogTruncator::truncate_to(Offset end) {
     co_return done;
 }
 
-Task<Result<void>> LogTruncator::reset_to(Offset start) {
+Task<Result<void>> LogTruncator::reset_to(Offset start, Buffer state) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const PartitionState::Work work = state_.begin_work();
     co_await cleaner_.suspend();
     co_await writer_.take_over();
-    const Result<void> done = co_await restart_empty(start);
+    const Result<void> done = co_await restart_empty(start, std::move(state));
     writer_.hand_back();
     cleaner_.resume();
     co_return done;
@@ -53,7 +54,8 @@ Task<Result<void>> LogTruncator::reset_to(Offset start) {
 Task<Result<void>> LogTruncator::cut_off(Offset end) {
     DLOG_ASSERT(end >= state_.high_watermark || state_.config().write_caching, end,
                 state_.high_watermark);
-    if (end < log_.log_start_offset() || end > log_.log_end_offset()) {
+    const Offset first = std::max(log_.log_start_offset(), log_.segments().front().base_offset);
+    if (end < first || end > log_.log_end_offset()) {
         co_return unexpected(Error::kOffsetOutOfRange);
     }
     state_.high_watermark = std::min(state_.high_watermark, end);
@@ -70,12 +72,14 @@ Task<Result<void>> LogTruncator::cut_off(Offset end) {
     co_return co_await sync_truncations();
 }
 
-Task<Result<void>> LogTruncator::restart_empty(Offset start) {
+Task<Result<void>> LogTruncator::restart_empty(Offset start, Buffer state) {
     DLOG_ASSERT(start >= state_.high_watermark || state_.config().write_caching, start,
                 state_.high_watermark);
     if (start < log_.log_start_offset() || start > storage::kOffsetMax) {
         co_return unexpected(Error::kOffsetOutOfRange);
     }
+    auto image = storage::decode_install_image(state.view(), start);
+    if (!image) co_return unexpected(Error::kCorrupt);
     // After a crash, an existing segment file with base offset `start` would be mistaken for the
     // new first segment. Its records can be dropped: the leader has committed different ones there.
     const auto& segments = log_.segments();
@@ -84,7 +88,8 @@ Task<Result<void>> LogTruncator::restart_empty(Offset start) {
 
     const auto swapping = log_.swapping();
     const std::size_t held_before = log_.tail_bytes_held();
-    const storage::LostRange lost = log_.reset(start);
+    const storage::LostRange lost = log_.reset(*std::move(image));
+    services_.hybrid_clock.observe(log_.commit_index().latest());
     services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
     state_.dir.read_by_names();
     state_.high_watermark = start;

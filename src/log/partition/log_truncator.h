@@ -1,6 +1,7 @@
 /// Truncates a follower's log where it diverges from the leader's, or resets it.
 #pragma once
 
+#include "base/buffer.h"
 #include "base/ids.h"
 #include "partition/partition_types.h"
 #include "port/task.h"
@@ -21,13 +22,13 @@ class LogTruncator {
                  LogCleaner& cleaner);
 
     [[nodiscard]] port::Task<Result<void>> truncate_to(Offset end);
-    [[nodiscard]] port::Task<Result<void>> reset_to(Offset start);
+    [[nodiscard]] port::Task<Result<void>> reset_to(Offset start, Buffer state);
     /// True while a crash could restore truncated records. Appends are not allowed meanwhile.
     [[nodiscard]] bool is_cutting() const { return is_cutting_; }
 
   private:
     [[nodiscard]] port::Task<Result<void>> cut_off(Offset end);
-    [[nodiscard]] port::Task<Result<void>> restart_empty(Offset start);
+    [[nodiscard]] port::Task<Result<void>> restart_empty(Offset start, Buffer state);
     [[nodiscard]] port::Task<Result<void>> store(Offset end);
     [[nodiscard]] port::Task<Result<storage::Truncation>> find_cut(Offset end);
     void note_truncation(const storage::LostRange& lost);

@@ -253,7 +253,8 @@ Task<DiskResult<void>> LogWriter::write_checkpoint(bool is_clean) {
     is_checkpointing_ = true;
     co_await times_.seal();
     const storage::LogImage image = log_.image(is_clean);
-    const auto written = co_await state_.dir.write_checkpoint(storage::encode_checkpoint(image));
+    const auto written = co_await state_.dir.write_checkpoint(storage::encode_checkpoint(image),
+                                                              image.has_remote_range());
     if (written) {
         log_.checkpointed(image);
         persisted_start_ = std::max(persisted_start_, image.log_start_offset);

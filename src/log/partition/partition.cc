@@ -14,11 +14,14 @@
 #include "partition/segment_deleter.h"
 #include "partition/segment_reader.h"
 #include "partition/services.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "record/batch.h"
+#include "record/copy.h"
 #include "record/run.h"
 #include "storage/latest_records.h"
 #include "storage/log.h"
+#include "storage/remote_range.h"
 
 namespace dlog::partition {
 
@@ -121,6 +124,8 @@ std::string_view error_name(Error error) {
             return "its directory or its last segment is missing";
         case Error::kReplaced:
             return "the segment was rewritten";
+        case Error::kRemoteFailed:
+            return "its records in tiered storage cannot be read; the node's log names the object";
     }
     return "unknown error";
 }
@@ -128,16 +133,18 @@ std::string_view error_name(Error error) {
 /// Each component shares the PartitionState and calls only components declared before it.
 struct Partition::Parts {
     explicit Parts(PartitionState& state)
-        : times(state),
+        : tier(state),
+          times(state),
           writer(state, times),
           segments(state),
-          reader(state, segments),
+          reader(state, segments, tier),
           keys(state, reader),
           repairer(state, reader),
           cleaner(state, writer, times),
           retention(state, writer),
           cutter(state, writer, segments, cleaner) {}
 
+    TieredLog tier;
     CommitTimes times;
     LogWriter writer;
     SegmentReader segments;
@@ -156,7 +163,9 @@ Partition::Partition(ShardServices& services, PartitionKey key, PartitionDirecto
       log_(*state_.log),
       parts_(std::make_unique<Parts>(state_)) {
     if (epoch == kNoEpoch) {
-        state_.high_watermark = log_.log_start_offset();
+        // Only committed records are dropped, but a remote batch in the log may be uncommitted.
+        state_.high_watermark =
+            std::clamp(first_offset(), log_.log_start_offset(), log_.local_log_start_offset());
         return;
     }
     DLOG_ASSERT(epoch >= log_.epochs().latest(), epoch, log_.epochs().latest());
@@ -174,20 +183,36 @@ Partition::~Partition() = default;
 CommitTimes& Partition::commit_times() const {
     return parts_->times;
 }
+TieredLog& Partition::tier() const {
+    return parts_->tier;
+}
 const storage::LogConfig& Partition::config() const {
     return log_.config();
 }
 void Partition::set_config(const storage::LogConfig& config) {
-    const bool begins_to_wait = config.write_caching && config.compacts &&
-                                !(log_.config().write_caching && log_.config().compacts);
+    const bool begins_to_wait =
+        needs_synced_offsets(config) && !needs_synced_offsets(log_.config());
+    if (config.tier.is_enabled != log_.config().tier.is_enabled) state_.kept_for_tier = {};
     log_.set_config(config);
-    // Compaction now depends on the replicas' synced offsets. Request them without waiting for a
-    // write.
+    // Compaction or uploads now depend on the replicas' synced offsets. Request them without
+    // waiting for a write.
     if (begins_to_wait && state_.consensus != nullptr) state_.consensus->stored();
 }
 std::optional<std::int64_t> Partition::count_committed(Offset end, Offset from) const {
     if (end > last_stable_offset()) return std::nullopt;
-    return log_.count_committed(end, from);
+    from = std::max(from, log_.log_start_offset());
+    if (!log_.is_remote(from) || end < from) return log_.count_committed(end, from);
+    const Offset local = log_.local_log_start_offset();
+    const auto remote = end == from ? 0 : tier().count_committed(from, std::min(end, local));
+    if (!remote || end <= local) return remote;
+    const auto rest = log_.count_committed(end, local);
+    return rest ? std::optional(*remote + *rest) : std::nullopt;
+}
+void Partition::keep_from(Holder holder, Offset start) {
+    (holder == Holder::kLedger ? state_.kept_for_ledger : state_.kept_for_tier) = start;
+}
+Offset Partition::local_log_start_offset() const {
+    return log_.local_log_start_offset();
 }
 Offset Partition::log_start_offset() const {
     return log_.log_start_offset();
@@ -209,7 +234,8 @@ PartitionStatus Partition::status() const {
             .log_end_offset = log_.log_end_offset(),
             .size_bytes = log_.size_bytes(),
             .segment_count = log_.segments().size(),
-            .leader_epoch = state_.leadership.epoch};
+            .leader_epoch = state_.leadership.epoch,
+            .local_log_start_offset = log_.local_log_start_offset()};
 }
 
 bool Partition::has_transactions() const {
@@ -290,8 +316,30 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
 Result<Admitted> Partition::append_copy(std::span<record::RunBatch> batches) {
     if (state_.is_closed) return unexpected(Error::kClosed);
     if (!state_.leadership.accepts_appends) return unexpected(Error::kNotLeader);
-    if (parts_->cutter.is_cutting()) return unexpected(Error::kStorageFailed);
     if (!log_.config().is_copy) return unexpected(Error::kReadOnly);
+    // A client's remote batch would hide the local records before it.
+    if (std::ranges::any_of(batches, storage::is_remote_batch, &record::RunBatch::header)) {
+        return unexpected(Error::kCorrupt);
+    }
+    return append_run(batches);
+}
+
+Result<Admitted> Partition::append_remote(Offset end) {
+    if (state_.is_closed) return unexpected(Error::kClosed);
+    if (!state_.leadership.accepts_appends) return unexpected(Error::kNotLeader);
+    auto run = record::split_copy({}, log_.log_end_offset(), end);
+    if (!run || log_.local_log_start_offset() < log_.log_end_offset()) {
+        return unexpected(Error::kOffsetOutOfRange);
+    }
+    for (record::RunBatch& batch : *run) {
+        batch.bytes =
+            storage::make_remote_batch(batch.header.base_offset, batch.header.next_offset());
+    }
+    return append_run(*run);
+}
+
+Result<Admitted> Partition::append_run(std::span<record::RunBatch> batches) {
+    if (parts_->cutter.is_cutting()) return unexpected(Error::kStorageFailed);
     if (batches.empty()) return whole_log();
     if (batches.back().header.last_offset() >= storage::kOffsetMax) {
         return unexpected(Error::kOffsetOutOfRange);
@@ -504,8 +552,8 @@ Task<void> Partition::apply_retention() {
 Task<Result<void>> Partition::truncate_to(Offset end) {
     return parts_->cutter.truncate_to(end);
 }
-Task<Result<void>> Partition::reset_to(Offset start) {
-    return parts_->cutter.reset_to(start);
+Task<Result<void>> Partition::reset_to(Offset start, Buffer state) {
+    return parts_->cutter.reset_to(start, std::move(state));
 }
 Task<double> Partition::compaction_urgency() {
     return parts_->cleaner.urgency();

@@ -31,6 +31,7 @@ struct RunBatch;
 namespace dlog::partition {
 
 class CommitTimes;
+class TieredLog;
 struct ShardServices;
 
 /// Owned by one core: every call and the release of the last reference must happen there. A waiting
@@ -81,6 +82,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// log (`record::split_copy`). Only their leader epoch is changed, in place. Never waits. The
     /// result covers the log up to its end, even if `batches` is empty.
     [[nodiscard]] Result<Admitted> append_copy(std::span<record::RunBatch> batches);
+    /// Extends the log to `end` with offsets that are only in tiered storage, on every replica.
+    /// Never waits. Fails with kOffsetOutOfRange if the log has local records, or unless `end` is 0
+    /// to `record::kCopiedOffsetsMax` offsets after the log end.
+    [[nodiscard]] Result<Admitted> append_remote(Offset end);
 
     /// Waits until the log up to `admitted` is committed: synced (or in the page cache under
     /// write.caching) on as many replicas as the topic requires. Fails with kStorageFull,
@@ -98,6 +103,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     /// The timestamps of the log's batches (commit_times.h).
     [[nodiscard]] CommitTimes& commit_times() const;
+    /// The partition's side of tiered storage (tiered_log.h).
+    [[nodiscard]] TieredLog& tier() const;
 
     /// Returns true if the partition has state for the producer. If not, its next batch may have
     /// any sequence number (KAFKA-5793).
@@ -121,8 +128,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     /// Returns committed batches, starting with the one that contains `request.from`, or a later
     /// one if compaction emptied those in between. Empty at the high watermark. Records that only
-    /// other replicas hold are fetched from them. `read_now` never waits: it returns nullopt if the
-    /// data is not in memory, and `read` then reads it from disk.
+    /// other replicas or tiered storage hold are fetched from there. `read_now` never waits: it
+    /// returns nullopt if the data is not in memory, and `read` then reads it.
     [[nodiscard]] std::optional<Result<ReadResult>> read_now(const ReadRequest& request);
     [[nodiscard]] port::Task<Result<ReadResult>> read(ReadRequest request);
     /// Like `read`, but returns one buffer with at least one batch if any exists. With a limit, it
@@ -137,7 +144,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] port::Notifier& bounds() { return state_.bounds; }
     [[nodiscard]] bool is_closed() const { return state_.is_closed; }
 
+    /// The first offset that a client can read.
     [[nodiscard]] Offset log_start_offset() const;
+    /// The offsets from the log start to this one are only in tiered storage (KIP-405).
+    [[nodiscard]] Offset local_log_start_offset() const;
     [[nodiscard]] Offset high_watermark() const { return state_.high_watermark; }
     /// Returns the start of the oldest open transaction, at most the high watermark. All
     /// transactions before it have a committed end marker. It advances with the high watermark.
@@ -183,9 +193,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     /// Hold this while writing to the directory; `drain` waits for it. Do not call after `close`.
     [[nodiscard]] port::Gate::Hold use_dir() { return state_.work.enter(); }
-    /// Protects the records from `start` on against retention and compaction. Clients can still
-    /// delete them.
-    void keep_from(Offset start) { state_.kept_from = start; }
+    /// Keeps the records from `start` on for `holder`. `delete_records` can still delete them.
+    void keep_from(Holder holder, Offset start);
 
     // The partition's Raft replica calls the functions below.
 
@@ -226,8 +235,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] bool has_unsynced_truncation() const;
     /// Empties the log and restarts it at `start`, because the leader has nothing older (Kafka's
     /// truncateFullyAndStartAt). `start` must be committed and not below the high watermark. The
-    /// reset is crash-atomic.
-    [[nodiscard]] port::Task<Result<void>> reset_to(Offset start);
+    /// reset is crash-atomic. `state` is empty or from the leader's `TieredLog::install_state`.
+    [[nodiscard]] port::Task<Result<void>> reset_to(Offset start, Buffer state = {});
 
     // The Shard, which manages a core's partitions, calls the functions below.
 
@@ -236,7 +245,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
     std::size_t evict_tail(std::size_t target_bytes);
     /// Starts a checkpoint when one is worth writing; under write.caching also a sync.
     void housekeep();
-    /// Deletes segments that are past retention or before the log start.
+    /// Deletes segments that are past retention (if tiered: local retention) or the log start.
     [[nodiscard]] port::Task<void> apply_retention();
     /// Returns the compaction priority: the dirty ratio if it exceeds min.cleanable.dirty.ratio, a
     /// higher value after max.compaction.lag.ms, or 0 if no compaction is needed.
@@ -267,6 +276,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
                                                          Offset reached) const;
     [[nodiscard]] bool is_new_leader() const;
     [[nodiscard]] bool may_follow_gap(ByteView batch) const;
+    [[nodiscard]] Result<Admitted> append_run(std::span<record::RunBatch> batches);
     void note_appended(std::size_t tail_held_before);
 
     PartitionState state_;

@@ -278,7 +278,8 @@ Task<DiskResult<std::optional<Buffer>>> PartitionDirectory::read_checkpoint() {
     co_return unexpected(contents.error());
 }
 
-Task<DiskResult<void>> PartitionDirectory::write_checkpoint(Buffer contents) {
+Task<DiskResult<void>> PartitionDirectory::write_checkpoint(Buffer contents,
+                                                            bool has_remote_range) {
     const std::string path = path_ + "/" + std::string(storage::kCheckpointFileName);
     const std::string temporary = path + ".tmp";
     if (!is_made_) {
@@ -286,22 +287,34 @@ Task<DiskResult<void>> PartitionDirectory::write_checkpoint(Buffer contents) {
         is_made_ = true;
         ++dir_changes_;
     }
-    DLOG_CO_TRY_ASSIGN(FilePtr file, co_await port::write_file(services_.ports.disk, temporary,
-                                                               std::move(contents)));
+    port::Disk& disk = services_.ports.disk;
+    const std::string tiered = path_of(storage::kTieredFileName);
     std::vector<FilePtr> files;
+    if (has_remote_range && !has_tiered_file_) {
+        DLOG_CO_TRY_ASSIGN(FilePtr empty, co_await disk.open(tiered, port::OpenMode::kCreate));
+        files.push_back(std::move(empty));
+    }
+    DLOG_CO_TRY_ASSIGN(FilePtr file,
+                       co_await port::write_file(disk, temporary, std::move(contents)));
     files.push_back(std::move(file));
     DLOG_CO_TRY(co_await services_.flusher.sync(std::move(files), {}));
     DLOG_CO_TRY(co_await services_.ports.disk.rename(temporary, path));
     ++name_changes_;
     const auto synced = co_await sync({});
-    has_checkpoint_ |= synced.has_value();
-    co_return synced;
+    if (!synced) co_return synced;
+    has_checkpoint_ = true;
+    if (has_remote_range) has_tiered_file_ = true;
+    if (!has_remote_range && std::exchange(has_tiered_file_, false)) {
+        (void)co_await disk.remove(tiered);
+    }
+    co_return {};
 }
 
 Task<DiskResult<std::optional<std::vector<std::string>>>> PartitionDirectory::names() {
     auto names = co_await services_.ports.disk.list(path_);
     if (names) {
         is_made_ = true;
+        has_tiered_file_ = std::ranges::count(*names, storage::kTieredFileName) > 0;
         ++name_changes_;
         ++dir_changes_;
         co_return std::optional<std::vector<std::string>>(*std::move(names));
@@ -317,6 +330,7 @@ Task<DiskResult<void>> PartitionDirectory::remove() {
     if (!removed && removed.error() != DiskError::kNotFound) co_return removed;
     is_made_ = false;
     has_checkpoint_ = false;
+    has_tiered_file_ = false;
     co_return {};
 }
 

@@ -93,8 +93,10 @@ class PartitionDirectory {
 
     /// Returns nullopt if the file does not exist.
     [[nodiscard]] port::Task<port::DiskResult<std::optional<Buffer>>> read_checkpoint();
-    /// Replaces the checkpoint, durably.
-    [[nodiscard]] port::Task<port::DiskResult<void>> write_checkpoint(Buffer contents);
+    /// Replaces the checkpoint, durably. The file `storage::kTieredFileName` exists whenever the
+    /// checkpoint `has_remote_range`.
+    [[nodiscard]] port::Task<port::DiskResult<void>> write_checkpoint(Buffer contents,
+                                                                      bool has_remote_range);
     /// Whether a checkpoint was read or written.
     [[nodiscard]] bool has_checkpoint() const { return has_checkpoint_; }
     /// Lists the directory. Returns nullopt if it does not exist.
@@ -113,6 +115,7 @@ class PartitionDirectory {
     std::string path_;
     bool is_made_ = false;  ///< the directory is known to exist
     bool has_checkpoint_ = false;
+    bool has_tiered_file_ = false;
     /// Index files that the next sync must include.
     std::vector<port::FilePtr> unsynced_indexes_;
     /// A rewritten segment whose file does not have its final name yet.

@@ -34,6 +34,12 @@ Offset PartitionState::last_stable_offset() const {
     return log->last_stable_offset(high_watermark);
 }
 
+ReadResult PartitionState::empty_read() const {
+    return {.high_watermark = high_watermark,
+            .last_stable_offset = last_stable_offset(),
+            .log_start_offset = log->log_start_offset()};
+}
+
 Offset PartitionState::stored_offset() const {
     return config().write_caching ? log->written_offset() : log->persisted_offset();
 }

@@ -44,7 +44,8 @@ struct PartitionState {
     port::Gate work;
     bool is_closed = false;
     /// See `Partition::keep_from`.
-    Offset kept_from = Offset(INT64_MAX);
+    Offset kept_for_ledger = Offset(INT64_MAX);
+    Offset kept_for_tier;
 
     /// Held during an operation. It keeps the partition alive and makes `drain` wait.
     struct Work {
@@ -59,6 +60,8 @@ struct PartitionState {
     [[nodiscard]] Offset readable_to(Isolation isolation) const {
         return isolation == Isolation::kCommitted ? last_stable_offset() : high_watermark;
     }
+    /// Returns a result without batches.
+    [[nodiscard]] ReadResult empty_read() const;
     /// Returns the synced offset, or the written offset under write.caching.
     [[nodiscard]] Offset stored_offset() const;
     /// Advances the high watermark to `end`. A lower value is ignored.

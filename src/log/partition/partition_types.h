@@ -38,6 +38,7 @@ enum class Error : std::uint8_t {
     kReadOnly,      ///< A produce to a mirror topic, or a mirror append to another topic.
     kFilesMissing,  ///< The last segment or the whole directory has been deleted.
     kReplaced,      ///< Internal: compaction replaced the segment, so plan the read again.
+    kRemoteFailed,  ///< The records are only in tiered storage, which cannot be read now.
 };
 
 [[nodiscard]] std::string_view error_name(Error error);
@@ -78,6 +79,16 @@ enum class Isolation : std::uint8_t {
     kCut,
 };
 
+/// A component that needs records to stay on the local disk (`Partition::keep_from`).
+enum class Holder : std::uint8_t {
+    /// Retention and compaction keep the records. Initially it holds none.
+    kLedger,
+    /// The records are not known to be in tiered storage. Local retention keeps them, and
+    /// compaction keeps their tombstones and markers. It holds all of them initially, and again
+    /// whenever remote.storage.enable changes.
+    kTier,
+};
+
 struct ReadRequest {
     Offset from;
     std::size_t max_bytes = 0;
@@ -85,8 +96,12 @@ struct ReadRequest {
     bool at_least_one = false;
     /// Only batches that end at or before this offset (default: the high watermark). Replication
     /// sets it to read past the high watermark, and may then also read before the log start.
+    /// `Partition::read` then returns the local log as stored, and never reads tiered storage.
     std::optional<Offset> limit = {};
     Isolation isolation = Isolation::kUncommitted;
+    /// If false, a read of tiered storage continues in the background, and the result is empty and
+    /// `is_pending`. Repeat the request after `TieredLog::downloads` has changed.
+    bool waits_for_tier = true;
 };
 
 /// Record batches ready to be written to a connection. The last may be partial if it comes from a
@@ -100,6 +115,7 @@ struct ReadResult {
     Offset log_start_offset;
     /// The aborted transactions that may have records in what was read; not for kUncommitted.
     std::vector<storage::AbortedTransaction> aborted = {};
+    bool is_pending = false;  ///< See `ReadRequest::waits_for_tier`.
 };
 
 struct TimestampOffset {
@@ -137,6 +153,7 @@ struct PartitionStatus {
     std::uint64_t size_bytes = 0;
     std::uint64_t segment_count = 0;
     LeaderEpoch leader_epoch;
+    Offset local_log_start_offset = {};
 };
 
 }  // namespace dlog::partition

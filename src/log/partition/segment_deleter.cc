@@ -6,8 +6,10 @@
 
 #include "base/log.h"
 #include "partition/log_writer.h"
+#include "partition/partition.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "storage/log.h"
 
@@ -24,11 +26,18 @@ Task<void> LogRetention::apply() {
     co_await writer_.wait_for_write_gap();
     const Timestamp now = services_.hybrid_clock.wall_now();
     (void)log_.expire_producers(now);
-    // Only the leader applies retention, so that one clock decides for all replicas.
-    const bool decides = state_.consensus == nullptr || state_.leadership.is_here;
-    const Offset end = std::min(state_.high_watermark, state_.kept_from);
-    const storage::Retired retired =
-        decides ? log_.apply_retention(now, end) : log_.delete_before(log_.log_start_offset());
+    storage::Retired retired;
+    if (state_.owner.tier().is_managed() || log_.has_remote_range()) {
+        // The settings may predate the remote range, so they must not move the log start past it.
+        const Offset uploaded = std::min(state_.kept_for_tier, state_.kept_for_ledger);
+        retired = log_.apply_local_retention(now, state_.high_watermark, uploaded);
+    } else if (state_.consensus == nullptr || state_.leadership.is_here) {
+        // Only the leader applies retention, so that one clock decides for all replicas.
+        const Offset end = std::min(state_.high_watermark, state_.kept_for_ledger);
+        retired = log_.apply_retention(now, end);
+    } else {
+        retired = log_.delete_before(log_.log_start_offset());
+    }
     co_await remove_segments(&retired);
 }
 
@@ -43,7 +52,8 @@ Task<void> LogRetention::remove_segments(const storage::Retired* retired) {
                                  {{"folder", state_.dir.path()},
                                   {"segments", retired->segments.size()},
                                   {"bytes", retired->size_bytes},
-                                  {"log_start_offset", retired->log_start_offset}});
+                                  {"log_start_offset", retired->log_start_offset},
+                                  {"local_log_start_offset", log_.local_log_start_offset()}});
     }
     for (const storage::Segment& segment : retired->segments) {
         retired_.push_back(segment.base_offset);

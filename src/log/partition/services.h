@@ -11,6 +11,7 @@
 #include "partition/flusher.h"
 #include "partition/hybrid_clock.h"
 #include "partition/open_files.h"
+#include "partition/remote_fetches.h"
 #include "partition/shard.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
@@ -37,6 +38,11 @@ struct ShardServices {
     ShardMetrics metrics;
     /// Null on a standalone node.
     RecordSource* other_replicas = nullptr;
+    /// Null on a node without tiered storage.
+    RemoteLog* remote_log = nullptr;
+    RemoteFetches remote_fetches;
+    /// See `Shard::enable_install_state`.
+    bool sends_install_state = false;
     std::shared_ptr<CleanerBudget> cleaner_budget;
     /// The start of the current compaction backlog, if any.
     std::optional<Instant> compacting_since;

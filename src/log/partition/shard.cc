@@ -62,6 +62,14 @@ void Shard::set_other_replicas(RecordSource& source) {
     services_->other_replicas = &source;
 }
 
+void Shard::set_remote_log(RemoteLog& remote) {
+    services_->remote_log = &remote;
+}
+
+void Shard::enable_install_state() {
+    services_->sends_install_state = true;
+}
+
 void Shard::start() {
     port::Spawn& spawn = services_->ports.spawn;
     spawn.spawn(retention_loop(*this));
@@ -194,6 +202,8 @@ Task<void> Shard::stop() {
         services_->ports.spawn.spawn(drain_one(partition, draining));
     }
     while (draining.held() > 0) co_await draining.left().wait();
+    port::Gate& downloads = services_->remote_fetches.running();
+    while (downloads.held() > 0) co_await downloads.left().wait();
     partitions_.clear();
     co_await services_->hybrid_clock.stop();
 }
@@ -217,6 +227,7 @@ Task<void> Shard::checkpoint_loop(Shard& self) {
     while (co_await services.stopping.pause_for(services.ports.clock, interval)) {
         for (const PartitionPtr& partition : self.partitions()) partition->housekeep();
         services.hybrid_clock.housekeep();
+        services.remote_fetches.expire(services.ports.clock.now());
     }
 }
 

@@ -22,6 +22,7 @@ class CleanerBudget;
 class Flusher;
 class HybridClock;
 class RecordSource;
+class RemoteLog;
 struct ShardServices;
 
 /// Compaction of one core's partitions.
@@ -85,6 +86,10 @@ class Shard {
 
     /// Called on a node in a cluster before it opens a partition. `source` outlives the shard.
     void set_other_replicas(RecordSource& source);
+    /// `remote` must stay valid until `stop` has returned, which waits for the calls in flight.
+    void set_remote_log(RemoteLog& remote);
+    /// Called at feature level 18. From then on, leaders send the log's state with each Install.
+    void enable_install_state();
     /// Starts the flusher, retention and checkpoint loops.
     void start();
     /// Flushes, checkpoints and closes all partitions, and waits for pending operations.
@@ -112,6 +117,11 @@ class Shard {
 
     /// Returns all partitions of this core, sorted by topic name and partition.
     [[nodiscard]] std::vector<PartitionPtr> partitions() const;
+    /// Visits the partitions in no particular order, which is much cheaper than `partitions`.
+    /// `visit` must not add or remove any.
+    void for_each_partition(const auto& visit) const {
+        for (const auto& [key, partition] : partitions_) visit(*partition);
+    }
     [[nodiscard]] ShardMetrics metrics() const;
     /// Returns the number of corrupt ranges found since startup.
     [[nodiscard]] std::uint64_t corrupt_ranges() const;

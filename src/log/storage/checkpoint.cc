@@ -20,6 +20,8 @@ constexpr std::uint16_t kCleanFlag = 1;
 constexpr std::uint16_t kCountedFlag = 2;
 /// If this flag is set, the commit index follows the header. Otherwise all timestamps are 0.
 constexpr std::uint16_t kCommitIndexFlag = 4;
+/// If this flag is set, the local log start offset follows the header and the commit index.
+constexpr std::uint16_t kTieredFlag = 8;
 constexpr std::size_t kCheckpointHeaderSize = 64;
 constexpr std::size_t kSegmentSize = 48;
 constexpr std::size_t kRecordCountSize = 8;
@@ -294,7 +296,7 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
     image.cleaned_to = Offset{in.take<std::int64_t>()};
     const auto swapping = in.take<std::int64_t>();
     if (swapping > 0) image.swapping = Offset{swapping - 1};
-    if ((flags & ~(kCleanFlag | kCountedFlag | kCommitIndexFlag)) != 0 ||
+    if ((flags & ~(kCleanFlag | kCountedFlag | kCommitIndexFlag | kTieredFlag)) != 0 ||
         image.cleaned_to < Offset{0} || swapping < 0 || counts.segments == 0) {
         return unexpected(Error::kBadContent);
     }
@@ -304,6 +306,13 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
         DLOG_TRY_ASSIGN(const std::size_t size,
                         take_commit_index(file.subspan(kCheckpointHeaderSize), image));
         counts.sections_at += size;
+    }
+    if ((flags & kTieredFlag) != 0) {
+        Reader rest(file.subspan(counts.sections_at));
+        if (rest.left() < sizeof(Offset)) return unexpected(Error::kBadLength);
+        image.remote_end = Offset{rest.take<std::int64_t>()};
+        if (!image.has_remote_range()) return unexpected(Error::kBadContent);
+        counts.sections_at += sizeof(Offset);
     }
     const std::size_t segment_size =
         kSegmentSize + (counts.has_record_counts ? kRecordCountSize : 0);
@@ -333,14 +342,15 @@ Buffer encode_checkpoint(const LogImage& image) {
     const bool is_stamped = image.commit_index.is_used();
     const std::string commit_index = is_stamped ? image.commit_index.encode() : std::string();
     if (is_stamped) size += sizeof(std::uint32_t) + commit_index.size();
+    if (image.has_remote_range()) size += sizeof(Offset);
 
     Buffer file = Buffer::allocate(size);
     Writer out(file.mutable_data());
     out.put(kMagic);
     out.put(transactions.size_bytes == 0 ? kCheckpointVersion : kVersionWithTransactions);
-    out.put(static_cast<std::uint16_t>((image.is_clean ? kCleanFlag : 0) |
-                                       (has_counts ? kCountedFlag : 0) |
-                                       (is_stamped ? kCommitIndexFlag : 0)));
+    out.put(static_cast<std::uint16_t>(
+        (image.is_clean ? kCleanFlag : 0) | (has_counts ? kCountedFlag : 0) |
+        (is_stamped ? kCommitIndexFlag : 0) | (image.has_remote_range() ? kTieredFlag : 0)));
     out.put(std::uint32_t{0});
     out.put(static_cast<std::uint32_t>(image.segments.size()));
     out.put(image.log_start_offset.value);
@@ -352,6 +362,7 @@ Buffer encode_checkpoint(const LogImage& image) {
     out.put(image.swapping ? image.swapping->value + 1 : std::int64_t{0});
     if (is_stamped) out.put(static_cast<std::uint32_t>(commit_index.size()));
     out.put_bytes(as_bytes(commit_index));
+    if (image.has_remote_range()) out.put(image.remote_end.value);
     for (const Segment& segment : image.segments) put_segment(out, segment, has_counts);
     for (const EpochStart& epoch : image.epochs) {
         out.put(epoch.epoch.value);
@@ -381,7 +392,7 @@ Result<LogImage> decode_checkpoint(ByteView file) {
         image.segments.push_back(segment);
     }
     if (image.log_start_offset < Offset{0} ||
-        image.log_start_offset > image.segments.back().end_offset) {
+        image.local_log_start_offset() > image.segments.back().end_offset) {
         return unexpected(Error::kBadContent);
     }
     const auto is_swapping = [&](const Segment& segment) {
@@ -411,7 +422,7 @@ Result<LogImage> decode_checkpoint(ByteView file) {
     if (in.left() != 0) return unexpected(Error::kBadLength);
     if (counts.has_record_counts != has_record_counts(image)) return unexpected(Error::kBadContent);
     const Offset end = image.segments.back().end_offset;
-    if (counts.sections_at == kCheckpointHeaderSize) {
+    if (!image.commit_index.is_used()) {
         image.commit_index = CommitIndex(image.segments.front().base_offset, end);
     }
     if (image.commit_index.end() > end) return unexpected(Error::kBadContent);

@@ -22,6 +22,8 @@ namespace dlog::storage {
 /// producer and epoch states reflect exactly those batches.
 struct LogImage {
     Offset log_start_offset;
+    /// If it is after the log start, the offsets between them are only in tiered storage.
+    Offset remote_end{0};
     /// In ascending order; the last one is the active segment, and its end_offset and size_bytes
     /// are the recovery point. Never empty.
     std::vector<Segment> segments;
@@ -41,6 +43,10 @@ struct LogImage {
     /// In a recovered image it may end before the log does, and has the scanned transactions.
     CommitIndex commit_index;
 
+    [[nodiscard]] bool has_remote_range() const { return remote_end > log_start_offset; }
+    [[nodiscard]] Offset local_log_start_offset() const {
+        return has_remote_range() ? remote_end : log_start_offset;
+    }
     [[nodiscard]] LogPosition recovery_point() const {
         const Segment& active = segments.back();
         return {active.end_offset, active.base_offset, active.size_bytes};

@@ -18,6 +18,7 @@ struct FileSlice;
 struct HashKey;
 struct KeyStatus;
 struct Truncation;
+struct LogImage;
 struct LostRange;
 struct Retired;
 struct TimeScan;

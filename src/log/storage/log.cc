@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "record/batch.h"
 #include "storage/batches.h"
+#include "storage/remote_range.h"
 
 namespace dlog::storage {
 namespace {
@@ -25,6 +26,7 @@ Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_f
     : config_(config),
       seed_(seed),
       log_start_offset_(image.log_start_offset),
+      remote_end_(image.remote_end),
       segments_(std::move(image.segments)),
       active_first_timestamp_(image.active_first_timestamp),
       transactions_(std::move(image.aborted)),
@@ -51,6 +53,7 @@ Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_f
 bool Log::must_roll(const record::BatchHeader& header, Timestamp now) const {
     const Segment& segment = active();
     if (segment.is_empty()) return false;
+    if (segment.base_offset == full_segment_) return true;
     const std::int64_t room = config_.segment_bytes - static_cast<std::int64_t>(segment.size_bytes);
     if (static_cast<std::int64_t>(header.size_bytes()) > room) return true;
     // Index entries hold 32-bit distances from the base offset; Kafka's have 31 bits.
@@ -138,6 +141,7 @@ Result<Appended> Log::append_replicated(const Buffer& batch, Timestamp now) {
         if (const auto read = record::read_end_marker(batch.view())) marker = *read;
     }
     add(*header, marker, batch, now);
+    if (is_remote_batch(*header)) remote_end_ = header->next_offset();
     return Appended{.base_offset = base, .next_offset = header->next_offset()};
 }
 
@@ -246,6 +250,7 @@ LostRange Log::roll_back_to_mark() {
     active() = mark.segment;
     active_first_timestamp_ = mark.first_timestamp;
     active_index_->truncate(mark.segment);
+    remote_end_ = std::min(remote_end_, mark.at.offset);
     epochs_.truncate_end(mark.at.offset);
     producers_.apply(mark.undo);
     transactions_.truncate_end(mark.at.offset);
@@ -461,6 +466,7 @@ LogImage Log::image(bool is_clean) const {
     const Mark& mark = marks_.front();
     LogImage image;
     image.log_start_offset = log_start_offset_;
+    if (has_remote_range()) image.remote_end = std::min(remote_end_, mark.at.offset);
     image.active_first_timestamp = mark.first_timestamp;
     image.is_clean = is_clean && mark.at == tail_.end();
     image.cleaned_to = std::min(cleaned_to_, mark.at.offset);
@@ -496,7 +502,8 @@ LogImage Log::image(bool is_clean) const {
 void Log::checkpointed(const LogImage& image) {
     const LogPosition& now = marks_.front().at;
     const LogPosition then = image.recovery_point();
-    if (uncovered_cut_ && image.log_start_offset >= uncovered_cut_->log_start &&
+    const Offset first_segment = image.segments.front().base_offset;
+    if (uncovered_cut_ && first_segment >= uncovered_cut_->first_segment &&
         then.offset <= uncovered_cut_->end) {
         uncovered_cut_.reset();
     }
@@ -507,6 +514,7 @@ void Log::checkpointed(const LogImage& image) {
         is_same_segment ? now.position - then.position : persisted_since_checkpoint_;
     is_swap_noted_ = image.swapping.has_value();
     is_checkpoint_urgent_ = !is_same_segment || log_start_offset_ != image.log_start_offset ||
+                            (has_remote_range() && first_segment != segments_[0].base_offset) ||
                             is_swap_noted_ != swapping_.has_value() ||
                             cleaned_to_ != image.cleaned_to;
     is_dirty_ = now != then || is_checkpoint_urgent_ ||

@@ -2,6 +2,7 @@
 /// retention. The driver executes the plans and reports the results.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -20,6 +21,7 @@
 #include "storage/leader_epochs.h"
 #include "storage/log_config.h"
 #include "storage/log_outcomes.h"
+#include "storage/log_pending.h"
 #include "storage/producers.h"
 #include "storage/read_plan.h"
 #include "storage/segment.h"
@@ -50,6 +52,14 @@ class Log {
     void set_config(const LogConfig& config) { config_ = config; }
 
     [[nodiscard]] Offset log_start_offset() const { return log_start_offset_; }
+    /// The offsets from the log start to this one are only in tiered storage (remote_range.h).
+    [[nodiscard]] Offset local_log_start_offset() const {
+        return std::max(log_start_offset_, remote_end_);
+    }
+    [[nodiscard]] bool has_remote_range() const { return remote_end_ > log_start_offset_; }
+    [[nodiscard]] bool is_remote(Offset offset) const {
+        return offset < remote_end_ && offset >= log_start_offset_;
+    }
     [[nodiscard]] Offset log_end_offset() const { return tail_.end().offset; }
     [[nodiscard]] Offset written_offset() const { return written_mark().at.offset; }
     [[nodiscard]] Offset persisted_offset() const { return marks_.front().at.offset; }
@@ -101,8 +111,8 @@ class Log {
 
     /// Drops everything after `cut.end()`. The log must be durable up to there.
     LostRange truncate(Truncation cut);
-    /// Drops everything and restarts the log at `start`, which must not precede the log start.
-    LostRange reset(Offset start);
+    /// Drops everything and restarts from an image without records, at or after the log start.
+    LostRange reset(LogImage image);
     /// True if the last checkpoint may cover truncated data. A new checkpoint must be durable
     /// before the next plan is executed.
     [[nodiscard]] bool needs_checkpoint() const { return uncovered_cut_.has_value(); }
@@ -127,7 +137,7 @@ class Log {
     // The functions below plan reads and track corrupt data.
 
     [[nodiscard]] Result<ReadPlan> read(const ReadRequest& request) const;
-    /// Counts the read_committed records from the log start, or a later `from`, to `end`, which
+    /// Counts the read_committed records from the local start, or a later `from`, to `end`, which
     /// must not exceed the last stable offset. Returns nullopt if that would require reading them.
     [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end, Offset from = {}) const;
     /// Returns the file ranges found intact or corrupt since startup.
@@ -158,6 +168,9 @@ class Log {
     /// Drops segments by retention.ms and retention.bytes as Kafka does, and those before the log
     /// start. Never drops a segment that extends past `committed`.
     [[nodiscard]] Retired apply_retention(Timestamp now, Offset committed);
+    /// Drops the segments up to `committed` that end before the local log start offset, or that end
+    /// before `uploaded` and are past local.retention.*. The log start does not move.
+    [[nodiscard]] Retired apply_local_retention(Timestamp now, Offset committed, Offset uploaded);
     std::size_t expire_producers(Timestamp now);
 
     // The functions below support compaction (cleaner.h), and are defined in log_cleaning.cc.
@@ -203,24 +216,6 @@ class Log {
         /// next.
         ProducerTable::Undo undo;
     };
-    /// The index of a segment that was sealed after the persisted position.
-    struct SealedIndex {
-        Offset segment;
-        std::shared_ptr<const SegmentIndex> index;
-        bool is_written = false;
-    };
-    /// The changes made by the write plan in progress.
-    struct PendingPlan {
-        Offset last_created;
-        std::size_t repair_count = 0;
-        bool changes_dir = false;
-    };
-
-    /// A checkpoint with an earlier log start or a later end describes truncated data.
-    struct CutBounds {
-        Offset log_start;
-        Offset end;
-    };
 
     [[nodiscard]] Segment& active() { return segments_.back(); }
     [[nodiscard]] const Segment& active() const { return segments_.back(); }
@@ -245,12 +240,15 @@ class Log {
     void mark_written_verified(const LogPosition& from, const LogPosition& to);
     [[nodiscard]] ReadPlan plan_file_read(const ReadRequest& request) const;
     [[nodiscard]] bool is_cut_pending(Offset segment) const;
-    [[nodiscard]] Retired drop_segments(std::size_t count);
+    [[nodiscard]] Retired drop_segments(std::size_t count, bool keeps_start);
+    [[nodiscard]] bool may_drop(const Segment& segment, Offset committed) const;
     [[nodiscard]] std::size_t count_expired(Timestamp now, Offset committed) const;
 
     LogConfig config_;
     std::uint64_t seed_;
     Offset log_start_offset_;
+    Offset remote_end_;                ///< At most the log end.
+    Offset full_segment_ = kNoOffset;  ///< Local retention wants this segment to be rolled.
     std::uint64_t size_bytes_ = 0;
     std::uint64_t generation_ = 0;
     std::vector<Segment> segments_;

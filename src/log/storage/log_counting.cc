@@ -37,7 +37,7 @@ std::int64_t count_records_read(const MemoryRead& read) {
 }  // namespace
 
 std::optional<std::int64_t> Log::count_committed(Offset end, Offset from) const {
-    const Offset start = std::max(log_start_offset_, from);
+    const Offset start = std::max(local_log_start_offset(), from);
     if (end < start || end > log_end_offset()) return std::nullopt;
     const auto aborted = transactions_.count_aborted(start, end);
     if (!aborted || has_corruption(verified_, start, end)) return std::nullopt;

@@ -20,7 +20,7 @@ std::shared_ptr<const SegmentIndex> Log::index_in_memory(Offset segment) const {
 
 Result<ReadPlan> Log::read(const ReadRequest& request) const {
     const Offset first =
-        request.includes_deleted ? segments_.front().base_offset : log_start_offset_;
+        request.includes_deleted ? segments_.front().base_offset : local_log_start_offset();
     if (request.from < first || request.from > log_end_offset()) {
         return unexpected(Error::kOffsetOutOfRange);
     }
@@ -40,7 +40,7 @@ ReadPlan Log::plan_file_read(const ReadRequest& request) const {
     if (const Corruption* corruption = verified_.corruption_at(request.from))
         return CorruptRead{*corruption};
     const auto i = find_segment(request.from);
-    const Offset hole_begin = i ? segments_[*i].end_offset : log_start_offset_;
+    const Offset hole_begin = i ? segments_[*i].end_offset : local_log_start_offset();
     if (!i || request.from >= hole_begin) {
         const Offset next = segments_[i ? *i + 1 : 0].base_offset;
         return CorruptRead{{.segment = hole_begin,
@@ -89,7 +89,7 @@ std::optional<TimeScan> Log::find_time(Timestamp time, Offset from) const {
         if (segment.max_timestamp < time || segment.is_empty()) continue;
         if (segment.end_offset <= from) continue;
         TimeScan scan{.segment = segment.base_offset,
-                      .from = std::max({segment.base_offset, log_start_offset_, from}),
+                      .from = std::max({segment.base_offset, local_log_start_offset(), from}),
                       .time = time};
         const auto index = index_in_memory(segment.base_offset);
         if (index != nullptr && index->is_complete()) {
@@ -107,9 +107,10 @@ std::optional<TimeScan> Log::find_max_time(Offset from) const {
     const auto latest =
         std::ranges::max_element(first, segments_.end(), {}, &Segment::max_timestamp);
     if (latest == segments_.end() || latest->max_timestamp < Timestamp{0}) return std::nullopt;
-    return TimeScan{.segment = latest->base_offset,
-                    .from = std::max({latest->max_timestamp_offset, log_start_offset_, from}),
-                    .time = latest->max_timestamp};
+    return TimeScan{
+        .segment = latest->base_offset,
+        .from = std::max({latest->max_timestamp_offset, local_log_start_offset(), from}),
+        .time = latest->max_timestamp};
 }
 
 void Log::evict_tail(std::size_t target_bytes) {

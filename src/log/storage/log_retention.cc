@@ -7,6 +7,14 @@
 
 namespace dlog::storage {
 
+bool Log::may_drop(const Segment& segment, Offset committed) const {
+    if (segment.is_empty() || segment.end_offset > committed) return false;
+    // Truncated records could reappear, and the checkpoint may still refer to this segment.
+    if (is_cut_pending(segment.base_offset)) return false;
+    // Its file may still have the swap name, from which recovery would restore it.
+    return !swapping_ || swapping_->base_offset != segment.base_offset;
+}
+
 std::size_t Log::count_expired(Timestamp now, Offset committed) const {
     std::int64_t excess_bytes =
         config_.retention_bytes < 0
@@ -14,10 +22,7 @@ std::size_t Log::count_expired(Timestamp now, Offset committed) const {
             : static_cast<std::int64_t>(size_bytes_) - config_.retention_bytes;
     std::size_t count = 0;
     for (const Segment& segment : segments_) {
-        if (segment.is_empty() || segment.end_offset > committed) break;
-        // Truncated records could reappear, and the checkpoint may still refer to this segment.
-        if (is_cut_pending(segment.base_offset)) break;
-        if (swapping_ && swapping_->base_offset == segment.base_offset) break;
+        if (!may_drop(segment, committed)) break;
         const Timestamp newest =
             segment.max_timestamp.ms >= 0 ? segment.max_timestamp : segment.last_append;
         const bool is_old = config_.retention_ms >= 0 && now.ms - newest.ms > config_.retention_ms;
@@ -39,21 +44,46 @@ Retired Log::delete_before(Offset offset) {
         is_checkpoint_urgent_ = true;
     }
     std::size_t count = 0;
-    for (const Segment& segment : segments_) {
-        if (segment.is_empty() || segment.end_offset > log_start_offset_) break;
-        if (is_cut_pending(segment.base_offset)) break;
-        // Its file may still have the swap name, from which recovery would restore it.
-        if (swapping_ && swapping_->base_offset == segment.base_offset) break;
-        ++count;
-    }
-    return drop_segments(count);
+    while (count < segments_.size() && may_drop(segments_[count], log_start_offset_)) ++count;
+    return drop_segments(count, has_remote_range());
 }
 
 Retired Log::apply_retention(Timestamp now, Offset committed) {
-    return drop_segments(count_expired(now, std::min(committed, persisted_offset())));
+    DLOG_ASSERT(!has_remote_range(), log_start_offset_, remote_end_);
+    return drop_segments(count_expired(now, std::min(committed, persisted_offset())), false);
 }
 
-Retired Log::drop_segments(std::size_t count) {
+Retired Log::apply_local_retention(Timestamp now, Offset committed, Offset uploaded) {
+    const auto limit_of = [this](std::int64_t local, std::int64_t total) {
+        if (!config_.tier.is_enabled || config_.compacts) return INT64_MAX;
+        const std::int64_t limit = local != -2 ? local : config_.deletes_old ? total : -1;
+        return limit < 0 ? INT64_MAX : limit;
+    };
+    const std::int64_t ms_max = limit_of(config_.tier.local_retention_ms, config_.retention_ms);
+    const std::int64_t bytes_max =
+        limit_of(config_.tier.local_retention_bytes, config_.retention_bytes);
+    committed = std::min(committed, persisted_offset());
+    auto bytes_left = static_cast<std::int64_t>(size_bytes_);
+    std::size_t count = 0;
+    for (; count < segments_.size() && may_drop(segments_[count], committed); ++count) {
+        const Segment& segment = segments_[count];
+        // The offsets of missing segments after this one become remote-only too.
+        const Offset end =
+            &segment == &active() ? segment.end_offset : segments_[count + 1].base_offset;
+        bytes_left -= static_cast<std::int64_t>(segment.size_bytes);
+        const bool is_past = now.ms - segment.last_append.ms > ms_max || bytes_left >= bytes_max;
+        if (end > local_log_start_offset() && !(is_past && end <= uploaded)) break;
+    }
+    // Under continuous writes the active segment is never idle or completely uploaded, so it must
+    // roll before local retention can drop it. Record timestamps decide only the roll.
+    const bool is_full = now.ms - active_first_timestamp_.ms > ms_max ||
+                         static_cast<std::int64_t>(active().size_bytes) > bytes_max;
+    if (is_full && !active().is_empty()) full_segment_ = active().base_offset;
+    return drop_segments(count, true);
+}
+
+/// With `keeps_start`, the dropped records after the log start become remote-only.
+Retired Log::drop_segments(std::size_t count, bool keeps_start) {
     DLOG_ASSERT(!is_writing_);
     if (config_.is_copy) producers_.end_deleted_transactions(log_start_offset_);
     Retired retired{.log_start_offset = log_start_offset_};
@@ -86,10 +116,12 @@ Retired Log::drop_segments(std::size_t count) {
         mark.segment = {.base_offset = base, .end_offset = base};
         mark.first_timestamp = kNoTimestamp;
     }
-    log_start_offset_ = std::max(log_start_offset_, segments_.front().base_offset);
+    Offset& start = keeps_start ? remote_end_ : log_start_offset_;
+    start = std::max(start, segments_.front().base_offset);
     retired.log_start_offset = log_start_offset_;
     epochs_.truncate_start(log_start_offset_);
-    transactions_.truncate_start(log_start_offset_);
+    // Remote segments have their own lists of aborted transactions.
+    transactions_.truncate_start(local_log_start_offset());
     is_dirty_ = true;
     is_checkpoint_urgent_ = true;
     return retired;

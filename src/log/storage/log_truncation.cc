@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "storage/log.h"
+#include "storage/remote_range.h"
 
 namespace dlog::storage {
 
@@ -23,7 +24,10 @@ LostRange Log::truncate(Truncation cut) {
     active() = cut.active;
     active_first_timestamp_ = cut.active_first_timestamp;
     active_index_ = std::make_shared<SegmentIndex>(std::move(cut.index));
+    remote_end_ = std::min(remote_end_, end.offset);
     epochs_.truncate_end(end.offset);
+    // The scan cannot find the producers whose batches all precede the first segment.
+    cut.producers.merge(producers_before(producers_.states(), segments_.front().base_offset));
     producers_ = ProducerTable();
     for (const auto& [id, state] : cut.producers) producers_.restore(id, state);
     transactions_.truncate_end(end.offset);
@@ -41,13 +45,14 @@ LostRange Log::truncate(Truncation cut) {
         repairs_.push_back(RemoveIndexes{end.segment});
         repairs_.push_back(TruncateSegment{end.segment, end.position});
     }
-    begin_history(
-        {.log_start = uncovered_cut_ ? uncovered_cut_->log_start : Offset{0}, .end = end.offset});
+    begin_history({.first_segment = uncovered_cut_ ? uncovered_cut_->first_segment : Offset{0},
+                   .end = end.offset});
     return lost;
 }
 
-LostRange Log::reset(Offset start) {
-    DLOG_ASSERT(!is_writing_);
+LostRange Log::reset(LogImage image) {
+    DLOG_ASSERT(!is_writing_ && image.segments.size() == 1 && image.segments[0].is_empty());
+    const Offset start = image.segments[0].base_offset;
     DLOG_ASSERT(start >= log_start_offset_ && start <= kOffsetMax, start, log_start_offset_);
     const LostRange lost{std::min(start, log_end_offset()), log_end_offset()};
     for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
@@ -57,19 +62,24 @@ LostRange Log::reset(Offset start) {
     unsynced_cuts_.clear();
     segments_ = {{.base_offset = start, .end_offset = start}};
     size_bytes_ = 0;
-    log_start_offset_ = start;
+    log_start_offset_ = std::max(log_start_offset_, image.log_start_offset);
+    remote_end_ = image.remote_end;
+    DLOG_ASSERT(local_log_start_offset() == start, log_start_offset_, remote_end_, start);
     active_first_timestamp_ = kNoTimestamp;
     active_index_ = std::make_shared<SegmentIndex>(start);
     epochs_ = EpochList();
+    for (const EpochStart& epoch : image.epochs) epochs_.append(epoch.epoch, epoch.start_offset);
+    epochs_.truncate_start(log_start_offset_);
     producers_ = ProducerTable();
+    for (const auto& [id, state] : image.producers) producers_.restore(id, state);
     transactions_ = EndedTransactions();
-    commit_index_ = CommitIndex(start, start);
+    commit_index_ = std::move(image.commit_index);
     verified_ = VerifiedRanges();
     tail_.reset({start, start, 0});
     last_created_ = start - 1;
     swapping_.reset();
     cleaned_to_ = start;
-    begin_history({.log_start = start, .end = start});
+    begin_history({.first_segment = start, .end = start});
     return lost;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "storage/remote_range.h"
 
 namespace dlog::storage {
 namespace {
@@ -13,7 +14,7 @@ constexpr IndexEntry kUnknownEndEntry{Offset{INT64_MAX}, UINT64_MAX};
 /// Files that other storage components create and clean up.
 bool is_known_name(std::string_view name) {
     return name == kCheckpointFileName || name.ends_with(".tmp") || name.ends_with(".aside") ||
-           name.ends_with(".tree") || name.ends_with(kCommitFileSuffix);
+           name.ends_with(".tree") || name.ends_with(kCommitFileSuffix) || name == kTieredFileName;
 }
 
 }  // namespace
@@ -64,8 +65,13 @@ Recovery::Recovery(const RecoveryInput& input) : config_(input.config), now_(inp
     }
     if (has_checkpoint_) {
         begin_from_checkpoint();
-    } else {
-        begin_from_names();
+        return;
+    }
+    begin_from_names();
+    // Replicas adopt the highest log start, so a guess that is too high would delete the remote
+    // records. The other replicas and the remote segment list correct one that is too low.
+    if (std::ranges::count(input.names, kTieredFileName) > 0) {
+        out_.image.remote_end = std::exchange(out_.image.log_start_offset, Offset{0});
     }
 }
 
@@ -138,13 +144,13 @@ void Recovery::begin_from_checkpoint() {
 void Recovery::check_names_against_checkpoint() {
     const auto& segments = out_.image.segments;
     auto listed = listed_.begin();
-    Offset covered = out_.image.log_start_offset;
+    Offset covered = out_.image.local_log_start_offset();
     for (const Segment& segment : segments) {
         // An earlier recovery found these offsets missing, and they still are.
         if (covered < segment.base_offset) leave_hole(covered, segment.base_offset);
         covered = std::max(covered, segment.end_offset);
         for (; listed != listed_.end() && *listed < segment.base_offset; ++listed) {
-            const bool is_leftover = *listed < out_.image.log_start_offset;
+            const bool is_leftover = *listed < out_.image.local_log_start_offset();
             add_note(is_leftover ? RecoveryNote::Kind::kLeftover : RecoveryNote::Kind::kForeignFile,
                      *listed, 0, 0, CorruptionReason::kBadOffset);
             if (is_leftover) out_.repairs.push_back(RemoveSegment{*listed});
@@ -373,6 +379,7 @@ void Recovery::apply(const SegmentScanner::Batch& batch) {
     segment.add(header);
     segment.last_append = now_;
     epochs_.append(header.leader_epoch, header.base_offset);
+    if (is_remote_batch(header)) out_.image.remote_end = header.next_offset();
     const Timestamp written = header.max_timestamp.ms >= 0 ? header.max_timestamp : now_;
     if (batch.end_marker) {
         const auto ended =

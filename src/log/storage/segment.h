@@ -76,6 +76,9 @@ struct SwapFileName {
 [[nodiscard]] bool is_cleaned_file_name(std::string_view name);
 
 inline constexpr std::string_view kCheckpointFileName = "log.checkpoint";
+/// An empty file that exists while some offsets are only in tiered storage. It tells a recovery
+/// without a checkpoint that the first segment is not the log start.
+inline constexpr std::string_view kTieredFileName = "log.tiered";
 
 /// Why bytes of a segment cannot be served.
 enum class CorruptionReason : std::uint8_t {

@@ -153,7 +153,7 @@ class TestPartition {
             truncate(start);
             break;
         }
-        (void)log_->reset(start);
+        (void)log_->reset(empty_image(start));
         finish_cut(last);
     }
     void finish_cut(CutStep last) {

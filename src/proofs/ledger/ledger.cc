@@ -64,7 +64,7 @@ std::string Ledger::place() const {
 }
 
 void Ledger::start(port::Gate& work) {
-    log_->keep_from(Offset{0});
+    log_->keep_from(partition::Holder::kLedger, Offset{0});
     core_.ports.spawn.spawn(follow(shared_from_this(), work.enter()));
     core_.ports.spawn.spawn(watch(shared_from_this(), work.enter()));
 }
@@ -106,7 +106,7 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
     (void)co_await self->save();
     self->is_stopping_ = true;
     self->has_followed_ = true;
-    self->log_->keep_from(Offset(INT64_MAX));
+    self->log_->keep_from(partition::Holder::kLedger, Offset(INT64_MAX));
     self->grown_.notify_all();
     self->looked_.notify_all();
 }
@@ -155,7 +155,7 @@ Task<void> Ledger::open() {
     signed_heads_.countersigned_size = size;
     if (saved->is_whole) {
         tree_ = std::move(saved->tree);
-        log_->keep_from(Offset(static_cast<std::int64_t>(size)));
+        log_->keep_from(partition::Holder::kLedger, Offset(static_cast<std::int64_t>(size)));
     } else {
         wanted_ = std::move(saved->tree);
     }
@@ -197,7 +197,7 @@ void Ledger::distrust_files() {
 void Ledger::restart_empty() {
     core_.ports.log.warn("the record hashes are corrupt; rebuilding them", {{"place", place()}});
     wanted_ = std::exchange(tree_, proof::Frontier(hashing_));
-    log_->keep_from(Offset{0});
+    log_->keep_from(partition::Holder::kLedger, Offset{0});
 }
 
 void Ledger::end_rebuild() {
@@ -217,7 +217,8 @@ Task<Result<void>> Ledger::grow() {
     if (!leaves) {
         // Stop holding back retention for records that cannot be hashed, or a corrupt log would
         // fill the disk.
-        if (gap_at_ != next_offset() || !is_copy()) log_->keep_from(Offset(INT64_MAX));
+        if (gap_at_ != next_offset() || !is_copy())
+            log_->keep_from(partition::Holder::kLedger, Offset(INT64_MAX));
         co_return unexpected(std::move(leaves).error());
     }
     gap_at_ = kNoOffset;
@@ -334,7 +335,7 @@ Task<Result<void>> Ledger::save() {
     is_saving_ = false;
     if (saved) {
         saved_size_ = size;
-        log_->keep_from(Offset(static_cast<std::int64_t>(size)));
+        log_->keep_from(partition::Holder::kLedger, Offset(static_cast<std::int64_t>(size)));
     } else {
         core_.ports.log.warn("cannot save the record hashes; will retry",
                              {{"place", place()}, {"reason", words_of(saved.error())}});

@@ -72,6 +72,9 @@ class Group {
     [[nodiscard]] Effects step(Instant now, const Peers& peers, const Input& input);
     /// From now on, all replicas may report records as persisted before fsync.
     void ack_before_sync() { answers_from_memory_ = true; }
+    /// A follower that is empty or behind the log start need not copy the committed records before
+    /// `start`, a batch boundary, because they are in tiered storage.
+    void set_install_start(Offset start) { install_start_ = start; }
     /// Returns when the next Tick is due, or kNever for an idle group.
     [[nodiscard]] Instant next_deadline() const;
 
@@ -142,6 +145,7 @@ class Group {
     [[nodiscard]] Instant lease_until(const Peers& peers) const;
     void set_followers(LogPosition next);
     void send_to(Step& step, NodeId node);
+    [[nodiscard]] LogPosition install_position() const;
     void probe_again(Step& step, NodeId node);
     void send_to_all(Step& step);
     void send_append(Step& step, NodeId node, LogPosition end, std::uint64_t bytes);
@@ -214,6 +218,7 @@ class Group {
     Instant activation_deadline_ = kNever;
     std::map<NodeId, Progress> followers_;
     std::vector<NodeId> learners_;
+    Offset install_start_;
     std::optional<Spread> spread_;
     std::optional<NodeId> handover_to_;
     bool is_handover_sent_ = false;

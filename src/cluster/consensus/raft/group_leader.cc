@@ -94,17 +94,23 @@ void Group::send_append(Step& step, NodeId node, LogPosition end, std::uint64_t 
     step.send(node, std::move(append));
 }
 
+LogPosition Group::install_position() const {
+    const bool skips = history_.start().end < install_start_ && install_start_ <= commit_.end;
+    return skips ? history_.first_position_at(install_start_) : history_.start();
+}
+
 void Group::send_to(Step& step, NodeId node) {
     Progress& follower = followers_.at(node);
     if (!follower.may_send(options_.flow)) return;
     const LogPosition next = follower.next();
-    if (!history_.contains(next)) {
-        DLOG_ASSERT(next < history_.start(), next.term, next.end);
-        follower.installing(history_.start(), step.now + options_.flow.retry * 10);
-        const Configuration& configuration = history_.epochs().front().configuration;
-        step.send(node, Install{.term = ballot_.term,
-                                .start = history_.start(),
-                                .configuration = configuration});
+    if (!history_.contains(next) || (next.end == Offset{0} && next.end < install_position().end)) {
+        const LogPosition start = install_position();
+        DLOG_ASSERT(next < start, next.term, next.end);
+        follower.installing(start, step.now + options_.flow.retry * 10);
+        const auto epoch = std::ranges::find(history_.epochs(), start.term, &Epoch::term);
+        step.send(
+            node,
+            Install{.term = ballot_.term, .start = start, .configuration = epoch->configuration});
         return;
     }
     const LogPosition end = end_for(node);

@@ -107,6 +107,9 @@ struct Install {
     LogPosition start;
     Configuration configuration;
     RecoveryId rescue = {};
+    /// The log's state at `start`, or empty (partition/tiered_log.h). The Raft state machine
+    /// ignores it.
+    std::string state = {};
     bool operator==(const Install&) const = default;
 };
 

@@ -88,6 +88,7 @@ WireMessage to_wire(const Install& install) {
     wire.start_term = install.start.term.value;
     wire.start_offset = install.start.end.value;
     put_configuration(install.configuration, wire);
+    wire.state = as_bytes(install.state);
     return wire;
 }
 
@@ -167,7 +168,8 @@ std::optional<Message> from_wire(const AppendReplyRecord& wire) {
 std::optional<Message> from_wire(const InstallRecord& wire) {
     Install install{.term = LeaderEpoch(wire.term),
                     .start = position(wire.start_term, wire.start_offset),
-                    .configuration = take_configuration(wire)};
+                    .configuration = take_configuration(wire),
+                    .state = std::string(as_text(wire.state))};
     if (!is_term(wire.term) || !is_position(wire.start_term, wire.start_offset)) return {};
     if (!is_valid(install.configuration)) return {};
     return install;

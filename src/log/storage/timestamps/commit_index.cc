@@ -55,6 +55,10 @@ CommitIndex::CommitIndex(Offset start, Offset end) : recent_{.start = start}, sa
     if (start < end) recent_.add({.end = end, .earliest = {}, .latest = {}});
 }
 
+CommitIndex::CommitIndex(CommitPage recent) : recent_(std::move(recent)), saved_end_(end()) {
+    recent_.first_open = {};
+}
+
 HybridTime CommitIndex::latest() const {
     if (!recent_.entries.empty()) return recent_.entries.back().latest;
     return files_.empty() ? HybridTime{} : files_.back().latest;

@@ -52,6 +52,8 @@ class CommitIndex {
     CommitIndex() = default;
     /// The index of a log whose batches in [start, end) have the timestamp 0.
     CommitIndex(Offset start, Offset end);
+    /// An index that consists of `recent`, and has nothing to refill.
+    explicit CommitIndex(CommitPage recent);
 
     [[nodiscard]] Offset start() const { return files_.empty() ? recent_.start : files_[0].start; }
     [[nodiscard]] Offset end() const { return recent_.end(); }

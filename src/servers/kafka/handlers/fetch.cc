@@ -27,6 +27,7 @@
 #include "node/errors.h"
 #include "node/log_start.h"
 #include "node/partition_watch.h"
+#include "partition/tiered_log.h"
 #include "port/entropy.h"
 #include "port/time_slice.h"
 #include "port/turn.h"
@@ -74,6 +75,8 @@ struct FetchPart {
     bool is_settling = false;
     /// The preferred read replica, if the client should fetch from another node.
     std::optional<NodeId> nearer;
+    /// Set while the records are being read from tiered storage: see node::WatchedPartition.
+    std::optional<std::uint64_t> downloads;
     std::vector<port::OutPart> records;
     std::size_t records_bytes = 0;
 
@@ -92,6 +95,7 @@ struct FetchPart {
         error = ErrorCode::kNone;
         diverging = {};
         nearer.reset();
+        downloads.reset();
         is_settling = false;
         forget_offsets();
         drop_records();
@@ -267,7 +271,9 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     part.nearer = nearer_replica(owner, *partition, pass.rack);
     if (part.nearer) co_return;
     const std::size_t left = pass.bytes_max - std::min(pass.bytes, pass.bytes_max);
-    partition::ReadRequest request{.from = from, .isolation = pass.isolation};
+    // A slow object store must not delay the other partitions, or the response beyond max.wait.ms.
+    partition::ReadRequest request{
+        .from = from, .isolation = pass.isolation, .waits_for_tier = false};
     request.max_bytes = std::min(left, static_cast<std::size_t>(std::max(0, part.item->max_bytes)));
     if (part.is_encrypted) request.max_bytes = std::min(request.max_bytes, kOpenedBytesMax);
     request.at_least_one = pass.bytes == 0;
@@ -291,6 +297,7 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     part.high_watermark = (*read)->high_watermark.value;
     part.last_stable_offset = (*read)->last_stable_offset.value;
     part.log_start_offset = std::max(start, (*read)->log_start_offset).value;
+    if ((*read)->is_pending) part.downloads = partition->tier().downloads();
     part.records_bytes = (*read)->size_bytes;
     part.records = std::move((*read)->parts);
     part.aborted = std::move((*read)->aborted);
@@ -403,7 +410,8 @@ std::vector<node::WatchedPartition> watched(std::span<FetchPart* const> route,
              .readable_to = Offset(is_committed ? part->last_stable_offset : part->high_watermark),
              .isolation = isolation,
              .log_start_offset = Offset(part->log_start_offset),
-             .leader_epoch = part->leader.epoch});
+             .leader_epoch = part->leader.epoch,
+             .downloads = part->downloads});
     }
     return result;
 }

@@ -1,4 +1,5 @@
 /// ListOffsets: the earliest or latest offset, or the offset for a given or the maximum timestamp.
+#include <algorithm>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "node/core.h"
 #include "node/errors.h"
 #include "node/log_start.h"
+#include "partition/tiered_log.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/replica_id.h"
 
@@ -50,6 +52,16 @@ std::int16_t first_version_of(std::int64_t timestamp) {
         default:
             return timestamp < kEarliest ? INT16_MAX : std::int16_t{0};
     }
+}
+
+/// Returns the offset for kEarliest or a timestamp of tiered storage, or kNoOffset. It never waits
+/// for the object store or the remote segment list.
+Offset find_boundary(const partition::Partition& partition, std::int64_t timestamp, Offset start) {
+    if (timestamp == kEarliest) return start;
+    if (timestamp == kEarliestLocal) return std::max(start, partition.local_log_start_offset());
+    const Offset uploaded = partition.tier().uploaded_end();
+    if (timestamp == kLatestTiered) return uploaded > start ? uploaded - 1 : kNoOffset;
+    return partition.config().tier.is_enabled ? std::max(start, uploaded) : kNoOffset;
 }
 
 /// Runs on the partition's core.
@@ -95,12 +107,11 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
             break;
         case kEarliest:
         case kEarliestLocal:
-            found->offset = start;
-            found->leader_epoch = partition->epoch_of(found->offset);
-            break;
         case kLatestTiered:
         case kEarliestPendingUpload:
-            break;  // no tiered storage, so no such offset
+            found->offset = find_boundary(*partition, timestamp, start);
+            found->leader_epoch = partition->epoch_of(found->offset);
+            break;
         case kMaxTimestamp:
             found =
                 co_await partition->offset_of_max_timestamp(offload_for(*owner, *caller), start);

@@ -1,0 +1,58 @@
+#include "partition/remote_fetches.h"
+
+#include <utility>
+
+#include "base/assert.h"
+
+namespace dlog::partition {
+
+namespace {
+
+/// A consumer that has not repeated its Fetch within this time has probably left.
+constexpr Duration kUnclaimedMax = seconds(5);
+
+}  // namespace
+
+RemoteFetches::Fetch* RemoteFetches::find(const Key& key) {
+    const auto found = fetches_.find(key);
+    return found == fetches_.end() ? nullptr : &found->second;
+}
+
+bool RemoteFetches::begin(const Key& key, std::size_t size_bytes, Instant now) {
+    DLOG_ASSERT(!fetches_.contains(key) && size_bytes <= kBytesMax, size_bytes);
+    if (size_bytes_ + size_bytes > kBytesMax) expire(now);
+    if (size_bytes_ + size_bytes > kBytesMax) return false;
+    fetches_.emplace(key, Fetch{.size_bytes = size_bytes});
+    size_bytes_ += size_bytes;
+    return true;
+}
+
+void RemoteFetches::finish(const Key& key, Result<RemoteBatches> result, Instant now) {
+    Fetch& fetch = fetches_.at(key);
+    DLOG_ASSERT(!fetch.result.has_value());
+    // The first batch is returned whole, so the result can exceed the reservation.
+    if (result && result->batches.size() > fetch.size_bytes) {
+        size_bytes_ += result->batches.size() - fetch.size_bytes;
+        fetch.size_bytes = result->batches.size();
+    }
+    fetch.result = std::move(result);
+    fetch.finished = now;
+}
+
+void RemoteFetches::erase(const Key& key) {
+    const auto node = fetches_.extract(key);
+    DLOG_ASSERT(!node.empty() && node.mapped().result.has_value());
+    size_bytes_ -= node.mapped().size_bytes;
+}
+
+void RemoteFetches::expire(Instant now) {
+    std::erase_if(fetches_, [&](const auto& entry) {
+        const Fetch& fetch = entry.second;
+        const bool is_done =
+            fetch.is_served || (fetch.result && now - fetch.finished > kUnclaimedMax);
+        if (is_done) size_bytes_ -= fetch.size_bytes;
+        return is_done;
+    });
+}
+
+}  // namespace dlog::partition
