@@ -42,6 +42,7 @@ nav:
           - tunnel.md
           - tiered-storage.md
           - backup.md
+          - object-stores.md
           - mirror.md
           - move-from-kafka.md
           - console.md

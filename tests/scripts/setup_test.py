@@ -48,7 +48,7 @@ def test_no_more_compilers_run_than_fit_in_memory(tmp_path, memory_gb, jobs):
 @pytest.fixture
 def setup_script(tmp_path):
     """A copy of setup.sh that needs one missing package for the build and another for the tests."""
-    for name in ("duckdb.sh", "nanoarrow.sh", "wasmtime.sh", "console.sh"):
+    for name in ("duckdb.sh", "nanoarrow.sh", "wasmtime.sh", "arrow.sh", "console.sh"):
         directory = script(tmp_path / "tools/setup" / name, "").parent
     shutil.copy(ROOT / "tools/progress.sh", directory.parent)
     shutil.copy(ROOT / "tools/setup/setup.sh", directory)

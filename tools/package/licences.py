@@ -65,6 +65,8 @@ def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> s
     """`bundled` are Debian packages with files in this one. If there are any, the common licences are included."""
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
     sections["Wasmtime"] = (ROOT / ".cache/wasmtime/LICENSE").read_text()
+    for name in ("LICENSE.txt", "NOTICE.txt"):
+        sections[f"Apache Arrow, with the SDKs of the clouds, {name}"] = (ROOT / ".cache/arrow" / name).read_text()
     sections |= of_duckdb() | of_nanoarrow() | of_console() | of_debian([*compiled_in(release), *bundled])
     if bundled:
         named = re.findall(rf"{COMMON}/([\w.-]*\w)", HEAD + "".join(sections.values()))

@@ -16,8 +16,9 @@ SUMMARY = "Kafka broker and SQL database in one program"
 LOADER = "ld-linux-x86-64.so.2"
 DUCKDB = "libduckdb.so"
 WASMTIME = "libwasmtime-51.so"
+ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
 # The programs that a node starts.
-CHILDREN = ("dlog-engine", "dlog-functions", "dlog-schemas")
+CHILDREN = ("dlog-engine", "dlog-functions", "dlog-objects", "dlog-schemas")
 COMPLETIONS = {
     "bash": "bash-completion/completions/dlog",
     "zsh": "zsh/vendor-completions/_dlog",
@@ -68,11 +69,12 @@ class Release:
 
     def __init__(self, build: pathlib.Path, scratch: pathlib.Path, is_fast: bool):
         self.scratch, self.is_fast = scratch, is_fast
-        for name in ("dlog", *CHILDREN, DUCKDB, WASMTIME):
+        for name in ("dlog", *CHILDREN, DUCKDB, WASMTIME, *ARROW):
             if not (build / name).exists():
                 raise PackageError(f"{build} has no {name}: specify a finished release build, such as build/release")
             output_of("strip", "--strip-unneeded", "--remove-section=.comment", "-o", scratch / name, build / name)
         self.dlog, self.duckdb, self.wasmtime = scratch / "dlog", scratch / DUCKDB, scratch / WASMTIME
+        self.arrow = [scratch / name for name in ARROW]
         self.children = [scratch / name for name in CHILDREN]
 
         said = output_of(self.dlog, "--version").strip()
@@ -98,7 +100,7 @@ class Release:
         if missing := re.findall(r"(\S+) => not found", listed):
             raise PackageError(f"this machine lacks {missing[0]}: build the packages where the program was built")
         paths = map(pathlib.Path, re.findall(r"^\t(?:\S+ => )?(/.*) \(0x", listed, re.MULTILINE))
-        found = {path.name: path for path in sorted(paths) if path.name != DUCKDB}
+        found = {path.name: path for path in sorted(paths) if path.name not in (DUCKDB, *ARROW)}
         assert LOADER in found and "libc.so.6" in found, listed
         return found
 
@@ -110,8 +112,8 @@ class Release:
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in self.children:
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
-        files.add(f"usr/lib/dlog/{WASMTIME}", self.wasmtime)
-        files.add(f"usr/lib/dlog/{DUCKDB}", self.duckdb)
+        for library in (self.wasmtime, self.duckdb, *self.arrow):
+            files.add(f"usr/lib/dlog/{library.name}", library)
 
     def add_help(self, files: Files, share: str) -> None:
         """The manual page, the documentation and the shells' completions, below the directory `share`."""

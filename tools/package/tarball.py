@@ -13,7 +13,7 @@ import pathlib
 
 import licences
 from files import PROGRAM, Files
-from release import DEPLOY, DUCKDB, LOADER, Release, output_of, owner_of
+from release import DEPLOY, LOADER, Release, output_of, owner_of
 
 LOCALE = pathlib.Path("/usr/lib/locale/C.utf8/LC_CTYPE")
 
@@ -34,7 +34,8 @@ def make(release: Release) -> tuple[str, bytes]:
         files.add(f"lib/dlog/{program.name}", start, PROGRAM)
         files.link(f"lib/dlog/names/{program.name}", "../dlog-loader")
         files.add(f"lib/dlog/bundled/{program.name}", program)
-    files.add(f"lib/dlog/bundled/{DUCKDB}", release.duckdb)
+    for library in (release.duckdb, *release.arrow):
+        files.add(f"lib/dlog/bundled/{library.name}", library)
     files.add(f"lib/dlog/{release.wasmtime.name}", release.wasmtime)
     for name, library in release.libraries.items():
         if name == LOADER:

@@ -1,19 +1,21 @@
 #!/usr/bin/env bash
-# setup.sh build|functions|package|test|sanitize|full|bench|ml|kubernetes: installs its dependencies on Debian 12.
+# setup.sh build|functions|clouds|package|test|sanitize|full|bench|ml|kubernetes: installs dependencies on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
 # .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into .cache/unpacked). The
-# console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt has packages of
-# conda-forge (into .cache/kubernetes). A stamp in .cache/setup holds a hash of those lists and of the machine's id:
-# while it is unchanged a call costs a few milliseconds.
+# console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt and minio.txt have
+# packages of conda-forge (into .cache/NAME). A stamp in .cache/setup holds a hash of those lists and of the machine's
+# id: while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
-# package and test include functions; all others include test; full includes all but bench, ml and kubernetes.
+# clouds adds arrow.sh (into .cache/arrow) to build, for `./run --with clouds`.
+# package and test include functions and clouds; all others include test; full includes all but bench, ml and
+# kubernetes.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|functions|package|test|sanitize|full|bench|ml|kubernetes}
+level=${1:?usage: setup.sh build|functions|clouds|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -117,13 +119,13 @@ fetch_model() { # into .cache/models
         sentence-transformers/all-MiniLM-L6-v2 config.json model.safetensors tokenizer.json tokenizer_config.json
 }
 
-install_kubernetes() { # kubernetes.txt into .cache/kubernetes
-    local packages target=$root/.cache/kubernetes
-    cmp -s "$setup/kubernetes.txt" "$target/kubernetes.txt" && return 0
-    mapfile -t packages < <(grep -v '^#' "$setup/kubernetes.txt")
+install_conda() { # NAME: NAME.txt into .cache/NAME
+    local packages target=$root/.cache/$1
+    cmp -s "$setup/$1.txt" "$target/$1.txt" && return 0
+    mapfile -t packages < <(grep -v '^#' "$setup/$1.txt")
     rm -rf "$target"
     micromamba create --quiet --yes --prefix "$target" --override-channels --channel conda-forge "${packages[@]}" &&
-        cp "$setup/kubernetes.txt" "$target"
+        cp "$setup/$1.txt" "$target"
 }
 
 install_jars() { # copy|unpack NAME...: NAME.pom.xml's dependencies into .cache/jars/NAME
@@ -156,7 +158,7 @@ exec 8>"$stamps/lock"
 flock -n 8 || step "waiting for another setup" flock 8
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 case $level in
-build | functions) install_apt build ;;
+build | functions | clouds) install_apt build ;;
 package | test) install_apt build "$level" ;;
 ml | kubernetes) install_apt build test ;;
 sanitize | bench) install_apt build test "$level" ;;
@@ -165,13 +167,16 @@ full) install_apt build package test sanitize full ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
 step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
-if [ "$level" != build ]; then
+if [[ ! $level =~ build|clouds ]]; then
     step "fetching wasmtime" "$setup/wasmtime.sh" "$root/.cache/wasmtime" || die "pip could not fetch wasmtime"
+fi
+if [[ ! $level =~ build|functions ]]; then
+    step "fetching Apache Arrow" "$setup/arrow.sh" "$root/.cache/arrow" || die "pip could not fetch pyarrow"
 fi
 if [[ $level =~ package|full ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
-[[ $level =~ build|functions|package ]] && packages=build || packages=test
+[[ $level =~ build|functions|clouds|package ]] && packages=build || packages=test
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then
@@ -188,7 +193,7 @@ esac
 [ "$level" != full ] || install_jars unpack keycloak
 [ "$level" != full ] || install_jars copy spark sql-frameworks debezium tck
 [[ ! $level =~ full|bench ]] || install_npm
-[ "$level" != bench ] || install_jars copy models
+[ "$level" != bench ] || install_jars copy models tiered-storage
 if [ "$level" = ml ]; then
     step "installing the wheels of ml-requirements.txt" install_frameworks ||
         die "pip could not install the wheels of tools/setup/ml-requirements.txt, which need 8 GB"
@@ -197,12 +202,13 @@ if [ "$level" = ml ]; then
         exit 0
     fi
 fi
-if [ "$level" = kubernetes ]; then
+if [[ $level =~ kubernetes|full ]]; then
+    list=${level/full/minio}
     if ! command -v micromamba >/dev/null; then
-        echo "setup: micromamba is not installed, so the tests of Kubernetes are skipped" >&2
+        echo "setup: micromamba is not installed, so the tests that need $list.txt are skipped" >&2
         exit 0
     fi
-    step "installing the packages of kubernetes.txt" install_kubernetes ||
-        die "micromamba could not install the packages of tools/setup/kubernetes.txt"
+    step "installing the packages of $list.txt" install_conda "$list" ||
+        die "micromamba could not install the packages of tools/setup/$list.txt"
 fi
 echo "$stamp" >"$stamps/$level"

@@ -31,18 +31,22 @@ class CloudProcess {
         : ports_(ports), launcher_(std::move(launcher)) {}
 
     /// Sends a request and returns the data of its response. Callable from any core, whose `spawn`
-    /// is `caller`. Calls beyond kCloudStreamCount wait in FIFO order. A call that exceeds its
-    /// timeout kills the process, which fails the concurrent calls and all unfinished uploads.
+    /// is `caller`. Calls beyond kCloudStreamCount wait for a stream. A call that exceeds its
+    /// timeout kills the process, which fails all unfinished uploads.
     [[nodiscard]] port::Task<Result<Buffer>> call(port::Spawn* caller, std::vector<Buffer> request,
                                                   Duration timeout);
-    /// Kills the process, fails all current and later calls with kUnavailable, and waits for them.
+    /// Kills the process, and fails all current and later calls of all stores with kUnavailable.
+    /// Callable from any core, and ends on core 0.
+    [[nodiscard]] port::Task<void> cancel(port::Spawn* caller);
+    /// Cancels the calls, and waits for them and for the process.
     [[nodiscard]] port::Task<void> stop();
 
   private:
-    port::Task<Result<Buffer>> call_here(std::vector<Buffer> request, Duration timeout);
+    port::Task<Result<Buffer>> call_here(std::vector<Buffer> request, Duration timeout,
+                                         bool* has_exited);
     /// Returns an idle stream of a running process.
     port::Task<Result<port::Connection*>> acquire();
-    /// Waits for the calls of a failed process, and reaps it.
+    /// Releases a failed process, none of whose streams is in use.
     port::Task<void> reap();
     void fail();
 

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "objects/signature.h"
 #include "port/clock.h"
 #include "port/disk.h"
 #include "port/disk_failure.h"
@@ -27,6 +28,8 @@ namespace {
 constexpr std::string_view kUnfinishedMark = "~unfinished-";
 constexpr std::size_t kStemBytesMax = 200;
 constexpr std::string_view kLockName = ".lock~";
+/// An unmounted file system leaves an empty directory, so the root's existence proves nothing.
+constexpr std::string_view kMarkerName = ".store~";
 constexpr Duration kLockWaitMax = seconds(60);
 /// A background fsync starts after this many bytes, while the caller produces the next ones.
 constexpr std::uint64_t kSyncAheadBytes = 64 << 20;
@@ -72,8 +75,8 @@ struct Found {
 
 class DirectoryStore final : public Store {
   public:
-    DirectoryStore(const port::Ports& ports, std::string root)
-        : ports_(ports), disk_(ports.disk), root_(std::move(root)) {}
+    DirectoryStore(const port::Ports& ports, std::string root, std::string witness)
+        : ports_(ports), disk_(ports.disk), root_(std::move(root)), witness_(std::move(witness)) {}
 
     [[nodiscard]] const std::string& location() const override { return root_; }
     Task<Result<std::vector<Entry>>> list(std::string prefix) override;
@@ -94,6 +97,9 @@ class DirectoryStore final : public Store {
 
   private:
     Task<DiskResult<void>> make_root();
+    /// Fails if the marker has vanished since the node first saw it. Before that, `is_writing`
+    /// creates it.
+    Task<Result<void>> check_root(bool is_writing, const char* action, std::string name);
     Task<DiskResult<port::FilePtr>> create_file(std::string name, port::OpenMode mode);
     Task<DiskResult<port::FilePtr>> lock();
     /// `dir` is empty or ends with a slash.
@@ -102,7 +108,11 @@ class DirectoryStore final : public Store {
     const port::Ports ports_;
     port::Disk& disk_;
     const std::string root_;
+    /// An empty file that exists once the node has seen the marker. Without a node, there is no
+    /// path.
+    const std::string witness_;
     bool has_root_ = false;
+    bool has_witness_ = false;
 };
 
 /// A background fsync that overlaps the writes. It may outlive its writer.
@@ -175,6 +185,8 @@ class FileWriter final : public Writer {
   private:
     Task<Result<void>> fail(DiskError error) {
         failure_ = error_of("cannot write", store_.path_of(name_), error);
+        // The temporary file or its directory has vanished.
+        if (error == DiskError::kNotFound) failure_->fault = Fault::kUnavailable;
         co_await abort();
         co_return unexpected(*failure_);
     }
@@ -217,7 +229,8 @@ Task<Result<void>> DirectoryStore::walk(std::string dir, std::string prefix, Fou
 Task<Result<std::vector<Entry>>> DirectoryStore::list(std::string prefix) {
     DLOG_CO_TRY(check_prefix(prefix));
     Found found;
-    DLOG_CO_TRY(co_await walk("", std::move(prefix), &found));
+    DLOG_CO_TRY(co_await walk(prefix.substr(0, prefix.rfind('/') + 1), prefix, &found));
+    DLOG_CO_TRY(co_await check_root(false, "cannot list", prefix));
     std::ranges::sort(found.objects, {}, &Entry::name);
     co_return std::move(found.objects);
 }
@@ -241,6 +254,7 @@ Task<Result<Buffer>> DirectoryStore::read(std::string name, std::uint64_t positi
                                           std::size_t length) {
     DLOG_CO_TRY(check_name(name));
     auto bytes = co_await read_range(&disk_, path_of(name), position, length);
+    if (!bytes || !has_witness_) DLOG_CO_TRY(co_await check_root(false, "cannot read", name));
     if (!bytes) co_return unexpected(error_of("cannot read", path_of(name), bytes.error()));
     co_return *std::move(bytes);
 }
@@ -262,6 +276,46 @@ Task<DiskResult<void>> DirectoryStore::make_root() {
     co_return {};
 }
 
+Task<DiskResult<void>> touch(port::Disk* disk, std::string path) {
+    DLOG_CO_TRY_ASSIGN(port::FilePtr file, co_await disk->open(path, port::OpenMode::kCreate));
+    DLOG_CO_TRY(co_await sync_file(disk, std::move(file)));
+    co_return co_await sync_dir(disk, port::parent_path(path));
+}
+
+Task<Result<void>> DirectoryStore::check_root(bool is_writing, const char* action,
+                                              std::string name) {
+    if (witness_.empty()) co_return {};
+    // Another core may be creating both files, the marker first, so look at the witness first.
+    if (!has_witness_) {
+        const auto witness = co_await disk_.stat_path(witness_);
+        if (witness) has_witness_ = true;
+        if (!witness && !is_missing(witness)) {
+            co_return unexpected(error_of("cannot read", witness_, witness.error()));
+        }
+    }
+    const bool was_used = has_witness_;
+    const auto marker = co_await disk_.stat_path(path_of(kMarkerName));
+    if (!marker && !is_missing(marker)) {
+        co_return unexpected(error_of(action, path_of(name), marker.error()));
+    }
+    if (!marker && was_used) {
+        co_return unexpected(Error{
+            Fault::kUnavailable,
+            std::string(action) + ' ' + path_of(name) + ": the store's directory has vanished",
+            "mount or restore it; to continue without its objects, create the empty file " +
+                path_of(kMarkerName)});
+    }
+    if (was_used || (!marker && !is_writing)) co_return {};
+    if (!marker) {
+        auto made = co_await make_root();
+        if (made) made = co_await touch(&disk_, path_of(kMarkerName));
+        if (!made) co_return unexpected(error_of(action, path_of(name), made.error()));
+    }
+    // A full data disk must not prevent reads, and the next call tries again.
+    if (co_await touch(&disk_, witness_)) has_witness_ = true;
+    co_return {};
+}
+
 Task<DiskResult<port::FilePtr>> DirectoryStore::create_file(std::string name, port::OpenMode mode) {
     DLOG_CO_TRY(co_await make_root());
     const std::string path = path_of(name);
@@ -280,6 +334,7 @@ Task<DiskResult<port::FilePtr>> DirectoryStore::create_file(std::string name, po
 
 Task<Result<WriterPtr>> DirectoryStore::create(std::string name, WriteOptions options) {
     DLOG_CO_TRY(check_name(name));
+    DLOG_CO_TRY(co_await check_root(true, "cannot write", name));
     const std::size_t last = name.rfind('/') + 1;  // 0 without a slash
     std::string unfinished = name.substr(0, last + kStemBytesMax);
     unfinished.append(kUnfinishedMark).append(hex(ports_.entropy.next(), 16));
@@ -346,6 +401,7 @@ Task<DiskResult<void>> DirectoryStore::remove_file(std::string name) {
 
 Task<Result<void>> DirectoryStore::remove(std::string name) {
     DLOG_CO_TRY(check_name(name));
+    DLOG_CO_TRY(co_await check_root(false, "cannot remove", name));
     const auto info = co_await disk_.stat_path(path_of(name));
     if (info && info->is_directory) co_return {};
     const auto removed = co_await remove_file(name);
@@ -356,7 +412,7 @@ Task<Result<void>> DirectoryStore::remove(std::string name) {
 Task<Result<void>> DirectoryStore::remove_unfinished(std::string prefix) {
     DLOG_CO_TRY(check_prefix(prefix));
     Found found;
-    DLOG_CO_TRY(co_await walk("", std::move(prefix), &found));
+    DLOG_CO_TRY(co_await walk(prefix.substr(0, prefix.rfind('/') + 1), prefix, &found));
     for (const std::string& name : found.unfinished) {
         const auto removed = co_await remove_file(name);
         if (removed || is_missing(removed)) continue;
@@ -367,10 +423,13 @@ Task<Result<void>> DirectoryStore::remove_unfinished(std::string prefix) {
 
 }  // namespace
 
-StorePtr open_dir(const port::Ports& ports, std::string path) {
+StorePtr open_dir(const port::Ports& ports, std::string path, std::string state_dir) {
     DLOG_ASSERT(!path.empty());
     while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-    return std::make_unique<DirectoryStore>(ports, std::move(path));
+    if (!state_dir.empty()) {
+        state_dir += "/store-" + sha256_hex(as_bytes(path)).substr(0, 16) + ".used";
+    }
+    return std::make_unique<DirectoryStore>(ports, std::move(path), std::move(state_dir));
 }
 
 }  // namespace dlog::objects

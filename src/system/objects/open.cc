@@ -5,7 +5,9 @@
 
 #include "base/result.h"
 #include "base/text.h"
+#include "objects/cloud_store.h"
 #include "objects/directory.h"
+#include "objects/location.h"
 #include "objects/s3.h"
 #include "objects/s3_settings.h"
 #include "port/disk.h"
@@ -25,12 +27,20 @@ port::Task<Result<std::string>> read_aws_file(port::Disk* disk, const Environmen
     if (path.starts_with("~/")) path.replace(0, 1, (*environment)("HOME"));
     const auto text = co_await port::read_file(*disk, path, kAwsFileBytesMax);
     if (text) co_return std::string(as_text(text->view()));
-    // A service often has its key in environment variables, and no access to home directories.
-    const bool is_needed = (*environment)("AWS_ACCESS_KEY_ID").empty();
+    // A service often has no access to home directories, and gets its credentials elsewhere.
+    const bool is_needed = (*environment)("AWS_ACCESS_KEY_ID").empty() &&
+                           !((*environment)(variable) + (*environment)("AWS_PROFILE")).empty();
     if (text.error() == port::DiskError::kNotFound || !is_needed) co_return std::string();
     co_return unexpected(Error{Fault::kDenied,
                                port::disk_failure("cannot read", printable(path), text.error()),
                                "set " + variable + " to a file that this user can read"});
+}
+
+std::string url_text(const http::Url& url) {
+    const bool is_usual = url.endpoint.port == (url.is_secure ? 443 : 80);
+    return (url.is_secure ? "https://" : "http://") +
+           (is_usual ? url.endpoint.host : url.endpoint.text()) +
+           url.path.substr(0, url.path.size() - 1);
 }
 
 }  // namespace
@@ -42,24 +52,44 @@ Environment process_environment() {
     };
 }
 
+Result<void> check_location(std::string_view location) {
+    DLOG_TRY(parse_location(location));
+    return {};
+}
+
 port::Task<Result<StorePtr>> open_store(port::Ports ports, std::string location,
-                                        Environment environment) {
-    if (!location.empty() && !location.contains("://")) {
-        co_return open_dir(ports, std::move(location));
+                                        Environment environment, OpenOptions options) {
+    DLOG_CO_TRY_ASSIGN(Location at, parse_location(location));
+    if (at.scheme.empty()) {
+        co_return open_dir(ports, std::move(at.text), std::move(options.state_dir));
     }
-    if (!location.starts_with(kS3Scheme)) {
-        co_return unexpected(Error{
-            Fault::kInvalid, "'" + printable(location) + "' is neither a directory nor a bucket",
-            "use a path or s3://BUCKET/PREFIX; for a server other than AWS, set AWS_ENDPOINT_URL"});
+    if (at.scheme == "s3") {
+        AwsFiles files;
+        DLOG_CO_TRY_ASSIGN(files.credentials,
+                           co_await read_aws_file(&ports.disk, &environment,
+                                                  "AWS_SHARED_CREDENTIALS_FILE", "credentials"));
+        DLOG_CO_TRY_ASSIGN(files.config, co_await read_aws_file(&ports.disk, &environment,
+                                                                "AWS_CONFIG_FILE", "config"));
+        DLOG_CO_TRY_ASSIGN(S3Settings settings, read_s3_settings(at, environment, files));
+        if (!settings.key.id.empty()) co_return open_s3(ports, std::move(settings));
+        at.endpoint = settings.endpoint ? url_text(*settings.endpoint) : "";
+        // Without a region, the SDK asks AWS for that of the bucket.
+        if (settings.has_region || settings.endpoint) at.region = settings.region;
+        at.ca_file = settings.ca_file;
     }
-    AwsFiles files;
-    DLOG_CO_TRY_ASSIGN(files.credentials,
-                       co_await read_aws_file(&ports.disk, &environment,
-                                              "AWS_SHARED_CREDENTIALS_FILE", "credentials"));
-    DLOG_CO_TRY_ASSIGN(files.config, co_await read_aws_file(&ports.disk, &environment,
-                                                            "AWS_CONFIG_FILE", "config"));
-    DLOG_CO_TRY_ASSIGN(S3Settings settings, read_s3_settings(location, environment, files));
-    co_return open_s3(ports, std::move(settings));
+    if (at.scheme == "az" && at.account.empty()) {
+        at.account = environment("AZURE_STORAGE_ACCOUNT");
+        if (at.account.empty()) {
+            co_return unexpected(Error{Fault::kInvalid, at.text + " has no storage account",
+                                       "add ?account=NAME, or set AZURE_STORAGE_ACCOUNT"});
+        }
+    }
+    if (options.clouds == nullptr) {
+        co_return unexpected(Error{Fault::kInvalid,
+                                   at.text + " needs dlog-objects, which cannot run here",
+                                   "use a directory, or S3 with a fixed access key"});
+    }
+    co_return open_cloud(ports, *options.clouds, std::move(at));
 }
 
 }  // namespace dlog::objects

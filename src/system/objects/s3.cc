@@ -267,6 +267,7 @@ class BucketStore final : public Store {
           prefix_(client_.settings().prefix) {}
 
     [[nodiscard]] const std::string& location() const override { return client_.location(); }
+    void cancel() override { client_.cancel(); }
 
     Task<Result<std::vector<Entry>>> list(std::string prefix) override {
         DLOG_CO_TRY(check_prefix(prefix));

@@ -53,7 +53,7 @@ Duration backoff(int attempt, port::Entropy& entropy) {
 }
 
 std::string location_of(const S3Settings& settings) {
-    std::string text = std::string(kS3Scheme) + settings.bucket + '/' + settings.prefix;
+    std::string text = "s3://" + settings.bucket + '/' + settings.prefix;
     text.pop_back();
     return text;
 }
@@ -100,7 +100,9 @@ port::Task<Result<http::Reply>> S3Client::send(S3Request request) {
     bool is_redirected = false;
     for (int attempt = 1;; ++attempt) {
         const std::string region = settings_.region;
-        auto reply = co_await http_.send(call_of(request, body_hash));
+        http::Call call = call_of(request, body_hash);
+        call.stopping = &stopping_;
+        auto reply = co_await http_.send(std::move(call));
         has_reached_ = has_reached_ || reply.has_value();
         const bool is_early = request.limits_retries || !has_reached_;
         const bool is_last =
@@ -127,7 +129,10 @@ port::Task<Result<http::Reply>> S3Client::send(S3Request request) {
         } else if (is_last || (!has_reached_ && reply.error().error == port::NetError::kDenied)) {
             co_return unexpected(explain(request, reply.error()));
         }
-        co_await port::sleep_for(ports_.clock, backoff(attempt, ports_.entropy));
+        if (!co_await stopping_.pause_for(ports_.clock, backoff(attempt, ports_.entropy))) {
+            co_return unexpected(
+                error(Fault::kUnavailable, request.action, request.name, "it was cancelled"));
+        }
     }
 }
 

@@ -45,6 +45,8 @@ class S3Client {
 
     /// Returns a response whose status is 2xx or one of `expected_failures`.
     [[nodiscard]] port::Task<Result<http::Reply>> send(S3Request request);
+    /// Fails all current and later requests.
+    void cancel() { stopping_.raise(); }
     /// Builds an error of the form "cannot ACTION s3://…/NAME: REASON".
     [[nodiscard]] Error error(Fault fault, std::string_view action, std::string_view name,
                               std::string_view reason, std::string hint = "") const;
@@ -60,6 +62,7 @@ class S3Client {
     const std::string location_;
     const std::shared_ptr<tls::SecureNet> net_;
     http::Client http_;
+    port::StopSignal stopping_;
     bool has_reached_ = false;
 };
 

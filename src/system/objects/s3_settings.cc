@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "base/assert.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/split.h"
@@ -16,11 +15,6 @@
 namespace dlog::objects {
 
 namespace {
-
-constexpr std::size_t kKeyBytesMax = 1024;  // S3's limit for the key of an object
-constexpr std::string_view kExportHint =
-    "for single sign-on, roles and instance profiles, first run: eval \"$(aws configure "
-    "export-credentials --format env)\"";
 
 std::unexpected<Error> invalid(std::string text, std::string hint) {
     return unexpected(Error{Fault::kInvalid, std::move(text), std::move(hint)});
@@ -89,27 +83,6 @@ class Sources {
     Parameters profile_;
 };
 
-Result<void> read_location(std::string_view location, S3Settings& settings) {
-    DLOG_ASSERT(location.starts_with(kS3Scheme));
-    const std::string_view rest = location.substr(kS3Scheme.size());
-    settings.bucket = rest.substr(0, rest.find('/'));
-    if (settings.bucket.size() < 3 || !is_made_of(lower_ascii(settings.bucket), ".-_")) {
-        return invalid(printable(location) + " has no valid bucket name",
-                       "use s3://BUCKET/PREFIX; for a server other than AWS, set AWS_ENDPOINT_URL");
-    }
-    const std::string_view prefix = trim(rest.substr(settings.bucket.size()), "/");
-    const auto is_odd = [](std::string_view part) {
-        return part.empty() || part == "." || part == "..";
-    };
-    if (prefix.size() >= kKeyBytesMax - kNameBytesMax || printable(prefix) != prefix ||
-        std::ranges::any_of(split_at(prefix, '/'), is_odd)) {
-        return invalid("the prefix of " + printable(location) + " is not valid",
-                       "use at most 255 bytes, and no empty, . or .. segments");
-    }
-    if (!prefix.empty()) settings.prefix = std::string(prefix) + '/';
-    return {};
-}
-
 Result<void> read_key(const Sources& sources, S3Settings& settings) {
     AccessKey& key = settings.key;
     key = {sources.variable("AWS_ACCESS_KEY_ID"), sources.variable("AWS_SECRET_ACCESS_KEY"),
@@ -124,13 +97,7 @@ Result<void> read_key(const Sources& sources, S3Settings& settings) {
         settings.key_source = sources.profile_text();
         // A profile with role_arn is meant to assume that role, so its own key is the wrong
         // identity.
-        if (!sources.setting("role_arn").empty()) key = {};
-    }
-    if (key.id.empty() || key.secret.empty()) {
-        return unexpected(
-            Error{Fault::kDenied, "there are no credentials for s3://" + settings.bucket,
-                  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put a key into " +
-                      sources.profile_text() + "; " + std::string(kExportHint)});
+        if (!sources.setting("role_arn").empty() || key.id.empty() || key.secret.empty()) key = {};
     }
     if (!is_one_word(key.id) || !is_one_word(key.session_token)) {
         return invalid("the access key or session token has whitespace or a control character",
@@ -139,9 +106,10 @@ Result<void> read_key(const Sources& sources, S3Settings& settings) {
     return {};
 }
 
-Result<void> read_endpoint(const Sources& sources, S3Settings& settings) {
-    const std::string text =
-        sources.first_of({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "endpoint_url");
+Result<void> read_endpoint(const Sources& sources, std::string text, S3Settings& settings) {
+    if (text.empty()) {
+        text = sources.first_of({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "endpoint_url");
+    }
     if (text.empty()) return {};
     auto url = http::parse_url(text);
     // `parse_url` leaves an unparsable port in the host.
@@ -162,16 +130,19 @@ bool is_valid_region(std::string_view region) {
     return !region.empty() && region.size() < 64 && is_made_of(lower_ascii(region), "-_");
 }
 
-Result<S3Settings> read_s3_settings(std::string_view location, const Environment& environment,
+Result<S3Settings> read_s3_settings(const Location& location, const Environment& environment,
                                     const AwsFiles& files) {
     const Sources sources(environment, files);
     S3Settings settings;
-    DLOG_TRY(read_location(location, settings));
+    settings.bucket = location.bucket;
+    settings.prefix = location.prefix;
     DLOG_TRY(read_key(sources, settings));
-    DLOG_TRY(read_endpoint(sources, settings));
+    DLOG_TRY(read_endpoint(sources, location.endpoint, settings));
     settings.ca_file = sources.first_of({"AWS_CA_BUNDLE"}, "ca_bundle");
-    const std::string region = sources.first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}, "region");
-    if (!region.empty()) settings.region = region;
+    std::string region = location.region;
+    if (region.empty()) region = sources.first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}, "region");
+    settings.has_region = !region.empty();
+    if (settings.has_region) settings.region = region;
     if (!is_valid_region(settings.region)) {
         return invalid("'" + printable(region) + "' is not a region",
                        "set AWS_REGION to a name such as eu-central-1");

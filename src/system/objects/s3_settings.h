@@ -7,22 +7,22 @@
 #include <string_view>
 
 #include "http/url.h"
+#include "objects/location.h"
 #include "objects/open.h"
 #include "objects/signature.h"
 #include "objects/store.h"
 
 namespace dlog::objects {
 
-inline constexpr std::string_view kS3Scheme = "s3://";
-
 struct S3Settings {
     std::string bucket;
     std::string prefix;  ///< Empty, or ends with a slash.
     std::string region = "us-east-1";
+    bool has_region = false;            ///< Whether `region` was configured.
     std::optional<http::Url> endpoint;  ///< Not set for AWS itself.
-    AccessKey key;
-    std::string key_source;  ///< The origin of the key, for error messages.
-    std::string ca_file;     ///< The CA bundle. Empty: the system's trust store.
+    AccessKey key;                      ///< Empty if there is no fixed key.
+    std::string key_source;             ///< The origin of the key, for error messages.
+    std::string ca_file;                ///< The CA bundle. Empty: the system's trust store.
     int attempts_max = 10;
     /// Every part of a multipart upload except the last has this size, as Cloudflare R2 requires.
     std::size_t part_bytes = 8 << 20;
@@ -34,8 +34,8 @@ struct AwsFiles {
     std::string config;
 };
 
-/// `location` must begin with kS3Scheme. Environment variables override the files.
-[[nodiscard]] Result<S3Settings> read_s3_settings(std::string_view location,
+/// The URL's parameters override environment variables, which override the files.
+[[nodiscard]] Result<S3Settings> read_s3_settings(const Location& location,
                                                   const Environment& environment,
                                                   const AwsFiles& files);
 

@@ -50,8 +50,10 @@ const AwsFiles kFiles = {
 
 /// Returns the key, the region and the URL of the prefix, or the error.
 std::string settings_text(std::string_view location, Parameters variables = {}) {
-    const auto settings = read_s3_settings(
-        location, [&](const std::string& name) { return variables[name]; }, kFiles);
+    const auto parsed = parse_location(location);
+    if (!parsed) return parsed.error().text + "; " + parsed.error().hint;
+    const auto settings =
+        read_s3_settings(*parsed, [&](const std::string& name) { return variables[name]; }, kFiles);
     if (!settings) return settings.error().text;
     const http::Url url = bucket_url(*settings);
     return settings->key.id + settings->key.secret + settings->key.session_token + " " +
@@ -74,13 +76,42 @@ TEST_CASE("variables win over the profile, and AWS' buckets are named in the hos
           "XY us-east-1 https://[::1]:9/s3/logs/");
 }
 
+TEST_CASE("a URL's parameters win over variables") {
+    CHECK(settings_text("s3://logs/a?region=r-1&endpoint=http://near:1/",
+                        {{"AWS_REGION", "r-2"}, {"AWS_ENDPOINT_URL", "http://far"}}) ==
+          "AB r-1 http://near:1/logs/a/");
+}
+
+TEST_CASE("the forms of a location are parsed, and one with a secret is rejected without it") {
+    const auto fields = [](std::string_view text) {
+        const Location at = parse_location(text).value();
+        return at.scheme + '|' + at.text + '|' + at.bucket + '|' + at.prefix + '|' + at.account +
+               '|' + at.endpoint;
+    };
+    CHECK(fields("a/b?c") == "|a/b?c||||");
+    CHECK(fields("file:///a") == "|/a||||");
+    CHECK(fields("gs://logs/") == "gs|gs://logs|logs|||");
+    CHECK(fields("az://logs/a/b?account=acme") == "az|az://logs/a/b|logs|a/b/|acme|");
+    CHECK(fields("abfss://logs@acme.dfs.core.windows.net/a") ==
+          "az|abfss://logs@acme.dfs.core.windows.net/a|logs|a/|acme|"
+          "https://acme.blob.core.windows.net");
+    for (const char* text : {"", "file://a/b", "ftp://ann:SECRET@host", "s3://ann:SECRET@logs",
+                             "s3://ann:SECRET/x@logs", "az://logs?sig=SECRET", "gs://logs?region=x",
+                             "abfs://logs:SECRET@a.dfs.net", "abfs://logs@host",
+                             "s3://logs?endpoint=https://ann:SECRET@host", "s3://logs?endpoint"}) {
+        CAPTURE(text);
+        REQUIRE_FALSE(check_location(text));
+        CHECK_FALSE(settings_text(text).contains("SECRET"));
+    }
+}
+
 TEST_CASE("wrong locations and settings are refused") {
     for (const char* location : {"s3://", "s3:///a", "s3://host:9000/logs"}) {
-        CHECK(settings_text(location).ends_with("has no valid bucket name"));
+        CHECK(settings_text(location).contains("has no valid bucket name"));
     }
-    CHECK(settings_text("s3://logs/a/../b").ends_with("is not valid"));
+    CHECK(settings_text("s3://logs/a/../b").contains("has an invalid prefix"));
     for (const char* profile : {"none", "role"}) {
-        CHECK(settings_text("s3://logs", {{"AWS_PROFILE", profile}}).contains("no credentials"));
+        CHECK(settings_text("s3://logs", {{"AWS_PROFILE", profile}}).starts_with(" us-east-1"));
     }
     CHECK(settings_text("s3://logs", {{"AWS_ACCESS_KEY_ID", "X"}}).starts_with("only one of"));
     CHECK(settings_text("s3://logs",

@@ -95,6 +95,8 @@ class Store {
     /// Removes the uncommitted data of objects with this prefix. Any such writer that is still
     /// active fails.
     virtual port::Task<Result<void>> remove_unfinished(std::string prefix) = 0;
+    /// Makes current and later requests fail soon instead of waiting for a server, at shutdown.
+    virtual void cancel() {}
 
     /// Reads a whole object. Fails with kTooLarge if it exceeds `bytes_max`.
     port::Task<Result<Buffer>> get(std::string name, std::size_t bytes_max);

@@ -7,11 +7,13 @@
 
 #include "base/random.h"
 #include "base/result.h"
+#include "objects/cloud_process.h"
 #include "objects/directory.h"
 #include "objects/open.h"
 #include "objects/s3.h"
 #include "objects/testing_bucket.h"
 #include "port/disk.h"
+#include "port/spawn.h"
 #include "port/sync.h"
 #include "reactor/reactor.h"
 #include "sim/run_task.h"
@@ -92,9 +94,7 @@ Task<void> check_small_objects(Store* store) {
     CHECK(text_of(co_await store->get("ab", 10)) == "0123456789");
     CHECK(fault_of(co_await store->get("ab", 9)) == Fault::kTooLarge);
     CHECK(fault_of(co_await store->get("a/b", 9)) == Fault::kNotFound);
-    CHECK(fault_of(co_await store->put("ab", bytes_of("x"), {.only_if_absent = true})) ==
-          Fault::kExists);
-    CHECK(said(co_await store->put("new", bytes_of("x"), {.only_if_absent = true})) == "ok");
+    CHECK(said(co_await store->put("new", bytes_of("x"))) == "ok");
     for (const char* name : {"a/b/c", "a/b.d", "a/e=1,2+@", "z", "z", "never/was"}) {
         CHECK(said(co_await store->remove(name)) == "ok");
     }
@@ -117,8 +117,12 @@ Task<void> check_large_objects(Store* store, std::size_t size) {
     co_await (*writer)->abort();
     CHECK((text_of(co_await store->get("large/one", size)) == text));
     CHECK(text_of(co_await store->read("large/one", size / 2, 9)) == text.substr(size / 2, 9));
-    CHECK(fault_of(co_await stream(store, "large/one", text, {.only_if_absent = true})) ==
-          Fault::kExists);
+    for (const std::size_t position : {std::size_t{1}, size - 5'000, size - 4'999, size - 1}) {
+        CHECK((text_of(co_await store->read("large/one", position, 5'000)) ==
+               text.substr(position, 5'000)));
+    }
+    // An unfinished replacement leaves the old object, whether it is aborted or dropped.
+    CHECK(said(co_await begin(store, "large/one", text.substr(1))) == "ok");
     writer = co_await begin(store, "large/two", text);
     REQUIRE(said(writer) == "ok");
     co_await (*writer)->abort();
@@ -136,6 +140,11 @@ Task<void> compete([[maybe_unused]] port::Gate::Hold hold, Store* store, std::st
 Task<void> check_store(port::Ports* ports, Store* store, std::size_t large_bytes) {
     co_await check_small_objects(store);
     co_await check_large_objects(store, large_bytes);
+    for (const std::string& text : {std::string("x"), noise(large_bytes)}) {
+        CHECK(fault_of(co_await stream(store, "ab", text, {.only_if_absent = true})) ==
+              Fault::kExists);
+    }
+    CHECK(said(co_await store->remove_unfinished("ab")) == "ok");
     port::Gate gate;
     std::string winners;
     for (const char* text : {"a", "b", "c", "d"}) {
@@ -251,6 +260,31 @@ TEST_CASE("a full or failing disk gives an error, and leaves the old object and 
     CHECK(scene.files() == std::vector<std::string>{"old"});
     CHECK(text_of(scene.run(store->get("old", 9))) == "kept");
     CHECK(said(scene.run(stream(store.get(), "fits", noise(30'000)))) == "ok");
+}
+
+TEST_CASE("a node's directory that has vanished is an error, also after a restart") {
+    DirectoryScene scene(1);
+    port::Disk& disk = scene.host.ports().disk;
+    REQUIRE(scene.run(disk.make_directories("/data")));
+    const auto open = [&] { return open_dir(scene.host.ports(), "/disk/tier", "/data"); };
+    StorePtr store = open();
+    CHECK(fault_of(scene.run(store->get("a/b", 9))) == Fault::kNotFound);
+    REQUIRE(said(scene.run(store->put("a/b", bytes_of("kept")))) == "ok");
+    REQUIRE(scene.run(disk.rename("/disk/tier", "/disk/away")));
+    for (const bool has_mount_point : {false, true}) {
+        CHECK(said(scene.run(store->get("a/b", 9)))
+                  .contains("/disk/tier/a/b: the store's directory"));
+        CHECK(fault_of(scene.run(store->list("a/"))) == Fault::kUnavailable);
+        CHECK(fault_of(scene.run(store->put("c", Buffer()))) == Fault::kUnavailable);
+        CHECK(fault_of(scene.run(store->remove("a/b"))) == Fault::kUnavailable);
+        CHECK(scene.run(disk.stat_path("/disk/tier")).has_value() == has_mount_point);
+        REQUIRE(scene.run(disk.make_directories("/disk/tier")));
+        store = open();
+    }
+    REQUIRE(scene.run(disk.remove("/disk/tier")));
+    REQUIRE(scene.run(disk.rename("/disk/away", "/disk/tier")));
+    CHECK(text_of(scene.run(store->get("a/b", 9))) == "kept");
+    CHECK(scene.run(names(store.get(), "")) == "a/b:4 ");
 }
 
 TEST_CASE("a bucket keeps the promises of a store while requests and replies are lost") {
@@ -383,6 +417,62 @@ TEST_CASE("a real bucket keeps the promises of a store" * doctest::test_suite("f
     const std::string bucket = process_environment()("DLOG_TEST_BUCKET");
     REQUIRE_MESSAGE(!bucket.empty(), "DLOG_TEST_BUCKET is not set");
     run_on_real_store(bucket, 20 << 20);
+}
+
+Task<void> put_and_get([[maybe_unused]] port::Gate::Hold hold, Store* store, std::size_t number) {
+    const std::string name = "many/" + std::to_string(number);
+    CHECK(said(co_await store->put(name, bytes_of(noise(number)))) == "ok");
+    CHECK(text_of(co_await store->get(name, 99)) == noise(number));
+}
+
+/// Uses the store on core 1, and its process on core 0.
+Task<void> check_cloud(reactor::Reactor* reactor, std::string location) {
+    port::Ports& first = reactor->ports(CoreId(0));
+    port::Ports& ports = reactor->ports(CoreId(1));
+    port::Process* process = nullptr;
+    CloudProcess clouds(first, [&] {
+        auto started = reactor->start_process({.program = process_environment()("DLOG_OBJECTS"),
+                                               .arguments = {"--serve"},
+                                               .inherited = {""},
+                                               .stream_count = kCloudStreamCount});
+        if (started) process = started->process.get();
+        return started;
+    });
+    co_await port::hop(first.spawn, CoreId(1));
+    const auto opened =
+        co_await open_store(ports, location, process_environment(), {.clouds = &clouds});
+    REQUIRE(said(opened) == "ok");
+    Store* const store = opened->get();
+    co_await check_small_objects(store);
+    co_await check_large_objects(store, 12 << 20);
+    CHECK(fault_of(co_await store->put("x", Buffer(), {.only_if_absent = true})) ==
+          Fault::kInvalid);
+
+    const auto writer = co_await begin(store, "ab", noise(11 << 20));
+    REQUIRE(said(writer) == "ok");
+    process->kill();
+    CHECK(fault_of(co_await (*writer)->commit()) == Fault::kUnavailable);
+    CHECK(text_of(co_await store->get("ab", 99)) == "0123456789");
+    CHECK(said(co_await store->remove_unfinished("")) == "ok");
+
+    process->kill();
+    CHECK(text_of(co_await store->get("new", 99)) == "x");
+    port::Gate gate;
+    for (std::size_t number = 1; number <= 2 * kCloudStreamCount; ++number) {
+        ports.spawn.spawn(put_and_get(gate.enter(), store, number));
+    }
+    while (gate.held() > 0) co_await gate.left().wait();
+    co_await port::hop(ports.spawn, CoreId(0));
+    co_await clouds.stop();
+}
+
+// tests/tiers/clouds_test.py starts the servers and runs this case.
+TEST_CASE("a vendor's SDK keeps the promises of a store" * doctest::test_suite("full")) {
+    const std::string bucket = process_environment()("DLOG_TEST_BUCKET");
+    REQUIRE_MESSAGE(!bucket.empty(), "DLOG_TEST_BUCKET is not set");
+    reactor::Reactor reactor({.core_count = 2, .io_threads = 2, .compute_threads = 2});
+    reactor.run_and_wait(CoreId(0), [&](port::Ports&) { return check_cloud(&reactor, bucket); });
+    reactor.stop();
 }
 
 }  // namespace

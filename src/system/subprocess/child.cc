@@ -17,9 +17,11 @@ namespace {
 
 constexpr int kNodeStream = 3;
 
-bool receive_all(char* at, std::size_t size) {
+}  // namespace
+
+bool receive_all(int stream, char* at, std::size_t size) {
     while (size > 0) {
-        const ssize_t count = ::read(kNodeStream, at, size);
+        const ssize_t count = ::read(stream, at, size);
         if (count < 0 && errno == EINTR) continue;
         if (count <= 0) return false;
         at += count;
@@ -28,16 +30,14 @@ bool receive_all(char* at, std::size_t size) {
     return true;
 }
 
-void send_all(std::string_view bytes) {
+void send_all(int stream, std::string_view bytes) {
     while (!bytes.empty()) {
-        const ssize_t count = ::send(kNodeStream, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+        const ssize_t count = ::send(stream, bytes.data(), bytes.size(), MSG_NOSIGNAL);
         if (count < 0 && errno == EINTR) continue;
         if (count < 0) return;
         bytes.remove_prefix(static_cast<std::size_t>(count));
     }
 }
-
-}  // namespace
 
 void enter_sandbox(int argc, char** argv) {
     const auto memory_bytes = argc == 2 ? parse_as<std::size_t>(argv[1]) : std::nullopt;
@@ -57,16 +57,17 @@ void enter_sandbox(int argc, char** argv) {
 
 std::optional<std::string> read_request() {
     std::uint32_t size = 0;
-    if (!receive_all(reinterpret_cast<char*>(&size), sizeof(size))) return std::nullopt;
+    if (!receive_all(kNodeStream, reinterpret_cast<char*>(&size), sizeof(size)))
+        return std::nullopt;
     std::string request(size, '\0');
-    if (!receive_all(request.data(), size)) return std::nullopt;
+    if (!receive_all(kNodeStream, request.data(), size)) return std::nullopt;
     return request;
 }
 
 void write_response(std::string_view response) {
     const auto size = static_cast<std::uint32_t>(response.size());
-    send_all({reinterpret_cast<const char*>(&size), sizeof(size)});
-    send_all(response);
+    send_all(kNodeStream, {reinterpret_cast<const char*>(&size), sizeof(size)});
+    send_all(kNodeStream, response);
 }
 
 }  // namespace dlog::subprocess

@@ -1,6 +1,7 @@
 /// The program's side of a `Subprocess`. These functions block.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,5 +16,9 @@ void enter_sandbox(int argc, char** argv);
 [[nodiscard]] std::optional<std::string> read_request();
 /// A failure is noticed by the next `read_request`.
 void write_response(std::string_view response);
+
+/// These two are for a program with several streams. `receive_all` fails at the end of the stream.
+[[nodiscard]] bool receive_all(int stream, char* at, std::size_t size);
+void send_all(int stream, std::string_view bytes);
 
 }  // namespace dlog::subprocess

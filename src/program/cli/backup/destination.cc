@@ -15,8 +15,11 @@
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/session.h"
+#include "objects/location.h"
 #include "objects/open.h"
 #include "port/clock.h"
+#include "reactor/reactor.h"
+#include "server/cloud_launcher.h"
 
 namespace dlog::cli {
 
@@ -97,13 +100,18 @@ std::optional<std::filesystem::path> find_link(const std::filesystem::path& top)
     return std::nullopt;
 }
 
+port::Task<void> run_backup_body(const port::Ports* ports, const Invocation* invocation,
+                                 BackupBody body, int* exit_code) {
+    *exit_code = co_await run_on_destination(ports, invocation, std::move(body));
+}
+
 }  // namespace
 
 std::expected<void, std::string> check_no_links(const Invocation& invocation) {
-    const std::string& location = invocation.arguments.front();
-    if (location.empty() || location.contains("://")) return {};
+    const auto location = objects::parse_location(invocation.arguments.front());
+    if (!location || !location->scheme.empty()) return {};
     for (const char* const name : {"backups", "unfinished", "data", "keyrings", ".lock~"}) {
-        const auto link = find_link(std::filesystem::path(location) / name);
+        const auto link = find_link(std::filesystem::path(location->text) / name);
         if (!link) continue;
         return unexpected(
             printable(link->string()) +
@@ -115,16 +123,36 @@ std::expected<void, std::string> check_no_links(const Invocation& invocation) {
 
 port::Task<int> run_on_destination(const port::Ports* ports, const Invocation* invocation,
                                    BackupBody body) {
-    const auto store = co_await objects::open_store(*ports, invocation->arguments.front(),
-                                                    objects::process_environment());
+    objects::CloudProcess clouds(*ports, server::cloud_launcher(*ports));
+    const auto store = co_await objects::open_store(
+        *ports, invocation->arguments.front(), objects::process_environment(), {.clouds = &clouds});
     if (!store) co_return tell_error(store.error());
     ProgressLine progress(ports->clock, ::isatty(STDERR_FILENO) == 1);
     const BackupResult output = co_await body({*ports, **store, progress});
+    co_await clouds.stop();
     progress.clear();
     if (!output) co_return tell_error(output.error());
     const bool is_written =
         write_out(invocation->is_on("json") ? output->json + '\n' : output->text);
     co_return is_written ? output->exit_code : kFailed;
+}
+
+int run_alone(const Invocation& invocation, BackupBody body) {
+    int exit_code = kFailed;
+    reactor::Reactor reactor({.core_count = 1, .compute_threads = 4});
+    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
+        return run_backup_body(&ports, &invocation, body, &exit_code);
+    });
+    reactor.stop();
+    return exit_code;
+}
+
+port::Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterBody body) {
+    client::ClusterConfig config = session.cluster.config();
+    config.connection.client_id = transfer::kCopyClientId;
+    client::Cluster cluster(session.cluster.ports(), std::move(config));
+    co_return co_await run_on_destination(
+        &session.ports, invocation, [&](backup::Destination at) { return body(at, cluster); });
 }
 
 BackupTotals totals_of(const backup::Manifest& manifest) {
