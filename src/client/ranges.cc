@@ -53,6 +53,7 @@ port::Task<Result<TopicRanges>> query_once(Cluster& cluster, const RangesQuery* 
     for (auto& [leader, request] : requests) {
         request.producers = query->producers;
         request.wants_columns = query->wants_columns;
+        request.wants_tier = query->wants_tier;
         DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.connection_to(leader));
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await connection->call(request, {.deadline = deadline}));
@@ -104,17 +105,6 @@ port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(Cluster& cluster,
     DLOG_CO_TRY_ASSIGN(
         TopicRanges found,
         co_await query_ranges(cluster, {.topics = {{topic, count}}, .ends = &asked}, deadline));
-    co_return std::move(found.at(topic));
-}
-
-port::Task<Result<std::vector<RangeResponse>>> list_column_files(Cluster& cluster,
-                                                                 std::string topic,
-                                                                 std::int32_t partition_count,
-                                                                 Instant deadline) {
-    DLOG_CO_TRY_ASSIGN(
-        TopicRanges found,
-        co_await query_ranges(
-            cluster, {.topics = {{topic, partition_count}}, .wants_columns = true}, deadline));
     co_return std::move(found.at(topic));
 }
 

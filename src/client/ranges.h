@@ -28,6 +28,7 @@ struct RangesQuery {
     const TopicRanges* ends = nullptr;
     std::vector<std::int64_t> producers = {};
     bool wants_columns = false;
+    bool wants_tier = false;
     /// Queries only the partitions with this number, and leaves the other entries empty.
     std::optional<std::size_t> only_partition = {};
 };
@@ -44,10 +45,5 @@ struct RangesQuery {
 /// Returns in `epoch_end` the end offset of each leader epoch. `epochs` is indexed by partition.
 [[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(
     Cluster& cluster, std::string topic, std::vector<LeaderEpoch> epochs, Instant deadline);
-
-/// Returns, for the partitions of one topic, the column files that their leaders have:
-/// `column_files`, `column_bytes` and `column_offsets`.
-[[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_column_files(
-    Cluster& cluster, std::string topic, std::int32_t partition_count, Instant deadline);
 
 }  // namespace dlog::client

@@ -95,11 +95,13 @@ port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::strin
     } else if (settings.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
         co_return unexpected(std::move(settings).error());
     }
-    const auto files = co_await list_column_files(
-        cluster, name, static_cast<std::int32_t>(partitions.size()), deadline);
-    if (!files) co_return described;
+    const TopicSizes topics{{name, static_cast<std::int32_t>(partitions.size())}};
+    const auto ranges = co_await query_ranges(
+        cluster, {.topics = topics, .wants_columns = true, .wants_tier = true}, deadline);
+    if (!ranges) co_return described;
+    described.tiers = partition_tiers(ranges->at(name));
     ColumnFiles& columns = described.columns.emplace();
-    for (const RangeResponse& partition : *files) {
+    for (const RangeResponse& partition : ranges->at(name)) {
         columns.count += partition.column_files;
         columns.bytes += partition.column_bytes;
         columns.covered_offsets += partition.column_offsets;
@@ -125,7 +127,8 @@ std::string topic_json(const TopicDescription& described) {
          {"id", json_string(topic_id_text(topic.id))},
          {"partitions", json_array(partitions)},
          {"settings", described.settings ? json_array(*described.settings, setting_json) : "null"},
-         {"column_files", described.columns ? column_files_json(*described.columns) : "null"}});
+         {"column_files", described.columns ? column_files_json(*described.columns) : "null"},
+         {"tier", described.tiers.empty() ? "null" : tier_json(described.tiers)}});
 }
 
 port::Task<Result<std::map<PartitionName, std::int64_t>>> offsets_at(Cluster& cluster,

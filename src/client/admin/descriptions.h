@@ -16,6 +16,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/groups.h"
 #include "client/admin/overview.h"
+#include "client/admin/tier_status.h"
 #include "client/cluster.h"
 #include "client/error.h"
 #include "port/task.h"
@@ -39,6 +40,8 @@ struct TopicDescription {
     std::optional<std::vector<Setting>> settings;
     /// Not set if the user lacks the privilege to read the topic, or the broker is not DLog.
     std::optional<ColumnFiles> columns;
+    /// Empty in those cases too, and if the topic is not tiered.
+    std::vector<PartitionTier> tiers;
 };
 
 [[nodiscard]] port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster,

@@ -13,6 +13,7 @@
 #include "cli/administration/replication.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/progress.h"
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "cli/table.h"
@@ -267,12 +268,28 @@ std::string column_files_line(const client::ColumnFiles& files) {
            " of " + std::to_string(files.all_offsets) + " offsets\n";
 }
 
+std::string tier_lines(const client::TopicDescription& described) {
+    if (described.tiers.empty()) return {};
+    const client::TierStatus total = client::tier_totals(described.tiers);
+    const auto size = [](std::int64_t bytes) {
+        return size_text(static_cast<std::uint64_t>(bytes));
+    };
+    const std::string remote = total.uploaded_end < 0
+                                   ? "remote size not known yet"
+                                   : size(total.remote_bytes) + " remote in " +
+                                         plural(total.remote_segments, "segment") + ", " +
+                                         size(total.lag_bytes) + " not uploaded";
+    return "  tiered storage: " + size(total.local_bytes) + " local, " + remote + '\n' +
+           (total.error.empty() ? "" : "  tiered storage error: " + printable(total.error) + '\n');
+}
+
 std::string description_text(const client::TopicDescription& described) {
     const client::TopicInfo& topic = *described.topic;
     return printable(topic.name) + "  id=" + client::topic_id_text(topic.id) +
            "  partitions=" + std::to_string(topic.partitions.size()) + '\n' +
            partition_table(topic, described.first, described.last) +
            (described.columns ? column_files_line(*described.columns) : "") +
+           tier_lines(described) +
            (described.settings ? setting_lines(*described.settings)
                                : "  settings: hidden without the describe-configs privilege\n");
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/ranges/column_files.h"
@@ -13,6 +14,7 @@
 #include "partition/committed_range.h"
 #include "protocol/messages/list_ranges.h"
 #include "snapshots/cuts.h"
+#include "tiermanager/status.h"
 
 namespace dlog::kafka {
 
@@ -48,9 +50,30 @@ void compare(const std::vector<partition::ProducerStatus>& producers, Offset end
     }
 }
 
-/// Runs on the partition's core. `producers` holds the request's producer ids, sorted.
-port::Task<void> find_range(node::Core* owner, RangesPart* part,
-                            const std::vector<std::int64_t>* producers) {
+void put_tier(const node::Core& owner, const partition::Partition& log, RangesResult& result) {
+    auto status = tiermanager::status_of(owner, log);
+    if (!status) return;
+    result.tier = {.local_start = std::max(log.local_log_start_offset().value, result.first),
+                   .local_bytes = static_cast<std::int64_t>(log.status().size_bytes),
+                   .uploaded_end = status->is_known ? status->uploaded_end.value : -1,
+                   .remote_bytes = static_cast<std::int64_t>(status->remote_bytes),
+                   .remote_segments = static_cast<std::int64_t>(status->remote_segments),
+                   .lag_bytes = static_cast<std::int64_t>(status->lag_bytes),
+                   .lag_ms = status->lag_age.ms(),
+                   .error = std::move(status->last_error)};
+}
+
+/// An error names the object store and quotes its response, which a topic's readers may not see.
+void redact_tier_errors(const std::vector<RangesPart>& parts) {
+    for (const RangesPart& part : parts) {
+        auto& tier = part.answer->tier;
+        if (!tier || tier->error.empty()) continue;
+        tier->error = "tiered storage has failed; the cause requires Describe on the cluster";
+    }
+}
+
+/// Runs on the partition's core. The producer ids of `body` are sorted.
+port::Task<void> find_range(node::Core* owner, RangesPart* part, const ListRangesRequest* body) {
     RangesResult& answer = *part->answer;
     const auto latest =
         co_await find_latest(*owner, part->topic_id, PartitionId(answer.partition_index));
@@ -74,8 +97,9 @@ port::Task<void> find_range(node::Core* owner, RangesPart* part,
     const auto ended = partition->end_of_epoch(epoch);
     if (ended && ended->epoch == epoch) answer.epoch_end = ended->end_offset.value;
     if (part->asked->end >= 0 && !answer.is_plain) {
-        compare(partition->producers(), Offset{part->asked->end}, *producers, answer);
+        compare(partition->producers(), Offset{part->asked->end}, body->producers, answer);
     }
+    if (body->wants_tier) put_tier(*owner, *partition, answer);
 }
 
 void put_cut(const snapshots::Cut& cut, RangesPart& part) {
@@ -140,8 +164,12 @@ port::Task<Response> handle_list_ranges(Request request) {
         co_return respond(request, response);
     }
     co_await visit_owners(&core, &parts, [&](node::Core* owner, RangesPart* part) {
-        return find_range(owner, part, &body->producers);
+        return find_range(owner, part, &*body);
     });
+    const bool hides_errors =
+        body->wants_tier && !may(request, access::Operation::kDescribe,
+                                 access::ResourceType::kCluster, access::kClusterName);
+    if (hides_errors) redact_tier_errors(parts);
     if (body->wants_columns) co_await count_column_files(&core, &response);
     co_return respond(request, response);
 }
