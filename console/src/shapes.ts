@@ -42,6 +42,8 @@ export interface Topic {
   records_in_per_second: number;
   records_out_per_second: number;
   size_bytes: number | null;
+  /// Missing if the topic has no remote segments.
+  remote_bytes?: number;
   is_verified: boolean;
   has_columns: boolean;
 }
@@ -83,6 +85,18 @@ export interface TopicDetail {
   }[];
   /// Null for a user who may not see them.
   settings: Setting[] | null;
+  /// Null unless the topic is tiered, and the user may read it.
+  tier: Tier | null;
+}
+
+/// The numbers are null until the leaders have read their remote segment lists.
+export interface Tier {
+  local_bytes: number;
+  remote_bytes: number | null;
+  remote_segments: number | null;
+  lag_bytes: number | null;
+  lag_ms: number | null;
+  error: string | null;
 }
 
 export interface Setting {

@@ -6,7 +6,7 @@ import { SearchBox, useSought } from '../parts/SearchBox';
 import { Command, Field, State, Trouble } from '../parts/small';
 import { Table } from '../parts/Table';
 import { momentSeen, to } from '../route';
-import type { Setting, TopicDetail } from '../shapes';
+import type { Setting, Tier, TopicDetail } from '../shapes';
 import { bytes, count, lastWord, plural, span, word } from '../text';
 
 const pathOf = (topic: string) => `v1/topics/${encodeURIComponent(topic)}`;
@@ -17,6 +17,8 @@ function meaning(name: string, value: string | null): string {
   const number = Number(value || Number.NaN);
   if (number > Number.MAX_SAFE_INTEGER) return 'no limit';
   if (!unit || Number.isNaN(number) || number === 0) return '';
+  if (number === -2 && name.startsWith('local.')) return `same as ${name.slice(6)}`;
+  if (number === -1 && name.startsWith('remote.copy.')) return '';
   if (number < 0) return 'no limit';
   return unit === 'ms' ? span(number * 1000) : bytes(number);
 }
@@ -110,6 +112,29 @@ function Partitions({ partitions }: Pick<TopicDetail, 'partitions'>) {
   );
 }
 
+function TieredStorage({ name, tier }: { name: string; tier: Tier }) {
+  const { local_bytes, remote_bytes, remote_segments, lag_bytes, lag_ms, error } = tier;
+  return (
+    <>
+      <h2>Tiered storage</h2>
+      <dl class="facts">
+        <dt>Local</dt>
+        <dd>{bytes(local_bytes)} on the leaders</dd>
+        <dt>Remote</dt>
+        <dd>{remote_bytes === null ? '–' : `${bytes(remote_bytes)} in ${plural(remote_segments!, 'segment')}`}</dd>
+        <dt>Upload lag</dt>
+        <dd>{lag_bytes === null ? '–' : bytes(lag_bytes) + (lag_ms ? `, ${span(lag_ms * 1000)}` : '')}</dd>
+      </dl>
+      {error && (
+        <div class="problem wraps" role="alert">
+          <State is="warn">{error}</State>
+        </div>
+      )}
+      <Command text={`dlog tier status ${lastWord(name)}`} />
+    </>
+  );
+}
+
 export function Settings({ name }: { name: string }) {
   const [open, setOpen] = useState<Setting | 'delete'>();
   const sought = useSought().toLowerCase();
@@ -167,6 +192,7 @@ export function Settings({ name }: { name: string }) {
           <h2>Partitions</h2>
           <Partitions partitions={detail.partitions} />
           <Command text={`dlog topic describe ${lastWord(name)}`} />
+          {detail.tier && <TieredStorage name={name} tier={detail.tier} />}
           {!isPast && (
             <div>
               <button type="button" class="danger" onClick={() => setOpen('delete')}>

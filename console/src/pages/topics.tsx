@@ -49,6 +49,10 @@ const columns: Column<Topic>[] = [
   figure('Size', '80px', (row) => row.size_bytes, bytes),
 ];
 
+/// `Size` is the disk usage, which is a small part of a tiered topic. Without tiered topics there is no column.
+const remoteColumn = (topics: Topic[]) =>
+  topics.some((row) => row.remote_bytes) ? [figure('Remote', '80px', (row) => row.remote_bytes ?? null, bytes)] : [];
+
 /// The node commits how far a live view has read to a group with the view's name. Without such views there is no column.
 function lagColumn(topics: Topic[], groups: Group[]): Column<Topic>[] {
   if (!topics.some(({ model }) => model.startsWith('live'))) return [];
@@ -184,7 +188,7 @@ function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
           isLong
           rows={found}
           open={({ name }) => (location.hash = to('topics', name))}
-          columns={groups ? [...columns, ...lagColumn(topics, groups)] : columns.slice(0, 3)}
+          columns={groups ? [...columns, ...remoteColumn(topics), ...lagColumn(topics, groups)] : columns.slice(0, 3)}
         />
       )}
       {!momentSeen() && <DroppedTopics visible={topics.length} />}

@@ -65,13 +65,17 @@ struct PartitionCheck {
     bool (*is_affected)(const PartitionSnapshot&);
     std::string_view of_one;
     std::string_view of_several;
+    std::string_view command = "dlog topic describe ";
 };
 
 constexpr PartitionCheck kPartitionChecks[] = {
     {Level::kFault, [](const PartitionSnapshot& one) { return one.leader == kNoLeader; },
      "has no leader and is offline.", "have no leader and are offline."},
     {Level::kWarning, [](const PartitionSnapshot& one) { return one.lacks_replicas; },
-     "is under-replicated.", "are under-replicated."}};
+     "is under-replicated.", "are under-replicated."},
+    {Level::kWarning, [](const PartitionSnapshot& one) { return one.has_tier_problem; },
+     "has failing or delayed tiered storage.", "have failing or delayed tiered storage.",
+     "dlog tier status "}};
 
 void check_partitions(const Snapshot& look, const std::vector<bool>& is_seen,
                       const PartitionCheck& check, std::vector<Problem>& problems) {
@@ -92,7 +96,7 @@ void check_partitions(const Snapshot& look, const std::vector<bool>& is_seen,
     problems.push_back({check.level,
                         plural(partitions, "partition") + " of " + first->name + others + ' ' +
                             std::string(partitions == 1 ? check.of_one : check.of_several),
-                        "dlog topic describe " + argument(first->name)});
+                        std::string(check.command) + argument(first->name)});
 }
 
 void check_views(const Snapshot& look, const std::vector<bool>& is_seen,

@@ -165,6 +165,7 @@ class Comparison {
         }
         if (!scope_.sees_nodes() || now.size_bytes < 0) return;
         row.size_bytes = std::max<std::int64_t>(row.size_bytes, 0) + now.size_bytes;
+        row.remote_bytes += now.remote_bytes;
         // Ignore shrinking files: that is caused by retention or compaction, not by writes.
         if (before.leader == now.leader && before.leader_bytes >= 0 &&
             now.leader_bytes > before.leader_bytes) {

@@ -36,9 +36,10 @@ struct TopicRow {
     std::size_t partitions = 0;
     std::int64_t records = 0;  ///< The sum of end offset minus start offset over all partitions.
     double records_in = 0;
-    double bytes_in = 0;           ///< Growth of the leaders' files.
-    double records_out = 0;        ///< Records per second committed by consumer groups.
-    std::int64_t size_bytes = -1;  ///< Sum over all replicas.
+    double bytes_in = 0;            ///< Growth of the leaders' files.
+    double records_out = 0;         ///< Records per second committed by consumer groups.
+    std::int64_t size_bytes = -1;   ///< On disk, summed over all replicas.
+    std::int64_t remote_bytes = 0;  ///< In tiered storage.
 };
 
 struct GroupRow {

@@ -43,6 +43,9 @@ void append_topic(std::string& json, const TopicRow& row) {
     json.append(R"(,"bytes_in_per_second":)").append(decimal(row.bytes_in, 1));
     json.append(R"(,"records_out_per_second":)").append(decimal(row.records_out, 1));
     json.append(R"(,"size_bytes":)").append(json_size(row.size_bytes));
+    if (row.remote_bytes > 0) {
+        json.append(R"(,"remote_bytes":)").append(std::to_string(row.remote_bytes));
+    }
     if (!row.model.empty()) {
         json.append(R"(,"model":)").append(json_string(row.model));
         json.append(R"(,"is_verified":)").append(json_bool(row.is_verified));

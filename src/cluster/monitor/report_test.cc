@@ -151,6 +151,20 @@ TEST_CASE("the name of a group cannot end the quotes of its command, nor be an o
           R"(dlog group describe -- '-a'\''; rm '\\''\''x'\\'x0a')");
 }
 
+TEST_CASE("a tiered topic has its remote size beside its disk usage, and can cause a warning") {
+    Scene scene{.topics = {{"a", {led(0, 9, 10), led(0, 9, 20)}}}};
+    for (PartitionSnapshot& partition : scene.topics["a"]) partition.remote_bytes = 500;
+    const TopicRow row = compare(scene.at(0), scene.at(1)).topics.at(0);
+    CHECK(row.size_bytes == 30);
+    CHECK(row.remote_bytes == 1'000);
+    CHECK(problems_of(scene, scene).empty());
+    scene.topics["a"][1].has_tier_problem = true;
+    CHECK(problems_of(scene, scene) ==
+          std::vector<Problem>{{Problem::Level::kWarning,
+                                "1 partition of a has failing or delayed tiered storage.",
+                                "dlog tier status a"}});
+}
+
 TEST_CASE("faults come first, and one problem stands for all partitions") {
     Scene scene{.topics = {{"a", {PartitionSnapshot(), PartitionSnapshot()}},
                            {"b", {PartitionSnapshot(), led(0, 1)}}}};

@@ -63,12 +63,15 @@ struct PartitionSnapshot {
     NodeId leader = kNoLeader;
     /// True if the partition is under-replicated.
     bool lacks_replicas = false;
+    /// True if tiered storage has failed, or its uploads are far behind.
+    bool has_tier_problem = false;
     /// kNoOffset if the leader did not respond.
     Offset first = kNoOffset;
     Offset end = kNoOffset;
     /// -1 if no replica (or, for `leader_bytes`, not the leader) has reported its size.
     std::int64_t size_bytes = -1;
     std::int64_t leader_bytes = -1;
+    std::int64_t remote_bytes = 0;  ///< The size of the partition's remote segments.
 
     /// Adds the size of one replica's files.
     void add_size(NodeId node, std::int64_t bytes);

@@ -86,6 +86,8 @@ std::vector<PartitionSnapshot> partitions_of(const Layout& layout,
                 partition.lacks_replicas = told.live_replicas < layout.replica_counts[*place];
                 partition.first = Offset{told.first};
                 partition.end = Offset{told.end};
+                partition.remote_bytes = told.remote_bytes;
+                partition.has_tier_problem = told.has_tier_problem;
             }
             partition.add_size(node, told.size_bytes);
         }

@@ -11,6 +11,7 @@
 #include "partition/partition.h"
 #include "port/disk.h"
 #include "replicas/call_body.h"
+#include "tiermanager/status.h"
 
 namespace dlog::console {
 
@@ -18,6 +19,9 @@ namespace {
 
 /// Request statistics, keyed by Kafka API key.
 using Requests = std::map<std::size_t, NodeReport::ApiReport>;
+
+/// The threshold of DLogTierUploadLagging in deploy/alerts.yml.
+constexpr Duration kUploadLagMax = seconds(1800);
 
 void add_requests(const node::CoreMetrics& metrics, Requests& requests) {
     for (std::size_t key = 0; key < node::kApiKeysMax; ++key) {
@@ -31,21 +35,24 @@ void add_requests(const node::CoreMetrics& metrics, Requests& requests) {
     }
 }
 
-void add_partitions(const node::Core& core, NodeReport& report) {
-    for (const partition::PartitionPtr& partition : core.shard.partitions()) {
-        const partition::PartitionStatus status = partition->status();
-        NodeReport::PartitionReport& told = report.partitions.emplace_back();
-        told.topic_id = partition->key().topic_id;
-        told.partition = partition->key().partition.value;
-        told.size_bytes = static_cast<std::int64_t>(status.size_bytes);
-        report.size_bytes += told.size_bytes;
-        const partition::Leadership& leadership = partition->leadership();
-        // A new leader's high watermark may be lower than the previous leader's.
-        if (!leadership.is_here || !leadership.knows_committed) continue;
-        told.epoch = status.leader_epoch.value;
-        told.first = node::visible_start(core, *partition).value;
-        told.end = status.high_watermark.value;
-        told.live_replicas = static_cast<std::int32_t>(partition->live_replicas());
+void add_partition(const node::Core& core, const partition::Partition& partition,
+                   NodeReport& report) {
+    const partition::PartitionStatus status = partition.status();
+    NodeReport::PartitionReport& told = report.partitions.emplace_back();
+    told.topic_id = partition.key().topic_id;
+    told.partition = partition.key().partition.value;
+    told.size_bytes = static_cast<std::int64_t>(status.size_bytes);
+    report.size_bytes += told.size_bytes;
+    const partition::Leadership& leadership = partition.leadership();
+    // A new leader's high watermark may be lower than the previous leader's.
+    if (!leadership.is_here || !leadership.knows_committed) return;
+    told.epoch = status.leader_epoch.value;
+    told.first = node::visible_start(core, partition).value;
+    told.end = status.high_watermark.value;
+    told.live_replicas = static_cast<std::int32_t>(partition.live_replicas());
+    if (const auto tier = tiermanager::status_of(core, partition)) {
+        told.remote_bytes = static_cast<std::int64_t>(tier->remote_bytes);
+        told.has_tier_problem = !tier->last_error.empty() || tier->lag_age > kUploadLagMax;
     }
 }
 
@@ -83,7 +90,8 @@ port::Task<NodeReport> Reporter::report() {
             report.bytes_out += static_cast<std::int64_t>(there.metrics.fetched_bytes);
             report.corrupt_ranges += static_cast<std::int64_t>(there.shard.corrupt_ranges());
             add_requests(there.metrics, requests);
-            add_partitions(there, report);
+            there.shard.for_each_partition(
+                [&](const partition::Partition& one) { add_partition(there, one, report); });
             add_groups(there, report);
         });
     }
