@@ -9,17 +9,20 @@ import console
 import pytest
 from certificates import Authority
 from node import BINARY, ROOT, Node, NodeCluster, free_port
+from tiering import tier_settings
 from waiting import PATIENCE_S, eventually
 
 CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
+TIERS_PAGE = "docs/tiered-storage.md"
 KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
+PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, KUBERNETES_PAGE)
 
 # These commands can be repeated, and show state that follows an earlier command by a moment: transaction markers, a
 # view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
 DELAYED = re.compile(
     r"dlog (txn (list|describe)|view describe|trigger (list|logs)|topic describe|consume (transfers|citizen_changes))"
-    r"|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
+    r"|dlog tier status|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
 )
 # The seconds after which a page ends a subscription. A busy machine may need more for the first rows.
 TIME_LIMIT = re.compile(r"(?:(?<=^timeout )|(?<=--max-time ))\d+")
@@ -85,7 +88,7 @@ def reader(tmp_path_factory):
         })
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page not in (CLUSTER_PAGE, MIRROR_PAGE, KUBERNETES_PAGE)])
+@pytest.mark.parametrize("page", [page for page in PAGES if page not in PAGES_WITH_OWN_NODES])
 def test_the_commands_of_the_page_do_what_it_says(page, reader):
     """All on one node, as somebody does who reads one page after the other."""
     reader.follow(page)
@@ -101,6 +104,12 @@ def test_the_commands_for_a_cluster_do_what_the_page_says(tmp_path):
 def test_the_commands_for_a_second_site_do_what_the_page_says(tmp_path):
     with Node(tmp_path / "first") as first, Node(tmp_path / "second") as second:
         Reader(tmp_path, {"127.0.0.1:9092": first.bootstrap, "127.0.0.1:9192": second.bootstrap}).follow(MIRROR_PAGE)
+
+
+def test_the_commands_for_tiered_storage_do_what_the_page_says(tmp_path):
+    settings = tier_settings(tmp_path / "tier")
+    with Node(tmp_path / "first", settings) as first, Node(tmp_path / "second", settings) as second:
+        Reader(tmp_path, {"127.0.0.1:9092": first.bootstrap, "127.0.0.1:9192": second.bootstrap}).follow(TIERS_PAGE)
 
 
 def test_readme_leads_to_every_page_with_commands():
