@@ -44,7 +44,7 @@ include(${CMAKE_SOURCE_DIR}/cmake/wasmtime.cmake)
 add_subdirectory(src)
 include(cmake/install.cmake)
 foreach(directory tests/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale
-        bench/hashing bench/turns)
+        bench/hashing bench/tiers bench/turns)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${directory}/CMakeLists.txt)
         add_subdirectory(${directory})
     endif()
