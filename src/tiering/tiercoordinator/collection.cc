@@ -182,8 +182,7 @@ Task<Result<void>> SegmentLists::publish_topic(Claim claim) {
                                             describe_topic(*core_.view, *topic->topic));
 }
 
-Task<Result<std::uint64_t>> SegmentLists::remove_unlisted(tier::Owner owner,
-                                                          tier::Unlisted unlisted) {
+Task<Result<Deleted>> SegmentLists::remove_unlisted(tier::Owner owner, tier::Unlisted unlisted) {
     DLOG_CO_TRY(check_store());
     Entries segments;
     if (unlisted.segment) segments.push_back(*unlisted.segment);
@@ -200,12 +199,13 @@ Task<Result<std::uint64_t>> SegmentLists::remove_unlisted(tier::Owner owner,
         });
     }
     std::vector<std::string> names;
+    Deleted count;
     for (const tier::RemoteSegment& segment : segments) {
         if (segment.id.owner != owner) continue;
+        count += {1, segment.log_bytes + segment.meta_bytes};
         names.push_back(tier::log_object_name(segment.id));
         names.push_back(tier::index_object_name(segment.id));
     }
-    const std::uint64_t count = names.size() / 2;
     DLOG_CO_TRY(co_await remove(std::move(names)));
     if (unlisted.page && !unlisted.keeps_page) {
         DLOG_CO_TRY(co_await remove({tier::page_object_name(owner, *unlisted.page)}));
@@ -240,7 +240,7 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     co_return {};
 }
 
-Task<Result<std::uint64_t>> SegmentLists::collect_list(tier::PartitionKey key, bool is_deleted) {
+Task<Result<Deleted>> SegmentLists::collect_list(tier::PartitionKey key, bool is_deleted) {
     const ListOperation operation = is_deleted ? ListOperation::kDelete : ListOperation::kGet;
     DLOG_CO_TRY_ASSIGN(ListPtr list, co_await send({.operation = operation, .key = key}));
     if (is_deleted && list->sequence == 0) {
@@ -258,7 +258,7 @@ Task<Result<std::uint64_t>> SegmentLists::collect_list(tier::PartitionKey key, b
     }
     const Timestamp now = core_.ports.clock.wall_now();
     const auto is_due = [now](Timestamp time) { return time != kNoTimestamp && time <= now; };
-    std::uint64_t count = 0;
+    Deleted count;
     std::int64_t collected = 0;
     // The order matters: a page is deleted after the segments that earlier trims took from it.
     for (const tier::Unlisted& unlisted : list->unlisted) {
@@ -276,9 +276,9 @@ Task<Result<std::uint64_t>> SegmentLists::collect_list(tier::PartitionKey key, b
     co_return count;
 }
 
-Task<Result<std::uint64_t>> SegmentLists::collect() {
+Task<Result<Deleted>> SegmentLists::collect() {
     std::vector<Coordinators::Due> due = coordinators_->due(core_);
-    if (due.empty()) co_return 0;
+    if (due.empty()) co_return Deleted();
     DLOG_CO_TRY(check_store());
     // These lists exist, so current metadata has their topics unless they were deleted.
     if (std::ranges::any_of(due, &Coordinators::Due::lacks_topic) &&
@@ -289,11 +289,11 @@ Task<Result<std::uint64_t>> SegmentLists::collect() {
     }
     std::ranges::rotate(
         due, std::ranges::upper_bound(due, collected_last_, {}, &Coordinators::Due::key));
-    std::uint64_t count = 0;
+    Deleted count;
     for (const auto& [key, lacked_topic] : due) {
         collected_last_ = key;
         const bool is_deleted = lacked_topic && core_.view->find(key.topic) == nullptr;
-        DLOG_CO_TRY_ASSIGN(const std::uint64_t removed, co_await collect_list(key, is_deleted));
+        DLOG_CO_TRY_ASSIGN(const Deleted removed, co_await collect_list(key, is_deleted));
         count += removed;
     }
     co_return count;

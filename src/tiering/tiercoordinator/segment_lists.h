@@ -44,6 +44,16 @@ template <class T>
 }
 using ListPtr = std::shared_ptr<const tier::SegmentList>;
 
+/// The remote segments that a call has deleted, and the size of their objects.
+struct Deleted {
+    std::uint64_t segments = 0;
+    std::uint64_t bytes = 0;
+    void operator+=(const Deleted& more) {
+        segments += more.segments;
+        bytes += more.bytes;
+    }
+};
+
 /// A leader's right to change one list.
 struct Claim {
     tier::PartitionKey key;
@@ -125,8 +135,8 @@ class SegmentLists final : public node::Part {
 
     /// Deletes the unlisted objects that are due, and all objects of deleted topics and disabled
     /// lists, for the lists that this core coordinates. Call it periodically on every core, one
-    /// call at a time. Without work it performs no I/O. Returns the number of deleted segments.
-    [[nodiscard]] port::Task<Result<std::uint64_t>> collect();
+    /// call at a time. Without work it performs no I/O.
+    [[nodiscard]] port::Task<Result<Deleted>> collect();
     /// Deletes the segments and pages of older claims that were never listed and are older than
     /// `tier.orphan.age.ms`. It lists all of the partition's objects, so call it rarely. Returns
     /// the number of deleted objects.
@@ -166,10 +176,9 @@ class SegmentLists final : public node::Part {
     /// Without a `manifest`, it marks the newest one as deleted.
     [[nodiscard]] port::Task<Result<void>> write_topic_manifest(
         TopicId topic, tier::ClaimId claim, std::optional<tier::TopicManifest> manifest);
-    [[nodiscard]] port::Task<Result<std::uint64_t>> collect_list(tier::PartitionKey key,
-                                                                 bool is_deleted);
-    [[nodiscard]] port::Task<Result<std::uint64_t>> remove_unlisted(tier::Owner owner,
-                                                                    tier::Unlisted unlisted);
+    [[nodiscard]] port::Task<Result<Deleted>> collect_list(tier::PartitionKey key, bool is_deleted);
+    [[nodiscard]] port::Task<Result<Deleted>> remove_unlisted(tier::Owner owner,
+                                                              tier::Unlisted unlisted);
     [[nodiscard]] port::Task<Result<void>> remove(std::vector<std::string> names);
     [[nodiscard]] port::Task<Result<void>> purge(ListPtr list);
 

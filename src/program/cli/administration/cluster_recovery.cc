@@ -193,6 +193,11 @@ std::string recovery_warnings(const Lines& lines) {
         if (!is_fine(line) || !line.may_lose) continue;
         loses_offsets = loses_offsets || line.topic == kOffsetsTopic;
         loses_transactions = loses_transactions || line.topic == kTransactionsTopic;
+        if (line.topic == "__tiers") {
+            text += place_of(line) +
+                    " lists remote segments: if records are lost, tiered topics may have to be "
+                    "restored with `dlog tier recover`.\n";
+        }
         if (line.is_verified) {
             text += place_of(line) +
                     " is verified: if records are lost, their receipts prove that the log was "

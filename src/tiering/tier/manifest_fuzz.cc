@@ -1,0 +1,49 @@
+/// Fuzzes the decoders of manifests, pages and requests. It supplies valid checksums, because
+/// anybody who can write to the store can compute them.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/assert.h"
+#include "tier/list_machine.h"
+#include "tier/manifest.h"
+
+using namespace dlog;
+using namespace dlog::tier;
+
+namespace {
+
+/// `header` is the magic number, the version and the time of writing. The object's name is empty.
+std::string with_checksum(std::string header, ByteView body) {
+    const std::string object = header + std::string(8, '\0') + std::string(as_text(body));
+    return object + std::string(as_text(proof::blake3(as_bytes(object))));
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    ByteView in(data, size);
+    (void)parse_manifest_name("", as_text(in));
+    if (const auto topic = decode_topic_manifest("", as_bytes(with_checksum("DLTT\1", in)))) {
+        DLOG_ASSERT(decode_topic_manifest("", as_bytes(encode_manifest("", *topic))) == topic);
+    }
+    if (const auto one = decode_partition_manifest("", as_bytes(with_checksum("DLTL\1", in)))) {
+        DLOG_ASSERT(decode_partition_manifest("", as_bytes(encode_manifest("", *one))) == one);
+    }
+    const std::string contents = "DLTP\1" + std::string(as_text(in));
+    (void)decode_page({.size_bytes = contents.size(),
+                       .hash = proof::blake3(as_bytes(contents)),
+                       .extent = {.end = Offset(INT64_MAX)}},
+                      as_bytes(contents));
+
+    // The input may also be a list, followed by a request for it.
+    const auto list = take_list(in);
+    auto request = decode_request(in);
+    if (!list || !request) return 0;
+    request->key = list->key;
+    if (const auto next = apply(*list, *request, {"own", Timestamp{1}, seconds(1)})) {
+        std::string encoded;
+        put_list(encoded, *next);
+    }
+    return 0;
+}
