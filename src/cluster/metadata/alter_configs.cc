@@ -26,6 +26,7 @@
 #include "metadata/pipeline_settings.h"
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
+#include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
@@ -204,9 +205,10 @@ class ConfigAlteration {
         if (auto check = set_managed(topic.configs, *next); !check) {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
-        if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
+        const ConfigMap broker = broker_.effective();
+        auto valid = check_topic_configs(*next, broker);
+        if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);
+        if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
         if (auto check = check_replication(*next, smallest_factor(topic), rules_.is_clustered);
             !check) {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
@@ -219,9 +221,7 @@ class ConfigAlteration {
                 feature_level_error(state_, kCopiesLevel, "An unclean leader election");
             if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
         }
-        if (auto check =
-                check_internal_topic(topic.catalog.current.name, *next, broker_.effective());
-            !check) {
+        if (auto check = check_internal_topic(topic.catalog.current.name, *next, broker); !check) {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (auto check = check_immutable(topic.configs, *next); !check) {

@@ -10,6 +10,7 @@
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
+#include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
 #include "rules/record_rule.h"
 #include "schema/columns.h"
@@ -265,6 +266,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
         return std::unexpected("Configuration " + format.error() + '.');
     if (auto check = check_unclean_election(topic); !check) return check;
     if (auto check = check_pipeline_settings(topic); !check) return check;
+    if (auto check = check_tiering(topic, broker); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
         return std::unexpected(

@@ -183,9 +183,7 @@ TEST_CASE("settings of Kafka that have one value here are refused with the reaso
         check_topic_config("preallocate", "true").error() ==
         "Invalid value true for configuration preallocate: segment preallocation is not supported");
     CHECK(check_topic_config("local.retention.ms", " -2 ").has_value());
-    CHECK(check_topic_config("local.retention.ms", "1000").error() ==
-          "Invalid value 1000 for configuration local.retention.ms: all records are stored on the "
-          "nodes; there is no remote storage");
+    CHECK(!check_topic_config("local.retention.ms", "-3").has_value());
     CHECK(!check_topic_config("remote.storage.enable", "yes").has_value());
     CHECK(check_topic_config("remote.log.copy.disable", "true").has_value());
 }

@@ -24,6 +24,7 @@
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"
+#include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
@@ -258,6 +259,9 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     auto configs = topic_configs(topic, defaults.broker);
     if (!configs) return std::unexpected(std::move(configs.error()));
     if (auto check = record_authors(state, author, {}, *configs); !check) {
+        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+    }
+    if (auto check = change_tiering(state, author, nullptr, *configs, defaults.broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     if (auto check = check_replication(*configs, layout->factor, defaults.is_clustered); !check) {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/assert.h"
+#include "metadata/settings/tiering.h"
 #include "metadata/topic_config.h"
 #include "node/peer_address.h"
 
@@ -176,6 +177,8 @@ constexpr BrokerSetting kToldSettings[] = {
     told("listeners", ConfigType::kString, "The addresses on which the node listens."),
     told("log.dirs", ConfigType::kString, "The data directory."),
     told("node.id", ConfigType::kInt, "The node id."),
+    told(metadata::kRemoteSystemSetting, ConfigType::kBoolean,
+         "True if the node has an object store for tiered storage (tier.url)."),
 };
 
 std::string_view last_synonym(const metadata::TopicConfigDefinition& entry) {

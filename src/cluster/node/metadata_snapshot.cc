@@ -7,6 +7,7 @@
 #include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
 #include "metadata/features.h"
+#include "metadata/settings/tiering.h"
 #include "metadata/topic_name.h"
 
 namespace dlog::node {
@@ -41,12 +42,24 @@ bool enforces_rules(const metadata::State& state) {
     return state.feature_level() >= metadata::kRulesLevel;
 }
 
+storage::TierConfig tier_config_of(const metadata::TopicTiering& tiering) {
+    return {.is_enabled = tiering.is_enabled,
+            .is_copy_disabled = tiering.is_copy_disabled,
+            .deletes_on_disable = tiering.deletes_on_disable,
+            .has_source = !tiering.source.empty(),
+            .local_retention_ms = tiering.local_retention_ms,
+            .local_retention_bytes = tiering.local_retention_bytes,
+            .copy_lag_ms = tiering.copy_lag_ms,
+            .copy_lag_bytes = tiering.copy_lag_bytes};
+}
+
 TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::ConfigMap& settings,
                              const Viewer& viewer, bool has_rules) {
     auto view = std::make_shared<TopicView>();
     view->topic = topic;
     view->config = metadata::effective_topic_config(topic->configs, settings);
     view->log_config = log_config_of(view->config);
+    view->log_config.tier = tier_config_of(metadata::tiering_of(topic->configs, settings));
     view->limits.batch_bytes_max = static_cast<std::size_t>(view->config.max_message_bytes);
     view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
     // The settings were validated when they were set.

@@ -18,7 +18,8 @@ constexpr std::string_view kHead =
     "with it. This page\nlists the supported APIs, their versions, and the topic settings. A "
     "client gets the\nsame API list in the response to its first request, ApiVersions.\n\nThis "
     "page is generated from `src/servers/kafka/api_table.cc` "
-    "and\n`src/cluster/metadata/topic_config_table.cc`. A test checks that it is up to date, "
+    "and\n`src/cluster/metadata/settings/topic_config_table.cc`. A test checks that it is up to "
+    "date, "
     "and\n`DLOG_RENEW_DOCS=1 build/release/src/test_kafka` regenerates it.\n\n## APIs\n\nMessages "
     "are defined as in Apache Kafka 4. The last column lists differences from Kafka.\n\n| key | "
     "API | versions | differences |\n| --- | --- | --- | --- |\n";

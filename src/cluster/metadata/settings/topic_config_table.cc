@@ -17,14 +17,11 @@ constexpr std::string_view kLongMax = "9223372036854775807";
 constexpr std::string_view kThrottled =
     "Accepted for kafka-reassign-partitions but ignored: leader.replication.throttled.rate applies "
     "to every replica that is catching up.";
-constexpr std::string_view kNotTiered =
-    "*=all records are stored on the nodes; there is no remote storage";
-constexpr std::string_view kNoEffect = "Has no effect: there is no remote storage.";
 
 // Names, types, defaults and limits are those of Apache Kafka 4 (its "Topic Configs" reference), in
 // order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `live.*`,
-// `mirror.*`, `model`, `schema`, `schema.validation`, `verification`, `view`, `write.caching`
-// and `write.quorum` are DLog's. `compaction.strategy` extends KIP-280.
+// `mirror.*`, `model`, `remote.source`, `schema`, `schema.validation`, `verification`, `view`,
+// `write.caching` and `write.quorum` are DLog's. `compaction.strategy` extends KIP-280.
 constexpr TopicConfigDefinition kTopicConfigTable[] = {
     {.definition = {"cleanup.policy", kList, "delete",
                     "The retention policy. delete removes segments beyond the retention limits; "
@@ -172,12 +169,14 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "MATERIALIZED VIEW and CREATE CONTINUOUS QUERY."},
      .synonyms = {}},
     {.definition = {"local.retention.bytes", kLong, "-2",
-                    "The bytes per partition retained on local disks; -2 means retention.bytes.",
-                    -2, -2, "", kNotTiered},
+                    "With remote.storage.enable: the size of a partition on local disks before "
+                    "uploaded segments are deleted there; -2 means retention.bytes.",
+                    -2},
      .synonyms = {{"log.local.retention.bytes"}}},
     {.definition = {"local.retention.ms", kLong, "-2",
-                    "How long records are retained on local disks; -2 means retention.ms.", -2, -2,
-                    "", kNotTiered},
+                    "With remote.storage.enable: how long uploaded records stay on local disks; -2 "
+                    "means retention.ms.",
+                    -2},
      .synonyms = {{"log.local.retention.ms"}}},
     {.definition = {"max.compaction.lag.ms", kLong, kLongMax,
                     "With compaction: the maximum time that a record stays uncompacted.", 1},
@@ -253,16 +252,28 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     kNoMaximum, "", "true=segment preallocation is not supported"},
      .synonyms = {{"log.preallocate"}}},
     {.definition = {"remote.copy.lag.bytes", kLong, "-1",
-                    "The maximum lag of remote storage in bytes.", -1, -1, "", kNotTiered},
+                    "Records are uploaded once this many newer bytes follow them, or after "
+                    "remote.copy.lag.ms; -1 means local.retention.bytes.",
+                    -1},
      .synonyms = {{"log.remote.copy.lag.bytes"}}},
-    {.definition = {"remote.copy.lag.ms", kLong, "0", "The maximum time lag of remote storage.", 0,
-                    0, "", kNotTiered},
+    {.definition = {"remote.copy.lag.ms", kLong, "0",
+                    "Records are uploaded once they are this old, or after remote.copy.lag.bytes; "
+                    "-1 means local.retention.ms.",
+                    -1},
      .synonyms = {{"log.remote.copy.lag.ms"}}},
-    {.definition = {"remote.log.copy.disable", kBoolean, "false", kNoEffect}, .synonyms = {}},
-    {.definition = {"remote.log.delete.on.disable", kBoolean, "false", kNoEffect}, .synonyms = {}},
+    {.definition = {"remote.log.copy.disable", kBoolean, "false",
+                    "true stops uploads. Uploaded records stay readable until they expire."},
+     .synonyms = {}},
+    {.definition = {"remote.log.delete.on.disable", kBoolean, "false",
+                    "Must be true to turn remote.storage.enable off, which deletes the topic's "
+                    "objects and the records that are only there."},
+     .synonyms = {}},
+    {.definition = {"remote.source", kString, "",
+                    "The topic of another cluster whose objects hold this topic's history. Set by "
+                    "dlog tier recover. Fixed at topic creation."},
+     .synonyms = {}},
     {.definition = {"remote.storage.enable", kBoolean, "false",
-                    "Whether closed segments are copied to remote storage.", kNoMinimum, kNoMaximum,
-                    "", "true=there is no remote storage"},
+                    "Whether records are copied to the object store that tier.url names."},
      .synonyms = {}},
     {.definition = {"replication.mode", kString, "partition",
                     "partition: every replica stores all records. record: each batch is stored on "
@@ -324,7 +335,8 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
          {"unclean.leader.election.enable", kBoolean, "false",
           "Whether a partition that has had no quorum for five seconds elects a leader among the "
           "remaining replicas. Acknowledged records that they lack are lost. The broker default "
-          "does not apply to verified topics, replication.mode=record or __transaction_state."},
+          "does not apply to verified topics, replication.mode=record, __transaction_state or "
+          "__tiers."},
      .synonyms = {{"unclean.leader.election.enable"}}},
     {.definition = {"verification", kBoolean, "false",
                     "Whether each partition has a Merkle tree, which proves that a record is in "
