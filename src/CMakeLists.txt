@@ -8,7 +8,8 @@ foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_fo
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
         cluster/snapshots/push.cc log/storage/batches.cc
-        log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc system/reactor/net_test.cc)
+        log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/partition/tiered_log.cc
+        tiering/tiermanager/store_job.cc system/reactor/net_test.cc)
     list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
 endforeach()
 
@@ -104,6 +105,8 @@ dlog_module(keyrings TEST_LIBRARIES dlog_sim)
 dlog_module(tier)
 dlog_module(tiercoordinator COLD TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(tierreader TEST_LIBRARIES dlog_sim)
+dlog_module(tiermanager COLD)
+dlog_module(tierrecovery COLD)
 
 # copies
 dlog_module(transfer TEST_LIBRARIES dlog_broker dlog_sim)
@@ -218,6 +221,12 @@ dlog_mutant(poll snapshots/clock_poll.cc "HybridTime(reply->time))" "HybridTime(
 dlog_mutant(push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")
 dlog_mutant(hasty snapshots/push.cc "return Fate::kCommitted" "return Fate::kSettled")
 dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(persisted_, keep)" "")
+dlog_mutant(unlisted tiermanager/store_job.cc "drop_limit_ = checked" "drop_limit_ = log_->high_watermark()")
+dlog_mutant(trimmed tiermanager/store_job.cc "lists.trim(claim(), start)" "lists.trim(claim(), list_->end)")
+dlog_mutant(stateless partition/tiered_log.cc "storage::encode_checkpoint(install.image)" "Buffer()")
+dlog_mutant(boundary partition/tiered_log.cc "aborted.marker_offset >= request.from" "aborted.first_offset >= request.from")
+dlog_mutant(undecided partition/tiered_log.cc "std::min(state_.last_stable_offset()," "std::min(state_.high_watermark,")
+dlog_mutant(skipped partition/tiered_log.cc ": Error::kRemoteFailed" ": Error::kOffsetOutOfRange")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>
         $<TARGET_OBJECTS:dlog_doctest_main>)

@@ -14,7 +14,7 @@ void MetricSums::add(const Metric& metric) {
         return;
     }
     DLOG_ASSERT(known->type == metric.type && known->help == metric.help, metric.name);
-    known->sum += metric.sum;
+    known->sum = metric.is_peak ? std::max(known->sum, metric.sum) : known->sum + metric.sum;
 }
 
 std::string MetricSums::text() const {

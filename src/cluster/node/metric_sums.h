@@ -19,6 +19,10 @@ class MetricSums {
     void gauge(std::string_view name, std::string_view help, std::uint64_t value) {
         add({name, "gauge", help, value});
     }
+    /// Adds a gauge whose value is the maximum over the cores, instead of their sum.
+    void peak(std::string_view name, std::string_view help, std::uint64_t value) {
+        add({name, "gauge", help, value, true});
+    }
     /// Renders the metrics in the order in which they were first added.
     [[nodiscard]] std::string text() const;
 
@@ -28,6 +32,7 @@ class MetricSums {
         std::string_view type;
         std::string_view help;
         std::uint64_t sum = 0;
+        bool is_peak = false;
     };
     void add(const Metric& metric);
 

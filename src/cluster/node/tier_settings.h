@@ -17,9 +17,9 @@ class Store;
 namespace dlog::node {
 
 struct TierSettings {
-    /// tier.url. It may contain credentials, so messages use `Store::location` instead.
+    /// tier.url, which `objects::check_location` has accepted, so it contains no secret.
     std::string url = {};
-    /// If set, it is called once for each core, and replaces `url`. The simulator uses it.
+    /// Returns the store for the core that has the ports. It is called once for each, on core 0.
     std::function<std::shared_ptr<objects::Store>(const port::Ports&)> make_store = {};
 
     std::uint64_t cache_bytes = 256 << 20;   ///< tier.cache.bytes, all cores together

@@ -27,6 +27,7 @@
 #include "kafka/internal_net.h"
 #include "kafka/internal_produce.h"
 #include "metadata/preferred_leader_delay.h"
+#include "metadata/settings/tiering.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/disk_reserve.h"
@@ -42,6 +43,7 @@
 #include "postgres/server.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
+#include "tiermanager/tier_store.h"
 
 namespace dlog::broker {
 
@@ -105,6 +107,9 @@ Broker::Broker(std::span<const port::Ports> cores, node::NodeConfig config, Nets
     DLOG_ASSERT(!cores.empty() && (nets.peers.empty() || nets.peers.size() == cores.size()));
     DLOG_ASSERT(nets.encrypting.empty() || nets.encrypting.size() == cores.size());
     impl_->config = std::move(config);
+    if (impl_->config.tier != nullptr) {
+        impl_->config.settings[std::string(metadata::kRemoteSystemSetting)] = "true";
+    }
     auto names = access::CertificateNames::parse(impl_->config.certificate_name_rules);
     DLOG_ASSERT(names.has_value(), impl_->config.certificate_name_rules);
     impl_->node_guard.names = *std::move(names);
@@ -424,6 +429,10 @@ port::Task<void> Broker::stop() {
     }
     if (self.cluster != nullptr && was_ready) {
         co_await self.cluster->hand_over(home.ports.clock.now() + kLeadershipTransferMax);
+    }
+    for (const auto& core : self.cores) {
+        co_await node::on(&home, core.get(),
+                          [](node::Core& there) { there.part<tiermanager::TierStore>().cancel(); });
     }
     co_await node::stop_parts(&home);
     for (const auto& core : self.cores) {

@@ -24,6 +24,11 @@
 #include "snapshots/snapshots.h"
 #include "subjects/topic_subjects.h"
 #include "supervisor/service_part.h"
+#include "tiercoordinator/segment_lists.h"
+#include "tiermanager/tier_manager.h"
+#include "tiermanager/tier_store.h"
+#include "tierreader/tier_reader.h"
+#include "tierrecovery/source_follower.h"
 
 namespace dlog::broker {
 
@@ -59,6 +64,11 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<definitions::Recovery>(core);
     core.parts.add<snapshots::Snapshots>(core);
     core.parts.add<lockmanager::LockManager>(core);
+    objects::Store* const store = core.parts.add<tiermanager::TierStore>(core).get();
+    core.parts.add<tiercoordinator::SegmentLists>(core).set_store(store);
+    core.parts.add<tierreader::TierReader>(core, store);
+    core.parts.add<tiermanager::TierManager>(core);
+    core.parts.add<tierrecovery::SourceFollower>(core);
 }
 
 void add_sql_parts(node::Core& core, supervisor::Service& service) {

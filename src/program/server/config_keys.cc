@@ -373,6 +373,63 @@ std::vector<ConfigKey> authentication_keys() {
     };
 }
 
+std::vector<ConfigKey> tier_keys() {
+    return {
+        {.name = "tier.url",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "URL",
+         .documentation = "The object store for topics with `remote.storage.enable=true`: a "
+                          "`file://`, `s3://`, `gs://` or `az://` URL. Must name the same store on "
+                          "all nodes."},
+        {.name = "tier.cache.bytes",
+         .type = KeyType::kBytes,
+         .default_value = "268435456",
+         .value_name = "BYTES",
+         .documentation = "Memory for records read from the object store, for all cores together.",
+         .minimum = 1 << 20},
+        {.name = "tier.segment.bytes",
+         .type = KeyType::kBytes,
+         .default_value = "67108864",
+         .value_name = "BYTES",
+         .documentation = "A remote segment is uploaded once a partition has this many new bytes.",
+         .minimum = 1024,
+         .maximum = 1 << 30},
+        {.name = "tier.segment.ms",
+         .type = KeyType::kInteger,
+         .default_value = "600000",
+         .value_name = "MS",
+         .documentation = "A smaller remote segment is uploaded once its first record is this old.",
+         .maximum = kTokenMsMax},
+        {.name = "tier.upload.bytes.per.second",
+         .type = KeyType::kBytes,
+         .default_value = "0",
+         .value_name = "BYTES",
+         .documentation = "The node's upload bandwidth limit. 0 means no limit."},
+        {.name = "tier.delete.delay.ms",
+         .type = KeyType::kInteger,
+         .default_value = "60000",
+         .value_name = "MS",
+         .documentation = "How long an expired or replaced remote segment stays in the object "
+                          "store, so that ongoing reads can finish.",
+         .maximum = kTokenMsMax},
+        {.name = "tier.orphan.age.ms",
+         .type = KeyType::kInteger,
+         .default_value = "86400000",
+         .value_name = "MS",
+         .documentation = "How long the objects of a failed upload stay in the object store.",
+         .minimum = 1,
+         .maximum = kTokenMsMax},
+        {.name = "tier.interval.ms",
+         .type = KeyType::kInteger,
+         .default_value = "1000",
+         .value_name = "MS",
+         .documentation = "How often tiered partitions are checked for uploads and retention.",
+         .minimum = 1,
+         .maximum = 3'600'000},
+    };
+}
+
 /// Settings for external witnesses and for the checkpoint log that other programs read.
 std::vector<ConfigKey> proof_keys() {
     return {
@@ -677,7 +734,7 @@ std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
     for (auto& more :
          {listener_keys(), authentication_keys(), ldap_keys(), cluster_keys(), proof_keys(),
-          sql_keys(), observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
+          tier_keys(), sql_keys(), observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {
@@ -707,6 +764,7 @@ int find_config_key(std::string_view name) {
 }
 
 std::string flag_name(std::string_view key) {
+    if (key == "tier.url") return "tier";
     std::string name(key);
     for (char& c : name) {
         if (c == '.') c = '-';

@@ -11,6 +11,8 @@
 #include "base/result.h"
 #include "node/broker_config.h"
 #include "node/hosts.h"
+#include "node/tier_settings.h"
+#include "objects/open.h"
 #include "server/config_keys.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
@@ -113,6 +115,27 @@ ConfigResult<void> set_cluster(const Config& config, node::NodeConfig& node) {
     return {};
 }
 
+ConfigResult<void> set_tier(const Config& config, node::NodeConfig& node) {
+    if (!config.is_set("tier.url")) return {};
+    if (const auto valid = objects::check_location(config.text("tier.url")); !valid) {
+        return unexpected(
+            ConfigError{"tier.url: " + valid.error().text + "; " + valid.error().hint});
+    }
+    const auto bytes = [&](std::string_view key) {
+        return static_cast<std::uint64_t>(config.integer(key));
+    };
+    node.tier = std::make_shared<const node::TierSettings>(
+        node::TierSettings{.url = config.text("tier.url"),
+                           .cache_bytes = bytes("tier.cache.bytes"),
+                           .segment_bytes = bytes("tier.segment.bytes"),
+                           .segment_age = milliseconds(config.integer("tier.segment.ms")),
+                           .upload_bytes_per_second = bytes("tier.upload.bytes.per.second"),
+                           .delete_delay = milliseconds(config.integer("tier.delete.delay.ms")),
+                           .orphan_age = milliseconds(config.integer("tier.orphan.age.ms")),
+                           .interval = milliseconds(config.integer("tier.interval.ms"))});
+    return {};
+}
+
 }  // namespace
 
 ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
@@ -128,6 +151,7 @@ ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
         node.settings[std::string(key.name)] = kafka_text(key, config);
     }
     DLOG_TRY(set_cluster(config, node));
+    DLOG_TRY(set_tier(config, node));
     DLOG_TRY_ASSIGN(node.proofs, make_proof_config(config));
     if (auto applied = node::apply_settings(node); !applied) {
         return unexpected(ConfigError{std::move(applied).error()});

@@ -29,6 +29,8 @@
 #include "kafka/internal_audit.h"
 #include "kafka/internal_fetch.h"
 #include "kafka/internal_net.h"
+#include "node/tier_settings.h"
+#include "objects/open.h"
 #include "observe/topic_metrics.h"
 #include "otlp/service.h"
 #include "pipelines/service.h"
@@ -40,6 +42,7 @@
 #include "registry/service.h"
 #include "server/alert_settings.h"
 #include "server/authentication.h"
+#include "server/cloud_launcher.h"
 #include "server/engine_command.h"
 #include "server/executable.h"
 #include "server/listener_security.h"
@@ -366,8 +369,9 @@ struct Running {
     LogSink& log;
     std::shared_ptr<observe::LogTap> log_tap;  ///< receives copies of log lines; may be null
     reactor::Reactor reactor;
-    std::unique_ptr<Server> server;  // created and destroyed on core 0
-    std::string summary;             ///< Empty unless the start has succeeded.
+    std::optional<objects::CloudProcess> clouds;  ///< Set if the node has a `tier.url`.
+    std::unique_ptr<Server> server;               // created and destroyed on core 0
+    std::string summary;                          ///< Empty unless the start has succeeded.
     bool is_started = false;
     bool is_to_stop = false;  ///< set by a signal, possibly during startup
     bool is_to_restart = false;
@@ -404,11 +408,42 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& 
             .has_columns = config.integer("sql.columns.bytes") > 0};
 }
 
+/// Opens the object store on each core, without contacting it.
+port::Task<objects::Result<void>> open_tier(Running* running, node::NodeConfig* node) {
+    port::Ports& home = running->reactor.ports(CoreId{0});
+    running->clouds.emplace(home, cloud_launcher(home));
+    const objects::OpenOptions options{.clouds = &*running->clouds, .state_dir = node->data_dir};
+    const auto stores = std::make_shared<std::vector<objects::StorePtr>>();
+    for (CoreId core{0}; core.value < running->reactor.core_count(); ++core.value) {
+        port::Ports& ports = running->reactor.ports(core);
+        co_await port::hop(home.spawn, core);
+        auto store = co_await objects::open_store(ports, node->tier->url,
+                                                  objects::process_environment(), options);
+        co_await port::hop(ports.spawn, CoreId{0});
+        if (!store) co_return unexpected(std::move(store.error()));
+        stores->push_back(*std::move(store));
+    }
+    node::TierSettings settings = *node->tier;
+    settings.make_store = [stores](const port::Ports& ports) {
+        return std::move(stores->at(ports.spawn.core().value));
+    };
+    node->tier = std::make_shared<const node::TierSettings>(std::move(settings));
+    co_return objects::Result<void>();
+}
+
 port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, const Config* config,
                                Security security, Instant began) {
     std::vector<port::Ports> cores;
     for (std::uint32_t core = 0; core < running->reactor.core_count(); ++core) {
         cores.push_back(running->reactor.ports(CoreId{core}));
+    }
+    if (node_config.tier != nullptr) {
+        if (const auto opened = co_await open_tier(running, &node_config); !opened) {
+            running->log.error("cannot open the object store in tier.url",
+                               {{"reason", opened.error().text}, {"hint", opened.error().hint}});
+            running->reactor.request_stop();
+            co_return;
+        }
     }
     supervisor::EngineRunner sql = engine_runner(running->reactor, *config);
     const std::string data_dir = node_config.data_dir;
@@ -455,8 +490,11 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
 }
 
 port::Task<void> stop_on_core(Running* running) {
-    co_await running->server->stop();
+    // Stopping the process first fails its calls, for which the node would otherwise wait.
+    if (running->clouds) co_await running->clouds->stop();
+    if (running->server != nullptr) co_await running->server->stop();
     running->server.reset();
+    running->clouds.reset();
 }
 
 ConfigResult<Security> make_security(const Config& config, std::vector<node::Listener> listeners) {

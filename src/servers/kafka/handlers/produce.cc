@@ -40,6 +40,7 @@
 #include "record/batch.h"
 #include "record/builder.h"
 #include "replicas/partition_owner.h"
+#include "tiermanager/status.h"
 
 namespace dlog::kafka {
 
@@ -386,6 +387,10 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
         // See control/reclaimer.h.
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               "The partition has lost records, and waits for the controller.");
+    }
+    if (tiermanager::awaits_list(owner, *partition)) {
+        return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
+                              "The partition has lost records, and waits for tiered storage.");
     }
     // This check precedes validation, whose errors would hide the cause. `write_part` repeats it.
     if (part.definition.is_checked()) {

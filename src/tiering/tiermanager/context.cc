@@ -1,0 +1,17 @@
+#include "tiermanager/context.h"
+
+#include <algorithm>
+
+namespace dlog::tiermanager {
+
+std::unexpected<std::string> failure(const objects::Error& error) {
+    return std::unexpected(error.hint.empty() ? error.text : error.text + "; " + error.hint);
+}
+
+void Backoff::extend(const Context& context) {
+    constexpr std::int64_t kIntervalsMax = 32;
+    intervals_ = std::clamp<std::int64_t>(intervals_ * 2, 1, kIntervalsMax);
+    until_ = context.now() + context.settings.interval * intervals_;
+}
+
+}  // namespace dlog::tiermanager

@@ -1,0 +1,374 @@
+// The steps of a TieredPartition that use the object store.
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "base/result.h"
+#include "partition/commit_times.h"
+#include "partition/tiered_log.h"
+#include "port/entropy.h"
+#include "tiermanager/segment_upload.h"
+#include "tiermanager/tiered_partition.h"
+#include "tierreader/verified_download.h"
+
+namespace dlog::tiermanager {
+
+using port::Task;
+
+namespace {
+
+constexpr Duration kQuorumWaitMax = seconds(5);
+/// Further failed uploads are left to the search for orphans.
+constexpr std::size_t kAbandonedMax = 2 * tier::kPageEntriesMax;
+
+tier::Owner owner_in(const node::Core& core, tier::PartitionKey key) {
+    return {core.view->state().cluster_id(), key.topic, key.partition};
+}
+
+}  // namespace
+
+bool TieredPartition::needs_upload() const {
+    const Offset from = unlisted_from();
+    if (from < log_->local_log_start_offset()) return true;
+    if (from >= log_->high_watermark()) return false;
+    const tier::LocalLog log = local();
+    return tier::is_upload_due(log,
+                               {.from = from,
+                                .to = std::min(log_->tier().uploadable_end(), log.copyable_end()),
+                                .first_appended = from == aged_offset_ ? aged_time_ : log.now,
+                                .segment_bytes = context_.settings.segment_bytes,
+                                .segment_age = context_.settings.segment_age});
+}
+
+bool TieredPartition::may_need_rewrite() const {
+    const storage::LogConfig& config = log_->config();
+    const Offset cleaned = log_->tier().cleaned_to();
+    if (!config.compacts || config.tier.is_copy_disabled || list_->is_empty() ||
+        cleaned <= std::max(rewritten_at_, list_->start) || log_->tier().has_remote_range())
+        return false;
+    const tier::Extent listed = list_->total();
+    // A page does not record when its segments were uploaded, which was soon after their appends.
+    const Timestamp copied = list_->pages.empty() ? list_->recent.front().id.created
+                                                  : list_->pages.front().extent.last_append;
+    return tier::is_rewrite_due(local(), listed, std::max(copied, rewrite_time_));
+}
+
+bool TieredPartition::has_leader_work() const {
+    if (!claim_) return false;
+    return !is_checked_ || change_ || list_->start < log_->log_start_offset() ||
+           list_->needs_manifest() || needs_topic_manifest_ || needs_page_ || !abandoned_.empty() ||
+           context_.now() >= orphans_at_ || needs_upload() || may_need_rewrite();
+}
+
+/// A compacted log stays whole, but needs the limit to remove the tombstones that it has cleaned.
+Offset TieredPartition::wanted_drop_limit() const {
+    if (log_->config().compacts) return log_->tier().cleaned_to();
+    const tier::LocalLog log = local();
+    return log.boundary_before(std::min(log.local_retention_end(), log_->high_watermark()));
+}
+
+bool TieredPartition::needs_drop() const {
+    Offset wanted = wanted_drop_limit();
+    if (is_leader_) {
+        if (!is_checked_) return false;
+        wanted = std::min(wanted, list_->end);
+        if (!log_->config().compacts) wanted = local().boundary_before(wanted);
+    }
+    return wanted > std::max(drop_limit_, log_->local_log_start_offset()) &&
+           poll_.is_over(context_);
+}
+
+bool TieredPartition::has_store_work() const {
+    return is_writable() && store_job_.backoff.is_over(context_) &&
+           (has_leader_work() || needs_drop());
+}
+
+Task<bool> TieredPartition::run_store_job() {
+    const Offset listed_before = unlisted_from();
+    Result<void> outcome;
+    if (has_leader_work()) outcome = co_await lead();
+    // A full store rejects uploads, but the records that it has may still leave the disk.
+    if (is_current() && is_writable() && needs_drop()) {
+        auto dropped = co_await allow_drop();
+        if (outcome) outcome = std::move(dropped);
+    }
+    end_job(store_job_, std::move(outcome));
+    co_return unlisted_from() > listed_before;
+}
+
+TieredPartition::Step TieredPartition::lead() {
+    // The retention job gives up the claim if tiering is turned off, which may happen at any wait.
+    const auto may_go_on = [&] { return claim_ && is_current() && is_writable(); };
+    if (change_) DLOG_CO_TRY(co_await send_change());
+    if (may_go_on() && !is_checked_) DLOG_CO_TRY(co_await check_list());
+    if (!is_checked_) co_return Result<void>();
+    // Deletion must go on while uploads fail, because it is what makes room in a full store.
+    Result<void> outcome;
+    const auto note = [&](Result<void> step) {
+        if (outcome) outcome = std::move(step);
+    };
+    if (may_go_on() && needs_page_) note(co_await expire_in_pages());
+    if (may_go_on() && list_->start < log_->log_start_offset()) note(co_await trim());
+    if (may_go_on() && may_need_rewrite()) {
+        note(co_await rewrite());
+    } else if (may_go_on() && needs_upload()) {
+        note(co_await upload());
+    }
+    if (may_go_on() && list_->needs_manifest())
+        note(adopt(co_await context_.lists.publish(claim())));
+    if (may_go_on()) note(co_await tidy());
+    co_return outcome;
+}
+
+Task<Result<TieredPartition::Segments>> TieredPartition::entries(Offset from, Offset to) {
+    using tiercoordinator::Visit;
+    Segments found;
+    const auto visited = co_await context_.lists.visit(
+        list_, from, [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
+            if (extent.start >= to || found.size() == tier::kPageEntriesMax) return Visit::kStop;
+            if (segment != nullptr) found.push_back(*segment);
+            return Visit::kOpen;
+        });
+    if (!visited) co_return unexpected(visited.error().text);
+    co_return found;
+}
+
+Task<Result<bool>> TieredPartition::matches_log(tier::RemoteSegment segment, Offset end) {
+    const tierreader::Downloader downloader{&context_.store, &context_.core.ports.spawn};
+    const auto index = co_await downloader.index(segment);
+    if (!index) co_return failure(index.error());
+    if (segment.log_bytes > 0) {
+        const std::string name = tier::log_object_name(segment.id);
+        const auto last = co_await context_.store.read(name, segment.log_bytes - 1, 2);
+        if (!last) co_return failure(last.error());
+        if (last->size() != 1) {
+            co_return unexpected("the object " + name + " in " + context_.store.location() +
+                                 " has the wrong size; run dlog tier verify");
+        }
+    }
+    // Another cluster's segments have its epochs, and are never local.
+    if (segment.id.owner != owner_in(context_.core, key())) co_return true;
+    co_return end <= log_->high_watermark() &&
+        tier::epoch_at(index->epochs, end - 1) == log_->epoch_of(end - 1);
+}
+
+/// After an unclean recovery, the log may have lost listed records and reused their offsets.
+TieredPartition::Step TieredPartition::check_list() {
+    // Remote-only records matched when they were dropped, and those below the start are deleted.
+    DLOG_CO_TRY(co_await move_start(std::min(list_->start, log_->local_log_start_offset())));
+    if (list_->start > log_->log_start_offset()) {
+        change_ = {.replaces_from = log_->log_start_offset()};
+        DLOG_CO_TRY(co_await send_change());
+    }
+    Offset from = log_->local_log_start_offset();
+    if (list_->end > from) {
+        DLOG_CO_TRY_ASSIGN(const Segments last, co_await entries(list_->end - 1, list_->end));
+        for (const tier::RemoteSegment& segment : last) {
+            DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, segment.end));
+            if (matches) from = segment.end;
+        }
+    }
+    while (from < list_->end) {
+        DLOG_CO_TRY_ASSIGN(const Segments segments, co_await entries(from, list_->end));
+        if (segments.empty()) break;
+        for (const tier::RemoteSegment& segment : segments) {
+            DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, segment.end));
+            from = segment.end;
+            if (matches) continue;
+            DLOG_CO_TRY(co_await cut_list(segment));
+            from = list_->end;
+            break;
+        }
+    }
+    is_checked_ = claim_.has_value();
+    co_return adopt(list_);
+}
+
+TieredPartition::Step TieredPartition::cut_list(tier::RemoteSegment first_stale) {
+    if (!is_current()) co_return unexpected("this node no longer leads the partition");
+    context_.core.ports.log.warn(
+        "unlisting remote segments whose records the log lost in an unclean recovery",
+        {{"first_object", tier::log_object_name(first_stale.id)}, {"end_offset", list_->end}});
+    const Offset local_start = log_->local_log_start_offset();
+    const Offset from = std::max(first_stale.start(), log_->log_start_offset());
+    Segments kept;
+    if (from < local_start) {
+        // The front of the segment is valid, and its records are nowhere else.
+        const tierreader::Downloader downloader{&context_.store, &context_.core.ports.spawn};
+        auto index = co_await downloader.index(first_stale);
+        if (!index) co_return failure(index.error());
+        auto aborted = std::move(index->aborted);
+        std::erase_if(aborted,
+                      [&](const auto& ended) { return ended.marker_offset >= local_start; });
+        std::ranges::copy(log_->tier().aborted_in(local_start, log_->high_watermark()),
+                          std::back_inserter(aborted));
+        DLOG_CO_TRY(co_await upload_range(first_stale.start(), local_start, UINT64_MAX,
+                                          std::move(aborted), &kept));
+    }
+    change_ = {.segments = std::move(kept), .replaces_from = first_stale.start()};
+    co_return co_await send_change();
+}
+
+TieredPartition::Step TieredPartition::trim() {
+    const Offset start = log_->log_start_offset();
+    if (!co_await log_->start_committed(start, context_.now() + kQuorumWaitMax))
+        co_return unexpected("a quorum of replicas must store the new log start offset");
+    co_return adopt(co_await context_.lists.trim(claim(), start));
+}
+
+TieredPartition::Step TieredPartition::upload() {
+    const Offset from = list_->end;
+    if (from < log_->log_start_offset()) co_return Result<void>();
+    if (from < log_->local_log_start_offset()) {
+        // A recovery may still be listing the source's segments.
+        DLOG_CO_TRY(adopt(co_await context_.lists.get(key())));
+        if (list_->end > from) co_return Result<void>();
+        co_return unexpected(
+            "the offsets from " + std::to_string(from.value) + " to " +
+            std::to_string(log_->local_log_start_offset().value) +
+            " are neither on this node nor listed; move the leadership to a replica that has them, "
+            "or delete them with DeleteRecords");
+    }
+    const Offset limit = std::min(log_->tier().uploadable_end(), local().copyable_end());
+    Segments segments;
+    auto uploaded = co_await upload_range(from, limit, context_.settings.segment_bytes,
+                                          log_->tier().aborted_in(from, limit), &segments);
+    // Retention may overtake a slow upload.
+    if (!uploaded) co_return from < log_->log_start_offset() ? Result<void>() : uploaded;
+    change_ = {.segments = std::move(segments)};
+    co_return co_await send_change();
+}
+
+/// Replaces the whole list at once. A mix of two versions of the log could have a record without
+/// the tombstone that cancels it.
+TieredPartition::Step TieredPartition::rewrite() {
+    const Offset start = list_->start;
+    if (start != log_->log_start_offset()) co_return Result<void>();
+    const Offset cleaned = log_->tier().cleaned_to();
+    // Tombstones must stay meanwhile, because the records before them may be uploaded already.
+    drop_limit_ = {};
+    log_->keep_from(partition::Holder::kTier, drop_limit_);
+    const std::uint64_t size_bytes = std::max(
+        context_.settings.segment_bytes, 2 * log_->status().size_bytes / tier::kPageEntriesMax + 1);
+    Segments segments;
+    Result<void> outcome;
+    // Compaction may have removed a record in favour of one after the list's end.
+    for (Offset from = start; outcome &&
+                              from < std::max(list_->end, log_->commit_times().compacted_end()) &&
+                              segments.size() < tier::kPageEntriesMax;) {
+        const Offset limit = log_->tier().uploadable_end();
+        if (limit <= from) {
+            outcome = unexpected("the replicas have not synced the compacted records yet");
+            break;
+        }
+        outcome = co_await upload_range(from, limit, size_bytes,
+                                        log_->tier().aborted_in(from, limit), &segments);
+        if (outcome) from = segments.back().end;
+    }
+    if (!outcome) {
+        for (const tier::RemoteSegment& segment : segments) abandoned_.push_back(segment.id);
+        co_return outcome;
+    }
+    rewritten_at_ = cleaned;
+    rewrite_time_ = local().now;
+    change_ = {.segments = std::move(segments), .replaces_from = start};
+    co_return co_await send_change();
+}
+
+TieredPartition::Step TieredPartition::upload_range(
+    Offset from, Offset limit, std::uint64_t size_bytes,
+    std::vector<storage::AbortedTransaction> aborted, Segments* segments) {
+    const port::Ports& ports = context_.core.ports;
+    const tier::SegmentId id{.owner = owner_in(context_.core, key()),
+                             .start = from,
+                             .claim = claim().id,
+                             .created = ports.clock.wall_now(),
+                             .random = ports.entropy.next()};
+    auto segment = co_await upload_segment(
+        &context_, log_,
+        {.id = id, .limit = limit, .size_bytes = size_bytes, .aborted = std::move(aborted)});
+    if (!segment) {
+        if (abandoned_.size() < kAbandonedMax) abandoned_.push_back(id);
+        co_return unexpected(std::move(segment.error()));
+    }
+    context_.counters.uploaded_bytes += segment->log_bytes + segment->meta_bytes;
+    ++context_.counters.uploaded_segments;
+    segments->push_back(*std::move(segment));
+    co_return Result<void>();
+}
+
+TieredPartition::Step TieredPartition::send_change() {
+    const Change change = *change_;
+    if (change.replaces_from) {
+        DLOG_CO_TRY(adopt(
+            co_await context_.lists.replace_tail(claim(), *change.replaces_from, change.segments)));
+    } else {
+        DLOG_CO_TRY(adopt(co_await context_.lists.add(claim(), change.segments)));
+    }
+    change_.reset();
+    co_return Result<void>();
+}
+
+TieredPartition::Step TieredPartition::tidy() {
+    if (std::exchange(needs_topic_manifest_, false) && key().partition == PartitionId(0)) {
+        const auto published = co_await context_.lists.publish_topic(claim());
+        if (!published) {
+            needs_topic_manifest_ = true;
+            co_return unexpected(published.error().text);
+        }
+    }
+    while (!abandoned_.empty()) {
+        auto removed = co_await context_.store.remove(tier::log_object_name(abandoned_.back()));
+        if (removed)
+            removed = co_await context_.store.remove(tier::index_object_name(abandoned_.back()));
+        if (!removed) co_return failure(removed.error());
+        abandoned_.pop_back();
+    }
+    if (context_.now() < orphans_at_) co_return Result<void>();
+    const auto orphans = co_await context_.lists.remove_orphans(key());
+    if (!orphans) co_return unexpected(orphans.error().text);
+    // A deposed leader that is still working must not abort its successor's upload.
+    if (log_->may_serve_reads() && is_current()) {
+        const auto removed = co_await context_.store.remove_unfinished(
+            tier::object_prefix(owner_in(context_.core, key())));
+        if (!removed) co_return failure(removed.error());
+    }
+    orphans_at_ = context_.now() + context_.settings.orphan_age;
+    co_return Result<void>();
+}
+
+/// The objects are checked only now, so that nothing is dropped after the store has vanished.
+TieredPartition::Step TieredPartition::allow_drop() {
+    poll_.extend(context_);
+    DLOG_CO_TRY(adopt(co_await context_.lists.get(key())));
+    const bool compacts = log_->config().compacts;
+    const Offset local_start = log_->local_log_start_offset();
+    if (list_->state != tier::ListState::kActive || list_->start > local_start)
+        co_return Result<void>();
+    Offset limit = std::min(wanted_drop_limit(), list_->end);
+    if (!compacts) limit = local().boundary_before(limit);
+    if (limit <= std::max(drop_limit_, local_start)) co_return Result<void>();
+    const Offset from = compacts ? limit - 1 : local_start;
+    DLOG_CO_TRY_ASSIGN(const Segments segments, co_await entries(from, limit));
+    Offset checked;
+    for (const tier::RemoteSegment& segment : segments) {
+        const Offset end = std::min(segment.end, limit);
+        DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, end));
+        // A follower waits until its leader has cut the list.
+        if (!matches && is_leader_) {
+            co_return unexpected("the leader epochs of " + tier::log_object_name(segment.id) +
+                                 " differ from those of the log, so the local records are kept");
+        }
+        if (!matches) break;
+        checked = end;
+    }
+    if (checked <= drop_limit_ || !is_current() || !is_writable()) co_return Result<void>();
+    poll_.reset();
+    drop_limit_ = checked;
+    log_->keep_from(partition::Holder::kTier, drop_limit_);
+    if (!compacts) co_await log_->apply_retention();
+    co_return Result<void>();
+}
+
+}  // namespace dlog::tiermanager

@@ -1,0 +1,66 @@
+/// Schedules the uploads, retention and deletion of a core's tiered partitions.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "node/part.h"
+#include "tiermanager/context.h"
+#include "tiermanager/tiered_partition.h"
+
+namespace dlog::tiermanager {
+
+/// One per core. Add it after TierStore and `tiercoordinator::SegmentLists`. It does nothing on a
+/// node without an object store.
+///
+/// Every `tier.interval.ms`, it queues the partitions that have work. A few workers serve each
+/// queue in FIFO order, one remote segment per turn, which bounds memory and is fair.
+class TierManager final : public node::Part {
+  public:
+    explicit TierManager(node::Core& core);
+
+    /// Returns null until the first check after the partition has opened or changed its leader.
+    [[nodiscard]] TieredPartition* find(const partition::Partition& log) const;
+
+    [[nodiscard]] port::Task<std::expected<void, std::string>> start() override;
+    [[nodiscard]] port::Task<void> stop() override;
+    void release() override;
+    void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
+    void leadership_changed(TopicId topic) override;
+    void measure(node::MetricSums& sums) const override;
+
+  private:
+    using PartitionPtr = std::shared_ptr<TieredPartition>;
+
+    struct Queue {
+        bool (TieredPartition::*has_work)() const;
+        port::Task<bool> (TieredPartition::*run)();
+        std::size_t workers_max;
+        std::size_t workers = 0;
+        std::deque<std::pair<tier::PartitionKey, PartitionPtr>> waiting = {};
+        /// The partitions that wait or run. A new role waits for the job of the previous one.
+        std::set<tier::PartitionKey> busy = {};
+    };
+
+    static port::Task<void> run_checks(TierManager* self);
+    static port::Task<void> run_collector(TierManager* self);
+    static port::Task<void> run_worker(TierManager* self, Queue* queue);
+    void track(const node::TopicView& topic);
+    void offer(Queue& queue, tier::PartitionKey key, const PartitionPtr& partition);
+
+    node::Core& core_;
+    partition::ByteRate upload_rate_;  ///< That of core 0 serves the whole node.
+    std::optional<Context> context_;
+    node::MetadataPtr seen_;
+    /// The topics that are tiered, or may have objects left from when they were.
+    std::set<TopicId> topics_;
+    std::map<tier::PartitionKey, PartitionPtr> partitions_;
+    Queue retention_queue_;
+    Queue store_queue_;
+};
+
+}  // namespace dlog::tiermanager
