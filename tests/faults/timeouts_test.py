@@ -92,6 +92,7 @@ sparql -c 'SELECT ?s { ?s ?p ?o }'
 sql -c 'SELECT * FROM lost'
 table build lost built.tbl
 table follow lost followed.tbl
+tier recover nothing
 tier status
 token create
 token expire ID

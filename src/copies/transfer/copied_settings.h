@@ -19,9 +19,12 @@ inline constexpr std::string_view kInheritedSettings[] = {
     "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
 
 /// Settings that are specific to one cluster's state or nodes. See `is_local_setting`.
-inline constexpr std::string_view kLocalSettings[] = {
-    client::kMirrorSourceSetting, schema::kLiveErrorSetting, schema::kPipelineEnabledSetting,
-    "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"};
+inline constexpr std::string_view kLocalSettings[] = {client::kMirrorSourceSetting,
+                                                      schema::kLiveErrorSetting,
+                                                      schema::kPipelineEnabledSetting,
+                                                      "leader.replication.throttled.replicas",
+                                                      "follower.replication.throttled.replicas",
+                                                      "remote.source"};
 
 /// A copy of an unaligned pipeline is unaligned too, so that value is copied.
 [[nodiscard]] inline bool is_local_setting(std::string_view name, std::string_view value) {
@@ -42,6 +45,7 @@ inline constexpr std::string_view kNotUpdatedSettings[] = {
     "live.owner",
     "mirror.origin",
     "mirror.source",
+    "remote.source",
     "replication.mode",
     "verification"};
 

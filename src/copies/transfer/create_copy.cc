@@ -237,8 +237,11 @@ class CopyMaker {
         if (whole.error().code != ErrorCode::kInvalidConfig) co_return unexpected(whole.error());
         Changes taken;
         Changes open;
+        const bool needs_tier = wanted_.settings.contains("remote.source");
         for (SettingChange& one : all) {
-            (is_among(kEssential, one.name) ? taken : open).push_back(std::move(one));
+            const bool is_essential =
+                is_among(kEssential, one.name) || (needs_tier && one.name.starts_with("remote."));
+            (is_essential ? taken : open).push_back(std::move(one));
         }
         DLOG_CO_TRY(co_await try_out(taken, is_new));
         // A setting may be valid only together with a later one, so each is tried twice.

@@ -10,6 +10,7 @@
 #include "backup/error.h"
 #include "backup/manifest.h"
 #include "cli/parse.h"
+#include "cli/session.h"
 #include "port/ports.h"
 #include "port/task.h"
 
@@ -27,6 +28,13 @@ using BackupBody = std::function<port::Task<BackupResult>(backup::Destination)>;
 /// Prints the result of `body` or its error, and returns the exit code.
 [[nodiscard]] port::Task<int> run_on_destination(const port::Ports* ports,
                                                  const Invocation* invocation, BackupBody body);
+/// Like `run_on_destination`, on an event loop of its own.
+[[nodiscard]] int run_alone(const Invocation& invocation, BackupBody body);
+
+using ClusterBody = std::function<port::Task<BackupResult>(backup::Destination, client::Cluster&)>;
+/// Runs `body` with a client that reads and writes encrypted topics as ciphertext.
+[[nodiscard]] port::Task<int> run_as_copier(Session& session, const Invocation* invocation,
+                                            ClusterBody body);
 
 /// Fails if a backup directory contains a symbolic link. Commands that write or remove files call
 /// this first, since they would follow the link to files outside the destination.

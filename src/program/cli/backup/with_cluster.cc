@@ -23,17 +23,6 @@ using port::Task;
 
 namespace {
 
-using ClusterBody = std::function<Task<BackupResult>(backup::Destination, client::Cluster&)>;
-
-/// Runs `body` with a client that reads and writes encrypted topics as ciphertext.
-Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterBody body) {
-    client::ClusterConfig config = session.cluster.config();
-    config.connection.client_id = transfer::kCopyClientId;
-    client::Cluster cluster(session.cluster.ports(), std::move(config));
-    co_return co_await run_on_destination(
-        &session.ports, invocation, [&](backup::Destination at) { return body(at, cluster); });
-}
-
 backup::Selection selection_of(const Invocation& invocation) {
     return {.topics = {invocation.arguments.begin() + 1, invocation.arguments.end()},
             .pattern = invocation.option("pattern"),

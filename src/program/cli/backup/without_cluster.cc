@@ -17,7 +17,6 @@
 #include "cli/prompt.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "reactor/reactor.h"
 #include "transfer/cluster_state.h"
 
 namespace dlog::cli {
@@ -28,21 +27,6 @@ using backup::Manifest;
 using port::Task;
 
 namespace {
-
-Task<void> run_backup_body(const port::Ports* ports, const Invocation* invocation, BackupBody body,
-                           int* exit_code) {
-    *exit_code = co_await run_on_destination(ports, invocation, std::move(body));
-}
-
-int run_alone(const Invocation& invocation, BackupBody body) {
-    int exit_code = kFailed;
-    reactor::Reactor reactor({.core_count = 1, .compute_threads = 4});
-    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return run_backup_body(&ports, &invocation, body, &exit_code);
-    });
-    reactor.stop();
-    return exit_code;
-}
 
 // --- list
 

@@ -61,6 +61,7 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> table_commands();
 /// The command `backup`.
 [[nodiscard]] std::vector<Command> backup_commands();
+[[nodiscard]] std::vector<Command> tier_commands();
 /// The commands `prove`, `notarize`, `verify`, `audit` and `witness`.
 [[nodiscard]] std::vector<Command> proof_commands();
 /// The commands `schema`, `sql`, `sparql` and `facts`.

@@ -59,6 +59,8 @@
 #include "cli/sql/topic_import.h"
 #include "cli/sql/topic_infer.h"
 #include "cli/tables/commands.h"
+#include "cli/tier/status.h"
+#include "cli/tier/tier.h"
 #include "cli/top/top.h"
 #include "server/config.h"
 #include "server/serve.h"
@@ -271,6 +273,9 @@ constexpr CommandHandler kHandlers[] = {
     {"backup verify", backup_verify},
     {"backup restore", backup_restore},
     {"backup prune", backup_prune},
+    {"tier status", tier_status},
+    {"tier verify", tier_verify},
+    {"tier recover", tier_recover},
     {"mirror", mirror_follow},
     {"mirror status", mirror_status},
     {"mirror failover", mirror_failover},

@@ -1,0 +1,360 @@
+"""`dlog tier verify` and `dlog tier recover`, on a store that one cluster has written and another one reads."""
+
+import concurrent.futures
+import json
+import pathlib
+import shutil
+import subprocess
+import threading
+
+import confluent_kafka as kafka
+import pytest
+from dlog_command import dlog, dlog_at
+from node import BINARY, Node, NodeCluster, files_below
+from sql_clients import connect
+from tiering import (
+    create_tiered, remote_segments, tier_settings, tier_status, wait_until_remote_only, wait_until_uploaded,
+)
+from waiting import PATIENCE_S, eventually
+
+full = pytest.mark.full
+
+
+def lines(first: int, end: int) -> str:
+    return "".join(f"{number}\n" for number in range(first, end))
+
+
+def tier(*words: object, code: int = 0) -> tuple[object, str]:
+    """Returns the JSON output, or None if there is none, and the standard error."""
+    command = [BINARY, "tier", *map(str, words), "--json"]
+    ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert code is None or ran.returncode == code, ran
+    return json.loads(ran.stdout or "null"), ran.stderr
+
+
+def recover(node, store, *words: object, code: int = 0) -> tuple[dict[str, str], str]:
+    """Returns the state of each topic, and the standard error."""
+    connection = ("--bootstrap", node.bootstrap, "--timeout-ms", PATIENCE_S * 1000)
+    topics, notes = tier("recover", store, *words, *connection, code=code)
+    return {topic["name"]: topic["state"] for topic in topics or []}, notes
+
+
+def wait_for_manifests(store, name: str, offsets: int | None = None, **fields) -> dict:
+    """A manifest follows its list, so an uploaded record is not recoverable at once."""
+    wanted = {"name": name, "state": "recoverable"} | ({} if offsets is None else {"offsets": offsets}) | fields
+
+    def find() -> dict | None:
+        topics = tier("recover", store, "--dry-run", code=None)[0] or []
+        return next((topic for topic in topics if wanted.items() <= topic.items()), None)
+
+    return eventually(find, f"the store has {wanted}", interval_s=0.05)
+
+
+def upload(node, topic: str, first: int, end: int) -> None:
+    dlog(node, "produce", topic, text=lines(first, end))
+    wait_until_uploaded(node, topic, end)
+
+
+def contents(folder: pathlib.Path) -> dict[pathlib.Path, bytes]:
+    return {path: path.read_bytes() for path in files_below(folder)}
+
+
+def rows(node, query: str) -> list[tuple]:
+    with connect(node) as sql:
+        return sql.execute(query).fetchall()
+
+
+def messages(node, topic: str) -> list[kafka.Message]:
+    """Returns the committed records of partition 0."""
+    consumer = kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": "unused", "enable.auto.commit": False,
+                               "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 20})
+    consumer.assign([kafka.TopicPartition(topic, 0, kafka.OFFSET_BEGINNING)])
+    found = []
+    try:
+        while not (message := consumer.poll(PATIENCE_S)).error():
+            found.append(message)
+        assert message.error().code() == kafka.KafkaError._PARTITION_EOF, message.error()
+    finally:
+        consumer.close()
+    return found
+
+
+def records(node, topic: str) -> list[tuple]:
+    return [(one.offset(), one.timestamp(), one.key(), one.value()) for one in messages(node, topic)]
+
+
+@pytest.fixture
+def second(tmp_path, store):
+    with Node(tmp_path / "second", tier_settings(store)) as running:
+        yield running
+
+
+def test_a_recovered_topic_has_its_history_and_continues_under_the_new_cluster(node, second, store):
+    create_tiered(node, "events", config={"max.message.bytes": "77777"})
+    upload(node, "events", 0, 50)
+    upload(node, "events", 50, 100)
+    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 10, "--yes")
+    source = store / wait_for_manifests(store, "events", 90)["cluster"]
+    original = records(node, "events")
+    node.kill()
+    before = contents(source)
+
+    states, notes = recover(second, store)
+    assert states == {"events": "recovered"} and "consumer group offsets" in notes
+    assert records(second, "events") == original
+    assert "77777" in dlog(second, "topic", "describe", "events")
+    assert set(remote_segments(store)) <= set(before), "nothing was copied"
+
+    upload(second, "events", 100, 120)
+    assert recover(second, store)[0] == {"events": "already recovered"}
+    assert dlog(second, "consume", "events") == lines(10, 120)
+    assert set(remote_segments(store)) - set(before)
+    dlog(second, "topic", "delete", "events", "--yes")
+    eventually(lambda: set(remote_segments(store)) <= set(before), "the new cluster deletes its own objects")
+    assert contents(source) == before
+
+
+def test_verify_names_each_missing_and_changed_object(node, store):
+    create_tiered(node, "events")
+    for number in range(4):
+        upload(node, "events", number, number + 1)
+    wait_for_manifests(store, "events", 4)
+    assert node.stop() == 0
+    report, _ = tier("verify", store)
+    assert (report["segments"], report["problems"], report["unlisted"]) == (4, [], [])
+
+    missing, changed, short, intact = remote_segments(store)
+    missing.unlink()
+    missing.with_suffix(".meta").unlink()
+    changed.write_bytes(changed.read_bytes()[:-1] + b"?")
+    short.write_bytes(short.read_bytes()[:-1])
+    stray = shutil.copy(intact, intact.with_name("stray.log"))
+
+    def named(*options: str) -> set[pathlib.Path]:
+        report, _ = tier("verify", store, *options, code=1)
+        assert [store / name for name in report["unlisted"]] == [stray]
+        return {store / problem["object"] for problem in report["problems"]}
+
+    assert named("--sizes-only") == {missing, missing.with_suffix(".meta"), short}
+    assert named() == {missing, missing.with_suffix(".meta"), short, changed}
+    assert missing.name in dlog_at(None, "tier", "verify", store, code=1)
+
+
+@full
+def test_damaged_pages_and_manifests_fail_verify_and_recover(node, second, store):
+    create_tiered(node, "events")
+    for number in range(20):
+        upload(node, "events", number, number + 1)
+    wait_for_manifests(store, "events", 20)
+    assert node.stop() == 0
+
+    def damage(folder: str) -> dict[pathlib.Path, bytes]:
+        saved = {path: data for path, data in contents(store).items() if path.parent.name == folder}
+        for path, data in saved.items():
+            path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
+        problems = tier("verify", store, code=1)[0]["problems"]
+        assert problems and {store / problem["object"] for problem in problems} <= set(saved)
+        return saved
+
+    def repair(saved: dict[pathlib.Path, bytes]) -> None:
+        for path, data in saved.items():
+            path.write_bytes(data)
+
+    for folder, complaint in (("topic", "no valid topic manifest"), ("manifests", "--partial")):
+        saved = damage(folder)
+        assert complaint in recover(second, store, code=1)[1]
+        for path in saved:
+            path.unlink()
+        assert "is missing" in tier("verify", store, code=1)[0]["problems"][0]["problem"]
+        repair(saved)
+
+    saved = damage("pages")
+    command = ("recover", store, "--bootstrap", second.bootstrap, "--timeout-ms", 1000)
+    eventually(lambda: tier(*command, code=None)[1], until=lambda error: "/pages/" in error)
+    assert "mirror.source" in dlog(second, "topic", "describe", "events")
+    repair(saved)
+    assert recover(second, store)[0] == {"events": "recovered"}
+    assert dlog(second, "consume", "events") == lines(0, 20)
+
+
+@full
+def test_verify_finds_no_damage_while_the_cluster_uploads_and_deletes(node, store):
+    create_tiered(node, "events", config={"retention.ms": "300", "local.retention.ms": "1"})
+    dlog(node, "produce", "events", text="first\n")
+    wait_for_manifests(store, "events")
+    is_done = threading.Event()
+
+    def produce() -> None:
+        while not is_done.is_set():
+            dlog(node, "produce", "events", text=lines(0, 20_000))
+
+    def verify_and_get_start() -> int:
+        tier("verify", store)
+        return tier_status(node, "events")["partitions"][0]["log_start_offset"]
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        producing = pool.submit(produce)
+        try:
+            eventually(verify_and_get_start, until=lambda start: start > 1_000_000, interval_s=0)
+        finally:
+            is_done.set()
+        producing.result()
+
+
+@full
+def test_a_read_only_topic_follows_its_source_until_it_is_promoted(node, second, store):
+    create_tiered(node, "events")
+    upload(node, "events", 0, 10)
+    source = store / wait_for_manifests(store, "events", 10)["cluster"]
+    assert recover(second, store, "--read-only", "-c", "retention.ms=1")[0] == {"events": "read-only"}
+    assert dlog(second, "consume", "events") == lines(0, 10)
+    dlog(second, "produce", "events", text="rejected\n", code=1)
+
+    upload(node, "events", 10, 20)
+    eventually(lambda: dlog(second, "consume", "events"), equals=lines(0, 20))
+    second.kill()
+    second.start()
+    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 5, "--yes")
+    upload(node, "events", 20, 30)
+    wait_for_manifests(store, "events", 25)
+    eventually(lambda: tier_status(second, "events"), until=lambda status: status and [
+        (one["log_start_offset"], one["uploaded_end_offset"]) for one in status["partitions"]] == [(5, 30)])
+    assert rows(second, "SELECT count(*), min(_offset) FROM events") == [(25, 5)]
+    assert all(source in path.parents for path in files_below(store) if "~" not in path.name), "it writes nothing"
+
+    dlog(node, "topic", "alter", "events", "--partitions", 2)
+    dlog(node, "produce", "events", "--partition", 1, text="other\n")
+    wait_for_manifests(store, "events", 26, partitions=2)
+    assert recover(second, store)[0] == {"events": "recovered"}
+    dlog(node, "produce", "events", "--partition", 0, text="too late\n")
+    wait_for_manifests(store, "events", 27)
+    dlog(second, "produce", "events", "--partition", 0, text=lines(30, 31))
+    assert dlog(second, "consume", "events", "--partition", 0) == lines(5, 31)
+    assert dlog(second, "consume", "events", "--partition", 1) == "other\n"
+
+
+@full
+def test_the_old_transactions_and_leader_epochs_do_not_confuse_clients(tmp_path, second, store):
+    def transact(node, value: bytes, commits: bool) -> None:
+        producer = kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "billing"})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce("orders", value, partition=0)
+        assert producer.flush(PATIENCE_S) == 0
+        (producer.commit_transaction if commits else producer.abort_transaction)(PATIENCE_S)
+
+    with NodeCluster(tmp_path / "old", settings=tier_settings(store)) as old:
+        create_tiered(old, "orders")
+        for node in old.nodes.values():
+            assert node.stop() == 0
+            node.start()
+        transact(old, b"kept", commits=True)
+        transact(old, b"aborted", commits=False)
+        wait_for_manifests(store, "orders", 4)
+        old_epoch = messages(old, "orders")[0].leader_epoch()
+    recover(second, store)
+    transact(second, b"new", commits=True)
+    found = eventually(lambda: messages(second, "orders"), until=lambda found: len(found) == 2)
+    assert [(one.offset(), one.value()) for one in found] == [(0, b"kept"), (4, b"new")]
+    assert found[0].leader_epoch() <= found[1].leader_epoch() < old_epoch
+    wait_until_remote_only(second, "orders", 6)
+    for _ in range(3):
+        assert rows(second, "SELECT count(*) FROM orders") == [(2,)]
+    assert rows(second, "SELECT _offset FROM orders ORDER BY 1") == [(0,), (4,)]
+
+
+@full
+def test_tables_keep_their_definitions_and_rows(node, second, store):
+    tiered = """WITH ("remote.storage.enable" = 'true')"""
+    with connect(node) as sql:
+        sql.execute(f"CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT NOT NULL) {tiered}")
+        sql.execute(f"CREATE TABLE visits (id INTEGER, page TEXT) {tiered}")
+        sql.execute("INSERT INTO people VALUES (1, 'ann'), (2, 'bob'), (3, 'cy')")
+        sql.execute("UPDATE people SET name = 'Ann' WHERE id = 1")
+        sql.execute("DELETE FROM people WHERE id = 2")
+        sql.execute("INSERT INTO visits VALUES (1, 'truncated')")
+        sql.execute("TRUNCATE visits")
+        sql.execute("INSERT INTO visits VALUES (1, 'home'), (3, 'shop')")
+        sql.execute("ALTER TABLE visits RENAME TO clicks")
+    for name in ("people", "clicks"):
+        eventually(lambda: recover(second, store, name, "--read-only", code=None)[0], equals={name: "read-only"})
+    joined = "SELECT name, page FROM people JOIN clicks USING (id) ORDER BY id"
+    eventually(lambda: rows(second, joined), equals=[("Ann", "home"), ("cy", "shop")])
+    with connect(node) as sql:
+        sql.execute("DELETE FROM people WHERE id = 3")
+    eventually(lambda: rows(second, "SELECT * FROM people"), equals=[(1, "Ann")])
+    node.kill()
+
+    assert recover(second, store)[0] == {"people": "recovered", "clicks": "recovered"}
+    with connect(second) as sql:
+        with pytest.raises(Exception, match="(?i)duplicate key"):
+            sql.execute("INSERT INTO people VALUES (1, 'again')")
+        sql.execute("INSERT INTO people VALUES (3, 'Cy')")
+    assert rows(second, joined) == [("Ann", "home"), ("Cy", "shop")]
+    with pytest.raises(Exception):
+        rows(second, "SELECT * FROM clicks AT (TIMESTAMP => '2020-01-01')")
+
+
+@full
+def test_a_recovered_cluster_survives_failover_and_is_recovered_in_turn(tmp_path, node, second, store):
+    create_tiered(node, "events")
+    for number in range(20):
+        upload(node, "events", number, number + 1)
+    first = wait_for_manifests(store, "events", 20)["cluster"]
+    node.kill()
+    with NodeCluster(tmp_path / "new", settings=tier_settings(store)) as cluster:
+        recover(cluster, store)
+        for number, member in enumerate(cluster.nodes.values(), 20):
+            member.kill()
+            dlog(cluster, "produce", "events", "--timeout-ms", PATIENCE_S * 1000, text=lines(number, number + 1))
+            assert [one.value() for one in messages(cluster, "events")] == lines(0, number + 1).encode().split()
+            member.start()
+        middle = wait_for_manifests(store, "events", 23)["cluster"]
+    assert tier("verify", store)[0]["topics"] == 2
+    error = recover(second, store, code=1)[1]
+    assert "--cluster" in error and first in error and middle in error
+    recover(second, store, f"--cluster={middle}")
+    upload(second, "events", 23, 24)
+    second.kill()
+    second.start()
+    assert dlog(second, "consume", "events") == lines(0, 24)
+
+
+@full
+def test_two_topics_of_one_name_are_told_apart(node, second, store):
+    create_tiered(node, "events")
+    upload(node, "events", 0, 3)
+    dropped = wait_for_manifests(store, "events", 3)
+    with connect(node) as sql:
+        sql.execute("DROP TABLE events")
+    create_tiered(node, "events")
+    upload(node, "events", 0, 5)
+    wait_for_manifests(store, "events", 5)
+    wait_for_manifests(store, "events", 3, state="dropped: recoverable by its id")
+    node.kill()
+    recover(second, store)
+    assert dlog(second, "consume", "events") == lines(0, 5)
+    assert "topic events exists" in recover(second, store, dropped["id"], code=1)[1]
+    dlog(second, "topic", "delete", "events", "--yes")
+    recover(second, store, dropped["id"])
+    assert dlog(second, "consume", "events") == lines(0, 3)
+
+
+@full
+def test_recover_says_why_it_cannot(tmp_path, node, second, store):
+    for name, config in {"plain": {}, "secret": {"encryption": "per-key"}, "proved": {"verification": "true"}}.items():
+        create_tiered(node, name, config=config)
+    eventually(lambda: tier("recover", store, "--dry-run", code=None)[0] or [],
+               until=lambda found: sum(topic["as_of"] is not None for topic in found) == 3)
+    assert "itself" in recover(node, store, code=1)[1]
+    assert "has no topic other" in recover(second, store, "other", code=1)[1]
+    assert "has no tiered topics" in recover(second, tmp_path / "elsewhere", code=1)[1]
+    with Node(tmp_path / "untiered") as untiered:
+        assert "--tier" in recover(untiered, store, "plain", code=1)[1]
+        assert "plain" not in dlog(untiered, "topic", "list")
+    with Node(tmp_path / "guarded", tier_settings(store, {"super-users": "User:root"})) as guarded:
+        assert "super user" in recover(guarded, store, code=1)[1]
+
+    states, notes = recover(second, store, code=1)
+    assert states == {"plain": "recovered"} and "keyrings are never uploaded" in notes and "Merkle tree" in notes
+    assert recover(second, store, "proved", "-c", "verification=false")[0] == {"proved": "recovered"}
