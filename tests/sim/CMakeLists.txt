@@ -4,7 +4,8 @@ file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(trust_crc|_main)\\.cc$")
 dlog_unite(sim_runs sim_sources)
 
-set(sim_libraries dlog_sim dlog_client dlog_broker dlog_ledger dlog_proof dlog_peers dlog_partition dlog_storage dlog_protocol dlog_record)
+set(sim_libraries dlog_sim dlog_client dlog_broker dlog_tiercoordinator dlog_tier dlog_objects dlog_ledger dlog_proof
+    dlog_peers dlog_partition dlog_storage dlog_protocol dlog_record)
 add_library(sim_runs OBJECT ${sim_sources} seeds_main.cc)
 target_link_libraries(sim_runs PRIVATE ${sim_libraries})
 dlog_compile_as(sim_runs HOT NODE)
@@ -25,7 +26,8 @@ sim_program(sim_seeds_tail sim_trusting_storage)
 add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
-foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll push hasty)
+foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll push hasty
+        unlisted trimmed stateless boundary undecided skipped)
     sim_program(sim_seeds_${canary} mutant_${canary})
     add_dependencies(sim_seeds sim_seeds_${canary})
 endforeach()

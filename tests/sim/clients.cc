@@ -279,10 +279,28 @@ Task<void> produce(Clients& clients, ProducerPlan plan) {
             self.unacknowledged.clear();
         }
         if (!is_well) self.wire.look_again();
-        const Duration pause = is_well ? microseconds(self.random.between(0, 20'000)) : kRetryPause;
+        const std::int64_t pause_us_max = clients.produce_pause_max.ms() * 1000;
+        const Duration pause =
+            is_well ? microseconds(self.random.between(0, pause_us_max)) : kRetryPause;
         co_await port::sleep_for(clients.ports.clock, pause);
     }
     --clients.busy_producers;
+}
+
+Task<void> repeat_batch(Clients& clients, Target target, std::uint64_t seed) {
+    Producing self(clients, {.target = std::move(target), .is_idempotent = true, .seed = seed});
+    co_await get_producer_id(self);
+    make_next_batch(self);
+    const Outgoing batch = self.unacknowledged.front();
+    while (!clients.is_ending) {
+        self.unacknowledged = {batch};
+        if (co_await send_unacknowledged(self)) {
+            ++clients.repeated_batches;
+        } else {
+            self.wire.look_again();
+        }
+        co_await port::sleep_for(clients.ports.clock, milliseconds(self.random.between(50, 300)));
+    }
 }
 
 // --- Reading
@@ -408,6 +426,7 @@ Task<void> fetch_once(Clients& clients, Wire& wire, Target target, Cursor& curso
         ++cursor.offset;
         cursor.is_well = true;
     } else if (data.error_code == ErrorCode::kOffsetOutOfRange) {
+        clients.history.rejected_as_out_of_range(target.log, cursor.offset);
         cursor.is_out_of_range = true;
         cursor.is_well = true;
     } else if (is_passing(clients, data.error_code)) {
@@ -419,6 +438,21 @@ Task<void> fetch_once(Clients& clients, Wire& wire, Target target, Cursor& curso
 }
 
 }  // namespace
+
+Task<void> probe_tail(Clients& clients, Target target, std::uint64_t seed) {
+    Wire wire(clients.ports, clients.nodes, aim_at(target));
+    std::int64_t end = -1;
+    while ((end = co_await list_offset(clients, wire, target, kLogEnd)) < 0) {
+        co_await port::sleep_for(clients.ports.clock, kRetryPause);
+    }
+    co_await produce(clients,
+                     {.target = target, .is_idempotent = true, .seed = seed, .records = 1});
+    for (Cursor cursor{.offset = end}; cursor.offset == end;) {
+        co_await fetch_once(clients, wire, target, cursor, 1000, nullptr);
+        if (!cursor.is_well) co_await port::sleep_for(clients.ports.clock, kRetryPause);
+    }
+    ++clients.tail_probes;
+}
 
 Task<void> consume(Clients& clients, Target target, std::uint64_t seed) {
     Wire wire(clients.ports, clients.nodes, aim_at(target));
@@ -504,14 +538,15 @@ Task<void> audit(Clients& clients, Target target, std::uint64_t seed) {
 
 // --- Making and deleting
 
-Task<void> churn(Clients& clients, std::string name, std::uint64_t seed) {
+Task<void> churn(Clients& clients, std::string name, std::uint64_t seed, TopicConfigs configs,
+                 Duration linger) {
     Random random(seed);
     std::set<TopicId> deleted;
     ++clients.busy_producers;
     for (int turn = 0; clients.is_producing; ++turn) {
         Target target{.topic = name, .partition = 0};
         target.log = clients.history.add_log(name + "#" + std::to_string(turn), {});
-        TopicToMake topic{.name = name, .partitions = 1};
+        TopicToMake topic{.name = name, .partitions = 1, .configs = configs};
         topic.configs.emplace_back("internal.segment.bytes",
                                    std::to_string(random.between(16, 64) * 1024));
         co_await make_topic(clients, std::move(topic));
@@ -523,6 +558,7 @@ Task<void> churn(Clients& clients, std::string name, std::uint64_t seed) {
                                    .is_idempotent = true,
                                    .seed = random.next(),
                                    .records = 1 + random.below(200)});
+        co_await port::sleep_for(clients.ports.clock, linger);
         ++clients.readings_missing;
         co_await read_whole(clients, target);
         co_await delete_topic(clients, id);

@@ -47,6 +47,8 @@ struct Clients {
     Nodes nodes;
     Canary canary = Canary::kNone;
     bool is_producing = true;
+    /// The longest pause of a producer between two rounds of requests.
+    Duration produce_pause_max = milliseconds(20);
     /// All nodes have come: until then they have the program that the cluster began with.
     bool may_upgrade = false;
     /// All nodes have the newest program.
@@ -57,6 +59,8 @@ struct Clients {
     std::uint32_t readings_missing = 0;
     std::uint32_t next_producer = 1;
     std::uint64_t topics_made = 0;
+    std::uint64_t repeated_batches = 0;          ///< The acknowledgements that `repeat_batch` got.
+    std::uint64_t tail_probes = 0;               ///< The calls of `probe_tail` that have finished.
     std::map<LogId, std::int64_t> first_bounds;  ///< for a canary
 };
 
@@ -64,11 +68,12 @@ struct Clients {
 /// it before its cores have heard of the topic, as with Kafka.
 [[nodiscard]] bool is_passing(const Clients& clients, protocol::ErrorCode code);
 
+using TopicConfigs = std::vector<std::pair<std::string, std::string>>;
 struct TopicToMake {
     std::string name;
     std::int32_t partitions = 1;
     std::int16_t replicas = -1;
-    std::vector<std::pair<std::string, std::string>> configs;
+    TopicConfigs configs;
 };
 /// Tries until the topic is there.
 port::Task<void> make_topic(Clients& clients, TopicToMake topic);
@@ -87,6 +92,11 @@ struct ProducerPlan {
 /// Writes batches in order, several at a time, until all that it wrote is acknowledged.
 port::Task<void> produce(Clients& clients, ProducerPlan plan);
 
+/// Writes one idempotent batch, and retries it until the run ends. It must stay a duplicate.
+port::Task<void> repeat_batch(Clients& clients, Target target, std::uint64_t seed);
+/// Lists the log end offset, writes a batch, and fetches from that offset.
+port::Task<void> probe_tail(Clients& clients, Target target, std::uint64_t seed);
+
 /// Reads a partition again and again, from changing offsets on.
 port::Task<void> consume(Clients& clients, Target target, std::uint64_t seed);
 
@@ -95,7 +105,9 @@ port::Task<void> read_whole(Clients& clients, Target target);
 /// Does so again and again, while others write and nodes come and go.
 port::Task<void> audit(Clients& clients, Target target, std::uint64_t seed);
 
-/// Makes a topic, writes to it, reads it, deletes it, and begins anew under the same name.
-port::Task<void> churn(Clients& clients, std::string name, std::uint64_t seed);
+/// Makes a topic, writes to it, reads it, deletes it, and begins anew under the same name. The
+/// topic also gets `configs`, and is kept for `linger` between the writes and the read.
+port::Task<void> churn(Clients& clients, std::string name, std::uint64_t seed,
+                       TopicConfigs configs = {}, Duration linger = {});
 
 }  // namespace dlog::simtest

@@ -35,7 +35,7 @@ FaultRun::FaultRun(const RunOptions& options, Level& level)
 RunResult FaultRun::run() {
     level_.start();
     world_.on_event([this] { level_.check(); });
-    const std::uint64_t rounds = 3 + level_.random.below(6);
+    const std::uint64_t rounds = level_.rounds_min + level_.random.below(6);
     for (std::uint64_t round = 0; round < rounds && level_.history.failures().empty(); ++round) {
         world_.run_for(
             milliseconds(level_.random.between(level_.quiet_min.ms(), level_.quiet_max.ms())));
@@ -45,7 +45,11 @@ RunResult FaultRun::run() {
             restart_in_turn();
             world_.run_for(milliseconds(level_.random.between(0, level_.quiet_max.ms())));
         }
-        disturb();
+        if (sim::Host* const victim = level_.prepare_fault(*this)) {
+            restart_after(*victim, level_.random.chance(1, 2) ? Death::kPowerLoss : Death::kKill);
+        } else {
+            disturb();
+        }
     }
     converge();
     RunResult result;
@@ -291,6 +295,7 @@ void FaultRun::converge() {
     // From here on flush.ms keeps its promise: the last loss of power takes nothing.
     world_.run_for(level_.flush_max);
     level_.history.set_unsynced_at_risk(false);
+    level_.settle();
     read_all_whole();
     for (sim::Host* node : stage_.nodes) turn_off(*node, Death::kPowerLoss);
     // A page that stays bad is never read again where replicas are compacted each for itself.
@@ -299,6 +304,7 @@ void FaultRun::converge() {
     read_all_whole();
     for (sim::Host* node : stage_.nodes) stop_cleanly(*node);
     read_all_whole();
+    level_.finish();
 }
 
 }  // namespace dlog::simtest

@@ -31,6 +31,8 @@ struct Stage {
     std::vector<sim::Host*> others;
 };
 
+class FaultRun;
+
 /// The nodes of a run with all who use them, and what the run knows of them. It outlives the world,
 /// whose coroutines refer to it.
 class Level {
@@ -47,6 +49,7 @@ class Level {
     Duration quiet_min = milliseconds(5);
     Duration quiet_max = milliseconds(600);
     Duration off_max = milliseconds(50);
+    std::uint64_t rounds_min = 3;
     /// How long records that were acknowledged from memory take to the disk without faults.
     Duration flush_max;
 
@@ -60,6 +63,13 @@ class Level {
     [[nodiscard]] virtual bool is_quiet() const = 0;
     /// True if the run checks little until each node has restarted with the new program.
     [[nodiscard]] virtual bool awaits_restarts() const { return false; }
+    /// Before each fault: inflicts the level's own faults, and may run the world. Returns a node
+    /// that must die at once, in place of a random fault.
+    virtual sim::Host* prepare_fault(FaultRun& /*run*/) { return nullptr; }
+    /// The faults have ended and the clients are quiet. The final readings follow.
+    virtual void settle() {}
+    /// The final readings are done.
+    virtual void finish() {}
     /// After every event.
     virtual void check() {}
     /// Everything is read whole and checked, on nodes that are ready.
@@ -80,9 +90,12 @@ class FaultRun {
     FaultRun(const RunOptions& options, Level& level);
     RunResult run();
 
-  private:
+    // A level may use these in `prepare_fault`.
     enum class Death : std::uint8_t { kPowerLoss, kKill };
+    void restart_after(sim::Host& node, Death death);
+    void heal();
 
+  private:
     [[nodiscard]] static NodeProgram& program(sim::Host& node) {
         return static_cast<NodeProgram&>(*node.program());
     }
@@ -93,7 +106,6 @@ class FaultRun {
     // Faults
     void disturb();
     void disturb_disk(sim::Host& node);
-    void restart_after(sim::Host& node, Death death);
     void turn_off(sim::Host& node, Death death);
     void lose_unsynced();
     void rot(sim::Host& node);
@@ -105,7 +117,6 @@ class FaultRun {
     void block(sim::Host& from, sim::Host& to);
     void depose_in_turn();
     void cut_off(sim::Host& node);
-    void heal();
 
     // The end
     void converge();

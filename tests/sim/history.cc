@@ -136,6 +136,12 @@ void History::rejected_as_corrupt(LogId log, std::int64_t offset) {
     if (!state.is_corrupt(offset)) complain(state, offset, "refused as damaged, which it is not");
 }
 
+void History::rejected_as_out_of_range(LogId log, std::int64_t offset) {
+    const LogState& state = logs_[log];
+    if (state.rules.may_drop_old || state.rules.is_cached || offset < state.asked_start) return;
+    if (state.seen.contains(offset)) complain(state, offset, "out of range, although it is kept");
+}
+
 void History::asked_to_delete(LogId log, std::int64_t offset) {
     logs_[log].asked_start = std::max(logs_[log].asked_start, offset);
 }
@@ -356,7 +362,7 @@ void History::check_deleted(LogState& state, const Reading& reading, std::int64_
     const std::uint32_t key_count = state.rules.key_count;
     for (const auto& [offset, name] : reading.records) {
         // Another replica compacts in its own time, perhaps while it is read.
-        if (state.rules.has_replicas) break;
+        if (state.rules.has_replicas && !reading.is_of_one_copy) break;
         const auto dropped = reading.dropped_tombstones.find(key_of(name, key_count));
         if (dropped == reading.dropped_tombstones.end() || reading.deaths != deaths_) continue;
         if (offset >= dropped->second || reading.records.contains(dropped->second)) continue;

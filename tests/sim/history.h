@@ -64,6 +64,8 @@ class History {
     void corrupt(LogId log, std::int64_t first_offset, std::int64_t last_offset);
     /// A reader got an error that says that the data at `offset` is damaged.
     void rejected_as_corrupt(LogId log, std::int64_t offset);
+    /// A reader got OFFSET_OUT_OF_RANGE for `offset`.
+    void rejected_as_out_of_range(LogId log, std::int64_t offset);
     /// A client asks to delete all records before `offset`. `deleted` notes the answer: the log
     /// starts at `offset` or behind it.
     void asked_to_delete(LogId log, std::int64_t offset);
@@ -85,6 +87,8 @@ class History {
         std::map<std::int64_t, RecordName> records;
         /// Clients may have written during the reading.
         bool is_among_writers = false;
+        /// All records come from one copy of the log, in one state.
+        bool is_of_one_copy = false;
 
         std::int64_t known_start = 0;
         std::int64_t deleted_start = 0;

@@ -1,19 +1,16 @@
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "broker/broker.h"
 #include "clients.h"
 #include "counters.h"
-#include "eager_disk.h"
 #include "fault_run.h"
 #include "group_clients.h"
 #include "metadata/features.h"
-#include "node/core.h"
-#include "node/data_directory.h"
 #include "operators.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -24,6 +21,7 @@
 #include "snapshot_readers.h"
 #include "time_history.h"
 #include "transactions.h"
+#include "whole_nodes.h"
 
 namespace dlog::simtest {
 
@@ -32,122 +30,11 @@ namespace {
 using port::Task;
 
 constexpr std::int64_t kFlushMsMax = 2000;
-constexpr Duration kUpgradeLook = milliseconds(50);
 constexpr std::int64_t kSkewMsMax = 3000;
 /// In parts in a thousand, many times that of real clocks.
 constexpr std::int64_t kDriftMax = 10;
 /// More than any flush.ms, with what a slow disk adds.
 constexpr Duration kFlushed = milliseconds(5 * kFlushMsMax);
-
-/// The node on all cores of its host. A start that fails is tried again, as a supervisor would.
-class BrokerProgram final : public NodeProgram {
-  public:
-    BrokerProgram(sim::Host& host, node::NodeConfig config, Canary canary, TimeHistory* times)
-        : host_(host), config_(std::move(config)), times_(times) {
-        for (std::uint32_t core = 0; core < host.core_count(); ++core) {
-            port::Ports& real = host.ports(CoreId(core));
-            eager_.push_back(std::make_unique<EagerDisk>(real.disk, real.spawn));
-            const bool is_eager = canary == Canary::kAcknowledgesBeforeFlush;
-            ports_.push_back(
-                {.clock = real.clock,
-                 .disk = is_eager ? static_cast<port::Disk&>(*eager_.back()) : real.disk,
-                 .net = real.net,
-                 .spawn = real.spawn,
-                 .entropy = real.entropy,
-                 .log = real.log});
-        }
-        host.ports().spawn.spawn(start(*this));
-    }
-
-    [[nodiscard]] bool is_ready() const override { return node_ != nullptr && node_->is_ready(); }
-    [[nodiscard]] bool has_stopped() const override { return has_stopped_; }
-    void stop_soon() override { host_.ports().spawn.spawn(stop(*this)); }
-
-  private:
-    static Task<void> start(BrokerProgram& self) {
-        while (!self.is_stopping_) {
-            self.node_ = std::make_unique<broker::Broker>(self.ports_, self.config_);
-            const auto started = co_await self.node_->start();
-            if (started) co_return self.watch_times();
-            self.host_.log().warn("the node did not start", {{"reason", started.error()}});
-            co_await self.node_->stop();
-            self.node_.reset();
-            co_await port::sleep_for(self.host_.ports().clock, milliseconds(100));
-        }
-    }
-
-    void watch_times() {
-        if (times_ == nullptr) return;
-        for (node::Core* const core : node_->cores())
-            host_.ports().spawn.spawn(watch_on(this, core));
-    }
-    static Task<void> watch_on(BrokerProgram* self, node::Core* core) {
-        co_await port::hop(self->host_.ports().spawn, core->id());
-        co_await self->times_->watch(core);
-    }
-
-    static Task<void> stop(BrokerProgram& self) {
-        self.is_stopping_ = true;
-        if (self.node_ != nullptr) co_await self.node_->stop();
-        self.has_stopped_ = true;
-    }
-
-    sim::Host& host_;
-    node::NodeConfig config_;
-    TimeHistory* times_;  ///< Null if the run does not check timestamps.
-    std::vector<std::unique_ptr<EagerDisk>> eager_;
-    std::vector<port::Ports> ports_;
-    std::unique_ptr<broker::Broker> node_;
-    bool is_stopping_ = false;
-    bool has_stopped_ = false;
-};
-
-struct PlannedTopic {
-    TopicToMake topic;
-    History::LogRules rules;
-};
-
-node::NodeConfig random_node_config(Random& random, const std::string& host_name) {
-    node::NodeConfig config;
-    config.listeners = {{.listen = {"0.0.0.0", 9092}, .advertised = {host_name, 9092}}};
-    config.data_dir = "data";
-    config.auto_create_topics = false;
-    config.tail_bytes = static_cast<std::size_t>(random.between(0, 64)) * 1024;
-    config.open_files_max = static_cast<std::size_t>(random.between(4, 60));
-    config.retention_interval = milliseconds(random.between(50, 2000));
-    config.checkpoint_interval = milliseconds(random.between(20, 3000));
-    config.scrub_interval = milliseconds(random.between(500, 10'000));
-    config.produce_in_flight_max = static_cast<std::uint32_t>(random.between(1, 8));
-    config.groups.initial_rebalance_delay = milliseconds(random.between(0, 300));
-    config.groups.session_timeout_min = milliseconds(100);
-    config.groups.consumer_session_timeout = milliseconds(kSessionTimeoutMs);
-    config.cleaner_backoff = milliseconds(random.between(10, 2000));
-    config.offsets_topic_partitions = static_cast<std::int32_t>(random.between(1, 4));
-    config.transactions_topic_partitions = 2;
-    config.transactions.timeout_check_interval = milliseconds(500);
-    config.fetch_session_slots_max = static_cast<std::uint32_t>(random.between(0, 3));
-    config.metadata_segment_bytes = random.between(16, 64) * 1024;
-    config.metadata_snapshot_bytes = static_cast<std::uint64_t>(random.between(500, 20'000));
-    return config;
-}
-
-/// Keys that are written often and seldom; some logs have so few that whole batches go.
-void make_topic_compacted(PlannedTopic& planned, Random& random) {
-    constexpr std::int64_t kNever = 3600'000;
-    const std::int64_t delete_retention_ms = random.chance(1, 2) ? kNever : random.between(0, 300);
-    const auto set = [&planned](std::string name, std::string value) {
-        planned.topic.configs.emplace_back(std::move(name), std::move(value));
-    };
-    set("delete.retention.ms", std::to_string(delete_retention_ms));
-    set("min.cleanable.dirty.ratio", random.chance(1, 2) ? "0.01" : "0.5");
-    if (random.chance(1, 4)) set("min.compaction.lag.ms", std::to_string(random.between(1, 300)));
-    if (random.chance(1, 3)) {
-        set("max.compaction.lag.ms", std::to_string(random.between(300, 2000)));
-    }
-    planned.rules.key_count =
-        static_cast<std::uint32_t>(random.between(1, 4) * random.between(1, 60));
-    planned.rules.drops_tombstones = delete_retention_ms < kNever;
-}
 
 PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t node_count) {
     const bool is_replicated = node_count > 1;
@@ -261,8 +148,9 @@ class NodeLevel final : public Level {
                 const bool is_old = !clients_->is_upgraded && !is_restarted;
                 if (!is_old) new_programs_.insert(&host);
                 config.feature_level = is_old ? old_level() : metadata::kLatestFeatureLevel;
-                return std::make_unique<BrokerProgram>(host, config, canary,
-                                                       times_ ? &*times_ : nullptr);
+                std::vector<CoreWatcher> watchers;
+                if (times_) watchers.push_back(std::bind_front(&TimeHistory::watch, &*times_));
+                return std::make_unique<BrokerProgram>(host, config, canary, std::move(watchers));
             });
         }
         return {.nodes = nodes_, .others = {client_host_}};
@@ -359,18 +247,12 @@ class NodeLevel final : public Level {
     /// One disk at a time: what was acknowledged is on two nodes at least.
     std::optional<Duration> replace_disk(sim::Host& node) override {
         if (!is_cluster() || has_corruption_ || !random.chance(1, 3)) return std::nullopt;
-        for (sim::Host* host : nodes_) {
-            const auto meta = node::decode_node_meta(host->disk().contents("data/meta"));
-            if (!meta || meta->members.empty() || meta->is_refilling) return std::nullopt;
-        }
-        const auto meta = node::decode_node_meta(node.disk().contents("data/meta"));
-        has_new_disks_ = true;
-        node.disk().replace();
         Timestamp now = client_host_->ports().clock.wall_now();
         // A clock that jumps may be at its lowest when the node starts.
         now.ms += times_ ? -kSkewMsMax : skews_.at(&node).ms();
-        const LeaderEpoch next = node::first_epoch(now);
-        return seconds(std::max(meta->epoch.value - next.value + 1, 0));
+        const auto wait = wipe_disk(nodes_, node, now);
+        has_new_disks_ = has_new_disks_ || wait.has_value();
+        return wait;
     }
 
     [[nodiscard]] const GroupHistory& groups() const { return groups_; }
@@ -397,44 +279,6 @@ class NodeLevel final : public Level {
             co_await port::sleep_for(self->clients_->ports.clock,
                                      milliseconds(random.between(10, 500)));
         }
-    }
-
-    static Task<void> make_and_use(Clients& clients, PlannedTopic planned, std::uint64_t seed,
-                                   std::vector<Target>& targets) {
-        Random random(seed);
-        ++clients.busy_producers;
-        // Older programs do not know such topics.
-        const bool is_new_kind = planned.topic.replicas > 0;
-        while (is_new_kind && !clients.is_upgraded && clients.is_producing) {
-            co_await port::sleep_for(clients.ports.clock, kUpgradeLook);
-        }
-        if (is_new_kind && !clients.is_upgraded) {
-            --clients.busy_producers;
-            co_return;
-        }
-        co_await make_topic(clients, planned.topic);
-        for (std::int32_t at = 0; at < planned.topic.partitions; ++at) {
-            Target target{.topic = planned.topic.name, .partition = at};
-            target.log =
-                clients.history.add_log(target.topic + "-" + std::to_string(at), planned.rules);
-            targets.push_back(target);
-            const std::uint64_t producers = 1 + random.below(2);
-            for (std::uint64_t one = 0; one < producers; ++one) {
-                clients.ports.spawn.spawn(produce(
-                    clients, {.target = target,
-                              // A loss of power takes back what the sequence numbers stand on.
-                              .is_idempotent = !planned.rules.is_cached && random.chance(3, 4),
-                              .codec = random.chance(1, 4) ? static_cast<int>(random.below(5)) : 0,
-                              .key_count = planned.rules.key_count,
-                              .seed = random.next()}));
-            }
-            clients.ports.spawn.spawn(consume(clients, target, random.next()));
-            const bool may_lack = planned.rules.key_count > 0 || planned.rules.is_cached;
-            if (may_lack || random.chance(1, 4)) {
-                clients.ports.spawn.spawn(audit(clients, target, random.next()));
-            }
-        }
-        --clients.busy_producers;
     }
 
     /// The groups' own topic, in segments so small that compaction has to do with them.

@@ -1,5 +1,6 @@
 #include "operators.h"
 
+#include <optional>
 #include <utility>
 
 #include "clients.h"
@@ -29,26 +30,29 @@ std::vector<std::int32_t> any_nodes(Random& random, std::size_t nodes, std::size
     return all;
 }
 
-/// Asks for a move, or that the one under way goes back.
-Task<void> move_one(Clients& clients, Wire& wire, Target target, std::size_t replicas,
-                    Random& random) {
+/// Requests a reassignment, or cancels the current one if `replicas` is unset. Returns true if the
+/// request was accepted.
+Task<bool> move_one(Clients& clients, Wire& wire, Target target,
+                    std::optional<std::vector<std::int32_t>> replicas) {
     protocol::AlterPartitionReassignmentsRequest request;
     request.timeout_ms = 5000;
     auto& topic = request.topics.emplace_back();
     topic.name = target.topic;
     auto& partition = topic.partitions.emplace_back();
     partition.partition_index = target.partition;
-    const bool goes_back = random.chance(1, 5);
-    if (!goes_back) partition.replicas = any_nodes(random, clients.nodes.size(), replicas);
+    const bool goes_back = !replicas;
+    partition.replicas = std::move(replicas);
     const auto reply = co_await Wire::call(wire, 0, std::move(request));
-    if (!reply || reply->message.responses.empty()) co_return;
+    if (!reply || reply->message.responses.empty()) co_return false;
     const ErrorCode code = reply->message.responses.at(0).partitions.at(0).error_code;
     const bool is_over = goes_back && code == ErrorCode::kNoReassignmentInProgress;
     // Some nodes may still be missing.
     const bool is_early = code == ErrorCode::kInvalidReplicaAssignment;
-    if (code == ErrorCode::kNone || is_over || is_early || is_passing(clients, code)) co_return;
-    clients.history.fail("moving a partition was refused with " +
-                         std::to_string(static_cast<int>(code)));
+    if (code != ErrorCode::kNone && !is_over && !is_early && !is_passing(clients, code)) {
+        clients.history.fail("moving a partition was refused with " +
+                             std::to_string(static_cast<int>(code)));
+    }
+    co_return code == ErrorCode::kNone;
 }
 
 Task<bool> are_moves_over(Wire& wire) {
@@ -78,13 +82,23 @@ Task<void> move_partitions(Clients& clients, std::vector<Target>& targets,
         if (targets.empty()) continue;
         const Target target = targets[random.below(targets.size())];
         const bool is_on_all = on_all_nodes.contains(target.topic);
-        co_await move_one(clients, wire, target, is_on_all ? clients.nodes.size() : kReplicas,
-                          random);
+        const std::size_t nodes = clients.nodes.size();
+        std::optional<std::vector<std::int32_t>> replicas;
+        if (!random.chance(1, 5))
+            replicas = any_nodes(random, nodes, is_on_all ? nodes : kReplicas);
+        (void)co_await move_one(clients, wire, target, std::move(replicas));
     }
     while (!co_await are_moves_over(wire)) {
         co_await port::sleep_for(clients.ports.clock, kRetryPause);
     }
     --clients.busy_producers;
+}
+
+Task<void> reassign(Clients& clients, Target target, std::vector<std::int32_t> replicas) {
+    Wire wire(clients.ports, clients.nodes);
+    while (!co_await move_one(clients, wire, target, replicas)) {
+        co_await port::sleep_for(clients.ports.clock, kRetryPause);
+    }
 }
 
 Task<void> upgrade(Clients& clients) {

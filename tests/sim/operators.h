@@ -17,6 +17,9 @@ namespace dlog::simtest {
 port::Task<void> move_partitions(Clients& clients, std::vector<Target>& targets,
                                  std::set<std::string> on_all_nodes, std::uint64_t seed);
 
+/// Retries until the reassignment is accepted.
+port::Task<void> reassign(Clients& clients, Target target, std::vector<std::int32_t> replicas);
+
 /// Upgrades the cluster to the newest feature level, once all nodes run a program that has it.
 port::Task<void> upgrade(Clients& clients);
 

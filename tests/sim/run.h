@@ -45,6 +45,8 @@ struct RunResult {
     std::uint64_t snapshots = 0;          ///< read and checked by clients
     std::uint64_t increments = 0;         ///< of counters, by conditional writes
     std::uint64_t receipts = 0;           ///< of records in verified topics
+    std::uint64_t remote_reads = 0;       ///< checked reads below a local log start offset
+    std::uint64_t installs = 0;           ///< replicas that began after the log start offset
 };
 
 /// One core's partitions alone: replication and storage without broker and network.
@@ -55,5 +57,7 @@ struct RunResult {
 [[nodiscard]] RunResult run_node(const RunOptions& options);
 /// A cluster of three or five whole nodes with clients on another machine.
 [[nodiscard]] RunResult run_brokers(const RunOptions& options);
+/// Four whole nodes with tiered topics and a faulty object store.
+[[nodiscard]] RunResult run_tiers(const RunOptions& options);
 
 }  // namespace dlog::simtest

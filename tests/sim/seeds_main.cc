@@ -53,6 +53,7 @@ void tell_seed(int signal_number) {
 RunResult run_level(std::string_view level, const RunOptions& options) {
     if (level == "partitions") return run_partitions(options);
     if (level == "cluster") return run_cluster(options);
+    if (level == "tiers") return run_tiers(options);
     return level == "brokers" ? run_brokers(options) : run_node(options);
 }
 
@@ -70,6 +71,8 @@ struct Totals {
     std::uint64_t snapshots = 0;
     std::uint64_t increments = 0;
     std::uint64_t receipts = 0;
+    std::uint64_t remote_reads = 0;
+    std::uint64_t installs = 0;
 };
 
 void report(const Arguments& arguments, std::uint64_t seed, const RunResult& result) {
@@ -112,6 +115,8 @@ void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
     totals.snapshots += result.snapshots;
     totals.increments += result.increments;
     totals.receipts += result.receipts;
+    totals.remote_reads += result.remote_reads;
+    totals.installs += result.installs;
     if (result.failures.empty()) {
         if (arguments.is_single) {
             std::printf("seed %llu: no failure, %llu effects, hash %016llx\n",
@@ -154,6 +159,8 @@ bool collect(int pipe_end, int status, Totals& sum) {
         sum.snapshots += totals.snapshots;
         sum.increments += totals.increments;
         sum.receipts += totals.receipts;
+        sum.remote_reads += totals.remote_reads;
+        sum.installs += totals.installs;
     }
     return is_whole && WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
@@ -194,7 +201,7 @@ int run_all(const Arguments& arguments) {
         "%llu reads refused as damaged, %llu records compacted away, %llu commits of groups, %llu "
         "changes of a "
         "group's protocol, %llu transactions, %llu checks of cuts, %llu snapshots, "
-        "%llu increments, %llu receipts\n",
+        "%llu increments, %llu receipts, %llu remote reads, %llu installs\n",
         arguments.level.c_str(), static_cast<unsigned long long>(arguments.seed_count),
         static_cast<unsigned long long>(sum.failed_seeds),
         static_cast<unsigned long long>(sum.acknowledged),
@@ -207,7 +214,9 @@ int run_all(const Arguments& arguments) {
         static_cast<unsigned long long>(sum.cut_checks),
         static_cast<unsigned long long>(sum.snapshots),
         static_cast<unsigned long long>(sum.increments),
-        static_cast<unsigned long long>(sum.receipts));
+        static_cast<unsigned long long>(sum.receipts),
+        static_cast<unsigned long long>(sum.remote_reads),
+        static_cast<unsigned long long>(sum.installs));
     if (arguments.expects_failure) {
         const bool is_caught = has_crashed || sum.failed_seeds > 0;
         std::printf("%s\n", is_caught ? "the canary was caught" : "THE CANARY WAS NOT CAUGHT");
@@ -217,11 +226,13 @@ int run_all(const Arguments& arguments) {
 }
 
 constexpr std::string_view kUsage =
-    "usage: sim_seeds [--seed N | --seeds FIRST COUNT] [--level node|partitions|cluster|brokers]\n"
+    "usage: sim_seeds [--seed N | --seeds FIRST COUNT]\n"
+    "                 [--level node|partitions|cluster|brokers|tiers]\n"
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
-    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|push|hasty]\n";
+    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|push|hasty|"
+    "unlisted|trimmed|stateless|boundary|undecided|skipped]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -255,6 +266,12 @@ constexpr NamedCanary kCanaries[] = {
     {"poll", Canary::kNone, true},
     {"push", Canary::kNone, true},
     {"hasty", Canary::kNone, true},
+    {"unlisted", Canary::kNone, true},
+    {"trimmed", Canary::kNone, true},
+    {"stateless", Canary::kNone, true},
+    {"boundary", Canary::kNone, true},
+    {"undecided", Canary::kNone, true},
+    {"skipped", Canary::kNone, true},
 };
 
 bool parse(int count, char** words, Arguments& arguments) {
@@ -291,7 +308,7 @@ bool parse(int count, char** words, Arguments& arguments) {
             return false;
         }
     }
-    constexpr std::string_view kLevels[] = {"node", "partitions", "cluster", "brokers"};
+    constexpr std::string_view kLevels[] = {"node", "partitions", "cluster", "brokers", "tiers"};
     return arguments.jobs > 0 && std::ranges::find(kLevels, arguments.level) != std::end(kLevels);
 }
 

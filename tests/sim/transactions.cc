@@ -457,9 +457,8 @@ Task<std::int64_t> end_of_log(Clients& clients, Wire& wire, Target target) {
 Task<void> run_applications(Clients& clients, StepHistory& steps, ApplicationsPlan plan) {
     Random random(plan.seed);
     ++clients.busy_producers;
-    co_await make_topic(clients, {.name = plan.topic,
-                                  .partitions = plan.partitions,
-                                  .configs = {{"internal.segment.bytes", "16384"}}});
+    co_await make_topic(
+        clients, {.name = plan.topic, .partitions = plan.partitions, .configs = plan.configs});
     for (std::int32_t at = 0; at < plan.partitions; ++at) {
         clients.ports.spawn.spawn(
             watch_committed(clients, steps, {.topic = plan.topic, .partition = at}, random.next()));

@@ -70,6 +70,7 @@ struct ApplicationsPlan {
     std::uint64_t seed = 0;
     /// One more application leaves a transaction open until the final checks.
     bool has_idler = false;
+    TopicConfigs configs = {{"internal.segment.bytes", "16384"}};
 };
 
 /// Makes the topic and runs the applications until the clients stop producing.

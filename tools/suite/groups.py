@@ -45,7 +45,7 @@ END_TO_END = {
     "docs": "the commands and links in README.md and docs/, and the MkDocs site",
 }
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
-SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25)}
+SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28)}
 FIRST_CANARY = "flush"
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300

@@ -259,7 +259,8 @@ def canary(name: str) -> Outcome:
     program = BUILD / "release/src/sim_seeds"
     # Half of the partitions are compacted, and keys that collide show there only.
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
-              "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "push", "hasty"]}
+              "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "push", "hasty"],
+              "tiers": ["unlisted", "trimmed", "stateless", "boundary", "undecided", "skipped"]}
     level = next((level for level, names in levels.items() if name in names), "node")
     # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
     count = 400 if name in ("early", "poll", "push", "hasty") else 100
