@@ -8,6 +8,8 @@
 #include "base/testing_files.h"
 #include "broker/testing_node.h"
 #include "control/cluster_metrics.h"
+#include "node/tier_settings.h"
+#include "objects/directory.h"
 #include "observe/topic_metrics.h"
 #include "otlp/counts.h"
 #include "pipelines/service.h"
@@ -78,7 +80,10 @@ TEST_CASE("docs/operations.md has the table of all configuration keys as they ar
 
 TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     // This standalone node has no SQL or cluster metrics, so they are added separately.
-    dlog::broker::testing::Cluster node;
+    dlog::node::NodeConfig config;
+    config.tier = std::make_shared<dlog::node::TierSettings>(dlog::node::TierSettings{
+        .make_store = [](const auto& ports) { return dlog::objects::open_dir(ports, "/tier"); }});
+    dlog::broker::testing::Cluster node(1, config);
     const dlog::supervisor::EngineService service(node.program().node->cores(), {}, {});
     dlog::node::MetricSums sql;
     service.measure(dlog::CoreId(0), sql);

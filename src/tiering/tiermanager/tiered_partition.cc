@@ -52,12 +52,10 @@ void TieredPartition::topic_changed() {
 }
 
 Status TieredPartition::status() const {
-    // The list of a read-only topic is maintained by `tierrecovery`.
-    const tiercoordinator::ListPtr list = is_writable() ? list_ : context_.lists.cached(key());
-    Status status{.is_known = list != nullptr, .uploaded_end = {}, .lag_age = {}};
-    if (list != nullptr) {
-        const tier::Extent total = list->total();
-        status.uploaded_end = list->end;
+    Status status{.is_known = list_ != nullptr, .uploaded_end = {}, .lag_age = {}};
+    if (list_ != nullptr) {
+        const tier::Extent total = list_->total();
+        status.uploaded_end = list_->end;
         status.remote_bytes = total.log_bytes;
         status.remote_segments = static_cast<std::uint64_t>(total.segment_count);
     }
