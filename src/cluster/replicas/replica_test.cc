@@ -256,6 +256,64 @@ TEST_CASE("a leader counts syncs only where a quorum has synced a position of it
     CHECK(harness.replica().held_by_all() == Offset(0));
 }
 
+Buffer idempotent_batch(ProducerId producer, std::int32_t sequence) {
+    record::BatchBuilder builder(
+        {.producer_id = producer, .producer_epoch = ProducerEpoch(0), .base_sequence = sequence});
+    builder.append(Timestamp{1000}, as_bytes("k"), as_bytes(std::string(100, 'v')));
+    return builder.build().value();
+}
+
+Task<void> delete_before(Partition* partition, Offset start) {
+    REQUIRE((co_await partition->delete_records(start)).has_value());
+}
+
+/// Returns the Install of a leader whose log has lost the only batch of producer 7 to
+/// DeleteRecords.
+raft::Install install_after_deletion(bool is_level_18) {
+    ReplicaHarness harness;
+    if (is_level_18) harness.program().shard.enable_install_state();
+    harness.run(open_replica(&harness.program(), {.segment_bytes = 200}));
+    const LeaderEpoch term = elect(harness);
+    for (const ProducerId producer : {ProducerId(7), ProducerId(8)}) {
+        REQUIRE(harness.partition().append(idempotent_batch(producer, 0), Timestamp{1000}));
+    }
+    harness.world.run_for(milliseconds(50));
+    const raft::LogPosition end{term, Offset(2)};
+    harness.hear(
+        NodeId(2),
+        raft::AppendReply{.term = term, .is_accepted = true, .received = end, .persisted = end});
+    harness.run(delete_before(&harness.partition(), Offset(1)));
+    for (const Sent& sent : std::exchange(harness.program().sent, {})) {
+        const auto* probe = std::get_if<raft::Append>(&sent.message);
+        if (probe == nullptr || sent.to != NodeId(3)) continue;
+        harness.hear(sent.to,
+                     raft::AppendReply{
+                         .term = term, .question = probe->question, .refused = probe->previous});
+    }
+    REQUIRE_FALSE(harness.program().sent.empty());
+    return std::get<raft::Install>(harness.program().sent.back().message);
+}
+
+TEST_CASE("a replica that began with an Install detects duplicates when it leads") {
+    CHECK(install_after_deletion(false).state.empty());
+    const raft::Install install = install_after_deletion(true);
+    ReplicaHarness harness;
+    harness.run(open_replica(&harness.program()));
+    raft::Install corrupt = install;
+    corrupt.state.back() ^= 1;
+    harness.hear(NodeId(2), corrupt);
+    CHECK(harness.partition().log_end_offset() == Offset(0));
+
+    harness.hear(NodeId(2), install);
+    REQUIRE(harness.partition().log_start_offset() == Offset(1));
+    harness.hear(NodeId(2), raft::Resigned{.term = install.term});
+    elect(harness);
+    const auto again = harness.partition().append(idempotent_batch(ProducerId(7), 0), Timestamp{1});
+    REQUIRE(again.has_value());
+    CHECK(again->base_offset == Offset(0));
+    CHECK(harness.partition().log_end_offset() == Offset(1));
+}
+
 std::string times_of(std::int64_t start, std::int64_t end, HybridTime earliest, HybridTime latest) {
     std::string bytes;
     storage::put_page(bytes,

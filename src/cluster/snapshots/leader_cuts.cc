@@ -38,9 +38,11 @@ constexpr std::size_t kPushedProducersMax = 1024;
 /// The search for the last batch with records passes this many markers and empty batches.
 constexpr int kLastBatchReadsMax = 32;
 
-std::string gap_text(const storage::CommitGap& gap) {
+std::string gap_text(const storage::CommitGap& gap, bool is_recovered) {
     const std::string text =
-        "lost the timestamps around that time in a crash; the nearest readable ";
+        is_recovered
+            ? "lacks the timestamps from before its recovery or a crash; the nearest readable "
+            : "lost the timestamps around that time in a crash; the nearest readable ";
     const std::string after = utc_text({timestamp_of(gap.latest - 1).ms + 1});
     if (gap.earliest == HybridTime{}) return text + "time is " + after;
     return text + "times are " + utc_text(timestamp_of(gap.earliest - 1)) + " and " + after;
@@ -203,7 +205,8 @@ Task<void> CoreCutter::try_cut(CutSlot* slot) {
     if (!log.leadership().is_here || log.leader_epoch() != slot->epoch || !log.may_serve_reads()) {
         co_return fail(*slot, partition::Error::kNotLeader);
     }
-    if (!*found) co_return fail(*slot, kInGap, gap_text(found->error()));
+    if (!*found)
+        co_return fail(*slot, kInGap, gap_text(found->error(), log.config().tier.has_source));
     storage::PartitionCut& cut = **found;
     DLOG_ASSERT(cut.end <= log.high_watermark() || slot->finality == Finality::kProvisional,
                 cut.end, log.high_watermark());
@@ -274,6 +277,9 @@ void CoreCutter::fail(CutSlot& slot, partition::Error error) {
     const ErrorCode code = node::error_code_of(error);
     if (code == ErrorCode::kNotLeaderOrFollower) return fail(slot, code, "has no leader");
     if (code == ErrorCode::kRequestTimedOut) return fail(slot, code, "cannot reach a write quorum");
+    if (error == partition::Error::kRemoteFailed) {
+        return fail(slot, code, "cannot read tiered storage; its leader's log names the object");
+    }
     fail(slot, code, "cannot be read, because its leader's disk fails or is full");
 }
 

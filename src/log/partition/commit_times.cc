@@ -157,8 +157,13 @@ Task<Result<storage::CutResult>> CommitTimes::find_cut(HybridTime time) {
 
 Task<Result<storage::CutResult>> CommitTimes::find_remote_cut(HybridTime time) {
     const std::uint64_t generation = log_.generation();
+    HybridTime first_local = index_.files().empty() ? HybridTime{} : index_.files()[0].latest;
+    if (index_.files().empty() && !index_.recent().entries.empty()) {
+        first_local = index_.recent().entries[0].latest;
+    }
     const Result<storage::CutResult> unknown(
-        std::in_place, std::unexpect, storage::CommitGap{.earliest = {}, .latest = time + 1});
+        std::in_place, std::unexpect,
+        storage::CommitGap{.earliest = {}, .latest = std::max(time + 1, first_local)});
     DLOG_CO_TRY_ASSIGN(Offset next, co_await state_.owner.tier().find_commit_time(
                                         time, log_.log_start_offset(), index_.start()));
     storage::CutFinder finder(time);

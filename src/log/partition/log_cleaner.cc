@@ -69,6 +69,9 @@ std::span<const Segment> LogCleaner::committed_segments() const {
     // A tombstone must outlive the records that it cancels, and remote-only ones are not compacted.
     if (log_.has_remote_range()) return {};
     Offset end = std::min(state_.last_stable_offset(), state_.kept_for_ledger);
+    // The tier's copy must not lose a record before it has the record that supersedes it.
+    const storage::TierConfig& tier = state_.config().tier;
+    if (tier.is_enabled && !tier.is_copy_disabled) end = std::min(end, state_.kept_for_tier);
     if (state_.config().write_caching) {
         end = std::min(end, log_.persisted_offset());
         if (state_.consensus != nullptr) end = std::min(end, state_.consensus->synced_by_quorum());

@@ -192,7 +192,10 @@ const storage::LogConfig& Partition::config() const {
 void Partition::set_config(const storage::LogConfig& config) {
     const bool begins_to_wait =
         needs_synced_offsets(config) && !needs_synced_offsets(log_.config());
-    if (config.tier.is_enabled != log_.config().tier.is_enabled) state_.kept_for_tier = {};
+    if (config.tier.is_enabled != log_.config().tier.is_enabled) {
+        state_.kept_for_tier = {};
+        tier().set_listed_end({});
+    }
     log_.set_config(config);
     // Compaction or uploads now depend on the replicas' synced offsets. Request them without
     // waiting for a write.
@@ -328,7 +331,8 @@ Result<Admitted> Partition::append_remote(Offset end) {
     if (state_.is_closed) return unexpected(Error::kClosed);
     if (!state_.leadership.accepts_appends) return unexpected(Error::kNotLeader);
     auto run = record::split_copy({}, log_.log_end_offset(), end);
-    if (!run || log_.local_log_start_offset() < log_.log_end_offset()) {
+    const bool has_local_records = log_.local_log_start_offset() < log_.log_end_offset();
+    if (!run || (has_local_records && tier().uploaded_end() < end)) {
         return unexpected(Error::kOffsetOutOfRange);
     }
     for (record::RunBatch& batch : *run) {

@@ -83,8 +83,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// result covers the log up to its end, even if `batches` is empty.
     [[nodiscard]] Result<Admitted> append_copy(std::span<record::RunBatch> batches);
     /// Extends the log to `end` with offsets that are only in tiered storage, on every replica.
-    /// Never waits. Fails with kOffsetOutOfRange if the log has local records, or unless `end` is 0
-    /// to `record::kCopiedOffsetsMax` offsets after the log end.
+    /// Never waits. Fails with kOffsetOutOfRange if the log has local records and the list ends
+    /// before `end`, or unless `end` is 0 to `record::kCopiedOffsetsMax` after the log end.
     [[nodiscard]] Result<Admitted> append_remote(Offset end);
 
     /// Waits until the log up to `admitted` is committed: synced (or in the page cache under

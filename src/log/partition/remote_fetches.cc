@@ -1,5 +1,6 @@
 #include "partition/remote_fetches.h"
 
+#include <iterator>
 #include <utility>
 
 #include "base/assert.h"
@@ -20,6 +21,13 @@ RemoteFetches::Fetch* RemoteFetches::find(const Key& key) {
 
 bool RemoteFetches::begin(const Key& key, std::size_t size_bytes, Instant now) {
     DLOG_ASSERT(!fetches_.contains(key) && size_bytes <= kBytesMax, size_bytes);
+    // The consumer has probably moved on from the preceding result.
+    if (const auto after = fetches_.lower_bound(key); after != fetches_.begin()) {
+        const auto& [before, fetch] = *std::prev(after);
+        const bool is_same_partition =
+            std::get<0>(before) == std::get<0>(key) && std::get<1>(before) == std::get<1>(key);
+        if (is_same_partition && fetch.is_served) erase(Key(before));
+    }
     if (size_bytes_ + size_bytes > kBytesMax) expire(now);
     if (size_bytes_ + size_bytes > kBytesMax) return false;
     fetches_.emplace(key, Fetch{.size_bytes = size_bytes});

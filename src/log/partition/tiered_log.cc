@@ -80,7 +80,7 @@ Offset TieredLog::uploadable_end() const {
 
 Offset TieredLog::uploaded_end() const {
     const Offset remote_end = log_.has_remote_range() ? log_.local_log_start_offset() : Offset{};
-    return std::max(state_.kept_for_tier, remote_end);
+    return std::max({state_.kept_for_tier, listed_end_, remote_end});
 }
 
 Offset TieredLog::protected_from() const {
@@ -107,8 +107,7 @@ std::uint64_t TieredLog::rewrites() const {
 
 Offset TieredLog::install_start() const {
     if (!log_.config().tier.is_enabled || log_.config().compacts) return {};
-    const Offset end =
-        std::min({state_.kept_for_tier, state_.kept_for_ledger, state_.high_watermark});
+    const Offset end = std::min({uploaded_end(), state_.kept_for_ledger, state_.high_watermark});
     const auto after =
         std::ranges::upper_bound(log_.segments(), end, {}, &storage::Segment::base_offset);
     return after == log_.segments().begin() ? Offset{} : std::prev(after)->base_offset;

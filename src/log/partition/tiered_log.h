@@ -45,6 +45,9 @@ class TieredLog {
     /// The records from the log start to this offset are known to be in the tier. It is 0 if none
     /// are, and may be too low after a restart.
     [[nodiscard]] Offset uploaded_end() const;
+    /// Reports the end of the remote segment list, once it is known to match this log. It is used
+    /// for ListOffsets and for new replicas, and does not allow local retention to drop anything.
+    void set_listed_end(Offset end) { listed_end_ = end; }
     /// Retention must not move the log start past this offset, which the ledger still needs.
     [[nodiscard]] Offset protected_from() const;
     /// The local segments, oldest first, valid until the caller suspends. The last one is active
@@ -94,6 +97,7 @@ class TieredLog {
 
     PartitionState& state_;
     storage::Log& log_;
+    Offset listed_end_;
     std::uint64_t downloads_ = 0;
     bool has_reported_no_tier_ = false;
 };

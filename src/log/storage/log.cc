@@ -54,6 +54,8 @@ bool Log::must_roll(const record::BatchHeader& header, Timestamp now) const {
     const Segment& segment = active();
     if (segment.is_empty()) return false;
     if (segment.base_offset == full_segment_) return true;
+    // A segment with remote batches could be neither counted nor dropped if it also had records.
+    if (segment.end_offset == remote_end_ && !is_remote_batch(header)) return true;
     const std::int64_t room = config_.segment_bytes - static_cast<std::int64_t>(segment.size_bytes);
     if (static_cast<std::int64_t>(header.size_bytes()) > room) return true;
     // Index entries hold 32-bit distances from the base offset; Kafka's have 31 bits.

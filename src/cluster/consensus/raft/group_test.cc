@@ -474,6 +474,42 @@ TEST_CASE("a replica that is elected while its log begins anew goes on once it h
     CHECK(group.role() == Role::kLeader);
 }
 
+TEST_CASE("an empty follower starts after the records in tiered storage, a lagging one does not") {
+    Epoch first = kBottom;
+    first.term = LeaderEpoch(2);
+    const History history({kBottom, first}, Offset(0), Offset(120));
+    Group group(NodeId(1), {},
+                {.ballot = {.term = first.term}, .history = history, .commit = history.end()},
+                Random(1));
+    const Peers peers;
+    const auto receive = [&](NodeId from, Message message) {
+        return group.step(Instant{} + seconds(1), peers,
+                          Received{.from = from, .message = std::move(message)});
+    };
+    const LeaderEpoch term(3);
+    static_cast<void>(group.step(group.next_deadline(), peers, Tick{}));
+    static_cast<void>(
+        receive(NodeId(2), VoteReply{.term = term, .is_pre_vote = true, .is_granted = true}));
+    static_cast<void>(group.step(Instant{} + seconds(1), peers,
+                                 BallotPersisted{{.term = term, .vote = NodeId(1)}}));
+    static_cast<void>(receive(NodeId(2), VoteReply{.term = term, .is_granted = true}));
+    REQUIRE(group.role() == Role::kLeader);
+    group.set_install_start(Offset(100));
+    const auto sent_to_log_ending_at = [&](NodeId node, LogPosition end) {
+        const Effects effects = receive(
+            node,
+            AppendReply{.term = term, .question = 1, .refused = history.end(), .received = end});
+        REQUIRE(effects.messages.size() == 1);
+        return effects.messages[0].message;
+    };
+    CHECK(sent_to_log_ending_at(NodeId(2), {}) ==
+          Message(Install{.term = term,
+                          .start = {first.term, Offset(100)},
+                          .configuration = first.configuration}));
+    const LogPosition lagging{first.term, Offset(30)};
+    CHECK(std::get<Append>(sent_to_log_ending_at(NodeId(3), lagging)).previous == lagging);
+}
+
 TEST_CASE("a log that parts from the leader's before its own start takes nothing of it") {
     Epoch second = kBottom;
     second.term = LeaderEpoch(2);

@@ -63,7 +63,8 @@ std::vector<Message> sample_messages(Random& random) {
                         .support = random.below(1'000)},
             Install{.term = term,
                     .start = any_position(random),
-                    .configuration = any_configuration(random)},
+                    .configuration = any_configuration(random),
+                    .state = std::string(random.below(3), 's')},
             TimeoutNow{.term = term},
             Resigned{.term = term}};
 }

@@ -145,6 +145,8 @@ class JsonSink final : public DumpSink {
         line(json_object({{"kind", json_string("checkpoint")},
                           {"file", json_string(path)},
                           {"log_start_offset", std::to_string(image.log_start_offset.value)},
+                          {"local_log_start_offset",
+                           std::to_string(image.local_log_start_offset().value)},
                           {"recovery_offset", std::to_string(point.offset.value)},
                           {"recovery_segment", std::to_string(point.segment.value)},
                           {"recovery_position", std::to_string(point.position)},

@@ -139,6 +139,9 @@ class TextSink final : public DumpSink {
                    std::to_string(point.position) + " of " +
                    storage::segment_file_name(point.segment, storage::FileKind::kLog) +
                    (image.is_clean ? ", clean shutdown" : ", unclean shutdown") + '\n');
+        if (image.has_remote_range()) {
+            print_dump("local log start offset " + std::to_string(image.remote_end.value) + '\n');
+        }
         for (const storage::Segment& segment : image.segments) {
             print_dump("segment " + std::to_string(segment.base_offset.value) + ": end offset " +
                        std::to_string(segment.end_offset.value) + ", " +

@@ -13,6 +13,7 @@
 #include "node/data_directory.h"
 #include "proof/keys.h"
 #include "sealing/keyring.h"
+#include "storage/segment.h"
 #include "storage/timestamps/clock_state.h"
 #include "storage/timestamps/commit_page.h"
 
@@ -84,6 +85,7 @@ constexpr std::array kKnownFiles = {
     // `dlog audit` verifies these files against the records.
     KnownFile{"leaves.tree", "", no_fault},
     KnownFile{"nodes-", ".tree", no_fault},
+    KnownFile{storage::kTieredFileName, "", no_fault},
     // These files are checked with their partition, whose checkpoint has their valid sizes.
     KnownFile{"", storage::kCommitFileSuffix, no_fault},
 };

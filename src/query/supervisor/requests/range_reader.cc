@@ -124,6 +124,21 @@ contract::Error RangeReader::error_of(const client::Error& error) const {
     if (said.sqlstate == sqlstate::kUndefinedTable) {
         said.message = "the topic \"" + range_.topic + "\" was deleted while it was read";
     }
+    const node::MetadataPtr& view = client_.core().view;
+    const node::TopicView* const topic = view == nullptr ? nullptr : view->find(range_.topic_id);
+    const bool is_tiered = topic != nullptr &&
+                           (topic->log_config.tier.is_enabled || topic->log_config.tier.has_source);
+    const bool is_unreadable = error.code == protocol::ErrorCode::kKafkaStorageError ||
+                               error.kind == client::ErrorKind::kTimedOut;
+    if (is_tiered && is_unreadable && !client_.is_ended()) {
+        return {.sqlstate = sqlstate::kIoError,
+                .message = "could not read partition " + std::to_string(range_.partition) +
+                           " of the tiered topic \"" + range_.topic + "\"",
+                .detail = error.text(),
+                .hint =
+                    "The object store may be unavailable, or an object is missing or corrupt. "
+                    "The log of the partition's leader names it; see also `dlog tier verify`."};
+    }
     return said;
 }
 
