@@ -13,6 +13,7 @@ import pytest
 from certificates import Authority
 from commands import SANDBOX, call, descendants, run, started, use, use_subprocesses, wait_for_line
 from node import answers, free_port
+from object_servers import gcs_server
 from selection import require_root
 from waiting import PATIENCE_S, eventually
 
@@ -63,6 +64,8 @@ def test_a_node_serves_records_and_sql_in_an_empty_root(root, tmp_path):
         wait_for_line(process, log, " ready ")
         use(root.dlog)
         use_subprocesses(root.dlog, root.folder)
+        with gcs_server(tmp_path) as server:
+            root.dlog("backup", "create", server.url("backups"))
         assert SANDBOX in log.read_text()
         (node,) = descendants(process.pid, "dlog")
         assert descendants(node, "dlog-engine")
