@@ -1,6 +1,7 @@
 #include "partition/log_reader.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 #include <variant>
 
@@ -296,11 +297,23 @@ Task<Result<TimestampOffset>> LogReader::offset_of_max_timestamp(Offload offload
     if (const Offset first = std::max(from, log_.log_start_offset()); log_.is_remote(first)) {
         DLOG_CO_TRY_ASSIGN(const Timestamp remote,
                            co_await tier_.max_timestamp(first, log_.local_log_start_offset()));
-        if (remote >= (scan ? scan->time : Timestamp{0})) {
-            const auto found = co_await offset_for_timestamp(remote, offload, first);
-            // The record with that timestamp may precede the log start.
-            if (!found || found->offset != kNoOffset) co_return found;
+        // The record with that timestamp may precede the log start, or follow the high watermark
+        // of a lagging replica. A binary search then finds the largest timestamp that is readable.
+        TimestampOffset best;
+        std::int64_t low = scan ? scan->time.ms : 0;
+        for (std::int64_t high = remote.ms, time = high; low <= high;
+             time = std::midpoint(low, high)) {
+            DLOG_CO_TRY_ASSIGN(const TimestampOffset found,
+                               co_await offset_for_timestamp(Timestamp{time}, offload, first));
+            if (found.offset == kNoOffset) {
+                high = time - 1;
+                continue;
+            }
+            best = found;
+            if (best.timestamp.ms >= high) break;
+            low = best.timestamp.ms + 1;
         }
+        if (best.offset != kNoOffset) co_return best;
     }
     if (!scan) co_return TimestampOffset{};
     co_return co_await scan_segment(*scan, std::move(offload));
