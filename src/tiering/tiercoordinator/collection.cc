@@ -230,7 +230,9 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     if (!current->is_retired() || current->sequence != list->sequence) co_return {};
     DLOG_CO_TRY(co_await remove(std::move(names)));
     if (list->state == tier::ListState::kDeleted) {
-        DLOG_CO_TRY(from_store(co_await store_->remove_unfinished(prefixes.front())));
+        for (const std::string& prefix : prefixes) {
+            DLOG_CO_TRY(from_store(co_await store_->remove_unfinished(prefix)));
+        }
     }
     const auto purged = co_await send(
         {.operation = ListOperation::kPurged, .key = list->key, .sequence = list->sequence});

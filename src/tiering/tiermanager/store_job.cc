@@ -153,14 +153,34 @@ Task<Result<bool>> TieredPartition::matches_log(tier::RemoteSegment segment, Off
         tier::epoch_at(index->epochs, end - 1) == log_->epoch_of(end - 1);
 }
 
+std::optional<Offset> TieredPartition::rescued_end() const {
+    const node::TopicView* const topic = context_.core.view->find(key().topic);
+    if (topic == nullptr) return std::nullopt;
+    const auto& rescue = topic->partition(key().partition.value).rescue;
+    return rescue.id.value == 0 ? std::nullopt : std::optional(rescue.end);
+}
+
+/// The objects may be the only copy of their records, so only an unclean recovery gives them up.
+Result<void> TieredPartition::check_may_cut(const std::string& what) const {
+    if (!is_current()) return unexpected("this node no longer leads the partition");
+    if (rescued_end()) return {};
+    return unexpected(what +
+                      " does not match the log, which has probably lost files; save the "
+                      "uploaded records with dlog tier recover, then turn tiering off and on");
+}
+
 /// After an unclean recovery, the log may have lost listed records and reused their offsets.
 TieredPartition::Step TieredPartition::check_list() {
-    // Remote-only records matched when they were dropped, and those below the start are deleted.
-    DLOG_CO_TRY(co_await move_start(std::min(list_->start, log_->local_log_start_offset())));
+    // The log may have lost a move of its start. Only offsets that it has reused must stay.
+    const Offset reused = rescued_end().value_or(log_->high_watermark());
+    const Offset deleted = std::max(log_->local_log_start_offset(), reused);
+    DLOG_CO_TRY(co_await move_start(std::min({list_->start, deleted, log_->high_watermark()})));
     if (list_->start > log_->log_start_offset()) {
+        DLOG_CO_TRY(check_may_cut("the start of the remote segment list"));
         change_ = {.replaces_from = log_->log_start_offset()};
         DLOG_CO_TRY(co_await send_change());
     }
+    // Remote-only records matched when they were dropped.
     Offset from = log_->local_log_start_offset();
     if (list_->end > from) {
         DLOG_CO_TRY_ASSIGN(const Segments last, co_await entries(list_->end - 1, list_->end));
@@ -186,7 +206,7 @@ TieredPartition::Step TieredPartition::check_list() {
 }
 
 TieredPartition::Step TieredPartition::cut_list(tier::RemoteSegment first_stale) {
-    if (!is_current()) co_return unexpected("this node no longer leads the partition");
+    DLOG_CO_TRY(check_may_cut(tier::log_object_name(first_stale.id)));
     context_.core.ports.log.warn(
         "unlisting remote segments whose records the log lost in an unclean recovery",
         {{"first_object", tier::log_object_name(first_stale.id)}, {"end_offset", list_->end}});
@@ -330,8 +350,12 @@ TieredPartition::Step TieredPartition::tidy() {
     if (!orphans) co_return unexpected(orphans.error().text);
     // A deposed leader that is still working must not abort its successor's upload.
     if (log_->may_serve_reads() && is_current()) {
-        const auto removed = co_await context_.store.remove_unfinished(
-            tier::object_prefix(owner_in(context_.core, key())));
+        const tier::Owner owner = owner_in(context_.core, key());
+        auto removed = co_await context_.store.remove_unfinished(tier::object_prefix(owner));
+        if (removed && owner.partition == PartitionId(0)) {
+            removed = co_await context_.store.remove_unfinished(
+                tier::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
+        }
         if (!removed) co_return failure(removed.error());
     }
     orphans_at_ = context_.now() + context_.settings.orphan_age;
