@@ -52,14 +52,14 @@ def begin_transaction(node, name: str) -> kafka.Producer:
 
 
 def send(producer: kafka.Producer, topic: str, value: bytes) -> None:
-    """The value is padded, so that it fills a local segment of 1024 bytes."""
-    producer.produce(topic, value.ljust(900), partition=0)
+    """The value is padded, so that two do not fit in a local segment of 1 MiB."""
+    producer.produce(topic, value.ljust(600_000), partition=0)
     assert producer.flush(PATIENCE_S) == 0
 
 
 @pytest.mark.full
 def test_an_aborted_transaction_stays_hidden_on_both_sides_of_the_local_log_start(node):
-    create_tiered(node, "orders", config={"segment.bytes": "1024"})
+    create_tiered(node, "orders", config={"segment.bytes": str(1 << 20)})
     first, aborting, last = (begin_transaction(node, name) for name in ("first", "aborting", "last"))
     send(first, "orders", b"committed 1")
     first.commit_transaction(PATIENCE_S)
@@ -171,8 +171,8 @@ def test_a_damaged_object_gives_a_storage_error_until_it_is_restored(node, store
         assert eventually(lambda: fetch(1), until=lambda got: got != (wire.NO_ERROR, [])) == (KAFKA_STORAGE_ERROR, [])
         eventually(lambda: any(path.name in node.log for path in paths), "the log names the object")
         assert node.metric("dlog_tier_download_errors_total") > 0
-        if damage == "deleted":
-            with connect(node) as sql, pytest.raises(psycopg.Error):
+        if (suffix, damage) == (".log", "deleted"):  # The query retries for 30 seconds.
+            with connect(node) as sql, pytest.raises(psycopg.errors.IoError, match="KAFKA_STORAGE_ERROR"):
                 sql.execute("SELECT max(_offset), count(DISTINCT _timestamp) FROM events")
         for path, contents in intact.items():
             path.write_bytes(contents)
@@ -183,7 +183,8 @@ def test_a_damaged_object_gives_a_storage_error_until_it_is_restored(node, store
 @pytest.mark.full
 def test_many_cold_readers_finish_with_a_cache_that_holds_few_chunks(tmp_path, store):
     cache_bytes, partitions = 8 << 20, 12
-    with Node(tmp_path / "node", tier_settings(store, {"tier-cache-bytes": str(cache_bytes)})) as node:
+    settings = tier_settings(store, {"tier-cache-bytes": str(cache_bytes), "cores": "2"})
+    with Node(tmp_path / "node", settings) as node:
         create_tiered(node, "large", partitions)
         values = [(b"%d.%d" % (partition, i)).ljust(300_000) for partition in range(partitions) for i in range(12)]
         with wire.Connection(node.port) as client:
