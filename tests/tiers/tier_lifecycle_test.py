@@ -88,7 +88,7 @@ def test_records_are_uploaded_read_back_and_deleted(node, store):
     assert consume(node, 50) == values(150, 200)
     eventually(lambda: node.metric("dlog_tier_deleted_bytes_total") > 10_000, "the deleted bytes are counted")
 
-    dlog(node, "topic", "delete", "t", "--yes")
+    dlog(node, "topic", "delete", "t")
     eventually(lambda: objects(store), "all objects are deleted", equals=[])
 
 
@@ -174,7 +174,7 @@ def test_a_node_stops_while_the_store_hangs(tmp_path, monkeypatch):
             with silent.accept()[0]:
                 assert consume(node, 100) == values(0, 100)
                 assert node.stop(wait_s=50) == 0
-            assert "shutdown timed out" not in node.log()
+            assert "shutdown timed out" not in node.log
 
 
 @pytest.mark.full
@@ -203,7 +203,7 @@ def test_a_dropped_table_keeps_its_objects_for_undrop(node, store):
     wait_until_remote_only(node, "other", 1)
     with connect(node) as sql:
         sql.execute("DROP TABLE t")
-        dlog(node, "topic", "delete", "other", "--yes")
+        dlog(node, "topic", "delete", "other")
         eventually(lambda: node.metric("dlog_tier_deleted_segments_total"), "the collector has run")
         sql.execute("UNDROP TABLE t")
     assert consume(node, 100) == values(0, 100)
@@ -282,7 +282,7 @@ def test_each_replica_takes_over_and_a_new_one_copies_only_the_tail(cluster, sto
 
     dlog(cluster, "cluster", "status", "--wait")
     cluster.nodes[1].kill()
-    dlog(cluster, "topic", "delete", "t", "--yes")
+    dlog(cluster, "topic", "delete", "t")
     eventually(lambda: objects(store), "all objects are deleted", equals=[])
 
 

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "control/catalog_calls.h"
+#include "metadata/features.h"
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
@@ -36,7 +37,8 @@ bool TieredPartition::needs_age() const {
 }
 
 bool TieredPartition::needs_disabling() const {
-    return !log_->config().tier.is_enabled && !is_disabled_;
+    return !log_->config().tier.is_enabled && !is_disabled_ &&
+           context_.core.view->state().feature_level() >= metadata::kTiersLevel;
 }
 
 bool TieredPartition::has_retention_work() const {

@@ -61,10 +61,11 @@ bool TieredPartition::has_leader_work() const {
            context_.now() >= orphans_at_ || needs_upload() || may_need_rewrite();
 }
 
-/// A compacted log stays whole, but needs the limit to remove the tombstones that it has cleaned.
+/// A compacted log stays whole, but is compacted only below the limit.
 Offset TieredPartition::wanted_drop_limit() const {
-    if (log_->config().compacts) return log_->tier().cleaned_to();
     const tier::LocalLog log = local();
+    if (log.config.compacts)
+        return std::min(log.segments.back().base_offset, log_->high_watermark());
     return log.boundary_before(std::min(log.local_retention_end(), log_->high_watermark()));
 }
 
@@ -266,7 +267,7 @@ TieredPartition::Step TieredPartition::rewrite() {
     const Offset start = list_->start;
     if (start != log_->log_start_offset()) co_return Result<void>();
     const Offset cleaned = log_->tier().cleaned_to();
-    // Tombstones must stay meanwhile, because the records before them may be uploaded already.
+    // Compaction pauses, or it could remove a tombstone whose record is uploaded already.
     drop_limit_ = {};
     log_->keep_from(partition::Holder::kTier, drop_limit_);
     const std::uint64_t size_bytes = std::max(

@@ -98,6 +98,9 @@ class TieredPartition {
     [[nodiscard]] bool has_leader_work() const;
     [[nodiscard]] Offset wanted_drop_limit() const;
     [[nodiscard]] bool needs_drop() const;
+    /// The log end at the partition's last unclean recovery, if it had one.
+    [[nodiscard]] std::optional<Offset> rescued_end() const;
+    [[nodiscard]] Result<void> check_may_cut(const std::string& what) const;
     [[nodiscard]] Step lead();
     [[nodiscard]] Step check_list();
     [[nodiscard]] Step cut_list(tier::RemoteSegment first_stale);
