@@ -113,7 +113,7 @@ def test_a_tiered_topic_survives_the_death_of_dlog_objects_and_of_the_node(serve
         node.start()
         assert dlog(node, "consume", "events") == "".join(halves)
         # A store that hangs must not delay the shutdown.
-        [stopped] = helpers_of(node)
+        [stopped] = eventually(lambda: helpers_of(node), "dlog-objects runs")
         os.kill(stopped, signal.SIGSTOP)
         dlog(node, "produce", "events", text="last\n")
         assert node.stop() == 0
