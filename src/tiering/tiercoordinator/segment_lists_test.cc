@@ -234,6 +234,7 @@ TEST_CASE("a list survives the crash of each node") {
     Segments all;
     for (std::int32_t victim = 1; victim <= 3; ++victim) {
         nodes.world.crash(nodes.host(victim));
+        nodes.world.run_for(seconds(2));
         nodes.at = victim % 3 + 1;
         const Claim previous = nodes.claim;
         nodes.take_over(victim + 1);
