@@ -414,7 +414,9 @@ Task<void> fetch_once(Clients& clients, Wire& wire, Target target, Cursor& curso
             clients.history.fail("a fetch brought no whole batch at offset " +
                                  std::to_string(cursor.offset));
         }
-        if (bytes.empty() && cursor.version == kFetchFromLeader) {
+        // A response is also empty while earlier records are downloaded from tiered storage.
+        const bool is_at_end = bytes.empty() && cursor.offset >= data.high_watermark;
+        if (is_at_end && cursor.version == kFetchFromLeader) {
             clients.history.told_end(target.log,
                                      {.begun = begun, .ended = clients.ports.clock.now()},
                                      data.high_watermark);

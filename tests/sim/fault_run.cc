@@ -34,9 +34,13 @@ FaultRun::FaultRun(const RunOptions& options, Level& level)
 
 RunResult FaultRun::run() {
     level_.start();
-    world_.on_event([this] { level_.check(); });
+    world_.on_event([this, has_logged = false]() mutable {
+        level_.check();
+        if (!has_failed() || std::exchange(has_logged, true)) return;
+        tell(*stage_.nodes.front(), "FAILURE: " + level_.history.failures().front());
+    });
     const std::uint64_t rounds = level_.rounds_min + level_.random.below(6);
-    for (std::uint64_t round = 0; round < rounds && level_.history.failures().empty(); ++round) {
+    for (std::uint64_t round = 0; round < rounds && !has_failed(); ++round) {
         world_.run_for(
             milliseconds(level_.random.between(level_.quiet_min.ms(), level_.quiet_max.ms())));
         // The first faults hit the old programs, and the later ones hit the upgrade.
@@ -76,6 +80,10 @@ void FaultRun::tell(sim::Host& host, std::string_view what) {
 bool FaultRun::all_ready() {
     return std::ranges::all_of(stage_.nodes,
                                [](sim::Host* node) { return program(*node).is_ready(); });
+}
+
+bool FaultRun::wait_until(const std::function<bool()>& is_done) {
+    return world_.run_until([&] { return has_failed() || is_done(); }, converge_limit_);
 }
 
 // --- Faults
@@ -193,7 +201,7 @@ void FaultRun::stop_cleanly(sim::Host& node) {
 /// Restarts the nodes in turn, as an operator does: each is ready before the next one stops.
 void FaultRun::restart_in_turn() {
     for (sim::Host* node : stage_.nodes) {
-        if (!world_.run_until([this] { return all_ready(); }, converge_limit_)) {
+        if (!wait_until([this] { return all_ready(); })) {
             return level_.history.fail("the healed nodes did not start");
         }
         stop_cleanly(*node);
@@ -274,12 +282,13 @@ void FaultRun::heal() {
 // --- The end
 
 void FaultRun::read_all_whole() {
-    if (!world_.run_until([this] { return all_ready(); }, converge_limit_)) {
+    if (!wait_until([this] { return all_ready(); })) {
         level_.history.fail("the healed nodes did not start");
         return;
     }
+    if (has_failed()) return;
     level_.begin_readings();
-    if (!world_.run_until([this] { return level_.are_readings_done(); }, converge_limit_)) {
+    if (!wait_until([this] { return level_.are_readings_done(); })) {
         level_.history.fail("the last reading did not end");
     }
 }
@@ -288,20 +297,23 @@ void FaultRun::converge() {
     heal();
     level_.stop_writing();
     const auto is_quiet = [this] { return all_ready() && level_.is_quiet(); };
-    if (!world_.run_until(is_quiet, converge_limit_)) {
+    if (!wait_until(is_quiet)) {
         level_.history.fail("the healed nodes did not acknowledge everything");
         return;
     }
+    if (has_failed()) return;
     // From here on flush.ms keeps its promise: the last loss of power takes nothing.
     world_.run_for(level_.flush_max);
     level_.history.set_unsynced_at_risk(false);
     level_.settle();
     read_all_whole();
+    if (has_failed()) return;
     for (sim::Host* node : stage_.nodes) turn_off(*node, Death::kPowerLoss);
     // A page that stays bad is never read again where replicas are compacted each for itself.
     heal();
     for (sim::Host* node : stage_.nodes) world_.restart(*node);
     read_all_whole();
+    if (has_failed()) return;
     for (sim::Host* node : stage_.nodes) stop_cleanly(*node);
     read_all_whole();
     level_.finish();

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -102,6 +103,9 @@ class FaultRun {
     [[nodiscard]] sim::Host& any_node();
     void tell(sim::Host& host, std::string_view what);
     [[nodiscard]] bool all_ready();
+    [[nodiscard]] bool has_failed() const { return !level_.history.failures().empty(); }
+    /// Also ends at the first failure. Returns false if neither happens in time.
+    bool wait_until(const std::function<bool()>& is_done);
 
     // Faults
     void disturb();

@@ -77,6 +77,7 @@ class MemoryStore {
             : store(owner), loop_(loop), host_(host), clock_(clock) {}
 
         [[nodiscard]] const std::string& location() const override { return location_; }
+        void cancel() override { is_cancelled_ = true; }
 
         Outcome<std::vector<objects::Entry>> list(std::string prefix) override {
             DLOG_CO_TRY(objects::check_prefix(prefix));
@@ -135,8 +136,10 @@ class MemoryStore {
         Outcome<void> send(StoreRequest request, std::string name) {
             if (store.on_request) store.on_request(host_, request, name);
             co_await travel();
-            while (store.faults.is_hanging) co_await port::sleep_for(clock_, milliseconds(50));
-            if (store.faults.is_down || store.happens(store.faults.error_rate)) {
+            while (store.faults.is_hanging && !is_cancelled_) {
+                co_await port::sleep_for(clock_, milliseconds(50));
+            }
+            if (is_cancelled_ || store.faults.is_down || store.happens(store.faults.error_rate)) {
                 co_return failure(objects::Fault::kUnavailable, name, "injected failure");
             }
             co_return objects::Result<void>();
@@ -168,6 +171,7 @@ class MemoryStore {
         sim::Loop& loop_;
         sim::Host& host_;
         port::Clock& clock_;
+        bool is_cancelled_ = false;
         const std::string location_ = "memory://";
     };
 
