@@ -111,6 +111,9 @@ class TierHarness {
     }
     void open() {
         shard_on(host).set_remote_log(tier);
+        REQUIRE(run(host.ports().disk.make_directories("data")));
+        const StoredClocks clocks = run(read_clocks(&host.ports().disk, "data")).value();
+        shard_on(host).hybrid_clock().restore(clocks);
         shard_on(host).hybrid_clock().enable();
         log = run(shard_on(host).open(kKey, config, LeaderEpoch(0))).value();
     }
