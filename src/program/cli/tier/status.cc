@@ -81,7 +81,7 @@ std::vector<std::string> status_row(const std::string& topic, const client::Part
                                                std::to_string(status.lag_ms / 1000) + " s")};
 }
 
-std::string status_table(const std::vector<TopicTiers>& topics) {
+std::string tier_table(const std::vector<TopicTiers>& topics) {
     std::vector<std::vector<std::string>> rows{{"topic", "partition", "log start", "local start",
                                                 "uploaded end", "local", "remote", "segments",
                                                 "lag"}};
@@ -134,7 +134,7 @@ port::Task<int> show_tier_status(Session& session, std::vector<std::string> name
         }
     }
     static_cast<void>(
-        write_out(is_json ? json_array(topics, topic_tiers_json) + '\n' : status_table(topics)));
+        write_out(is_json ? json_array(topics, topic_tiers_json) + '\n' : tier_table(topics)));
     if (topics.empty() && exit_code == kOk && !is_json) {
         tell(kOk,
              "no topic is tiered. To enable it: dlog topic alter TOPIC -c "
