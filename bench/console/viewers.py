@@ -57,7 +57,8 @@ def main() -> None:
         for count, rounds in shares.items():
             spread = f"({min(rounds):.2f} to {max(rounds):.2f})"
             print(f"{count:2} viewers: {statistics.median(rounds):.2f} % of a core {spread}")
-        print(f"memory: {node.resident_bytes() / 1e6:.0f} MB with a console, {other.resident_bytes() / 1e6:.0f} MB without")
+        with_mb, without_mb = (one.resident_bytes() / 1e6 for one in (node, other))
+        print(f"memory: {with_mb:.0f} MB with a console, {without_mb:.0f} MB without")
 
 
 if __name__ == "__main__":

@@ -30,8 +30,8 @@ def measure(programs: pathlib.Path, partitions: int, segments_each: int) -> list
         store = pathlib.Path(folder) / "store"
         subprocess.run([programs / "tiers/make_manifests", store, str(partitions), str(segments_each)], check=True)
         with Node(pathlib.Path(folder) / "node", {"tier": store.as_uri()}) as node:
-            owner = f"unix:{node.data}/dlog.sock"
-            subprocess.run([BINARY, "tier", "recover", store.as_uri(), "-b", owner], check=True, stdout=subprocess.DEVNULL)
+            recover = [BINARY, "tier", "recover", store.as_uri(), "--bootstrap", f"unix:{node.data}/dlog.sock"]
+            subprocess.run(recover, check=True, stdout=subprocess.DEVNULL)
             recovered = resident_mb(node, partitions * segments_each)
             node.stop()
             node.start()

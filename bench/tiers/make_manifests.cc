@@ -48,7 +48,6 @@ void write_partition(const std::filesystem::path& store, const Owner& owner, std
                      .state = ListState::kActive,
                      .claim = kClaim,
                      .sequence = 1,
-                     .first_sequence = 1,
                      .end = Offset{count * kSegmentRecords}};
     for (std::int64_t number = 0; number < count; ++number) {
         list.recent.push_back(make_segment(owner, number));

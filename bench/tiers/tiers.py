@@ -203,7 +203,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=15, help="latency: of each run")
     parser.add_argument("--load-mb", type=int, default=50, help="latency: MB per second during uploads")
     parser.add_argument("--segments", type=int, default=1_000_000, help="memory: listed remote segments")
-    parser.add_argument("--partitions", default="10,1001", help="memory: partitions that share the segments")
+    parser.add_argument("--partitions", default="10,1000", help="memory: partitions that share the segments")
     options = parser.parse_args()
     if unknown := set(options.what) - set(parts):
         parser.error(f"unknown part: {', '.join(unknown)}")

@@ -22,7 +22,8 @@ PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, KUBERNETES_PAGE)
 # view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
 DELAYED = re.compile(
     r"dlog (txn (list|describe)|view describe|trigger (list|logs)|topic describe|consume (transfers|citizen_changes))"
-    r"|dlog tier status|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
+    r"|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
+    r"|dlog tier (status|recover \S+ --dry-run)"
 )
 # The seconds after which a page ends a subscription. A busy machine may need more for the first rows.
 TIME_LIMIT = re.compile(r"(?:(?<=^timeout )|(?<=--max-time ))\d+")

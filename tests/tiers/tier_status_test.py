@@ -56,7 +56,10 @@ def test_an_outage_is_reported_until_it_ends(node, store):
     away = store.rename(store.with_name("away"))
     dlog(node, "produce", "events", text=RECORDS)
 
-    status = eventually(lambda: tier_status(node, "events"), until=lambda s: s["error"] and s["lag_ms"] and s["lag_bytes"])
+    status = eventually(
+        lambda: tier_status(node, "events"), "the status has the error and the lag",
+        until=lambda status: status["error"] and status["lag_ms"] and status["lag_bytes"],
+    )
     assert status["partitions"][0]["uploaded_end_offset"] == 100
     assert "partition 0 of events: " in dlog(node, "tier", "status", code=1)
     assert "tiered storage error: " in dlog(node, "topic", "describe", "events")
