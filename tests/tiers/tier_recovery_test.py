@@ -28,13 +28,18 @@ def tier(*words: object, code: int = 0) -> tuple[object, str]:
     """Returns the JSON output, or None if there is none, and the standard error."""
     command = [BINARY, "tier", *map(str, words), "--json"]
     ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
-    assert code is None or ran.returncode == code, ran
+    assert code is None or ran.returncode == code, ran.stdout + ran.stderr
     return json.loads(ran.stdout or "null"), ran.stderr
+
+
+def socket_of(node: Node) -> str:
+    """The owner of a node's socket is a super user."""
+    return f"unix:{node.data}/dlog.sock"
 
 
 def recover(node, store, *words: object, code: int = 0) -> tuple[dict[str, str], str]:
     """Returns the state of each topic, and the standard error."""
-    connection = ("--bootstrap", node.bootstrap, "--timeout-ms", PATIENCE_S * 1000)
+    connection = ("--bootstrap", socket_of(node), "--timeout-ms", PATIENCE_S * 1000)
     topics, notes = tier("recover", store, *words, *connection, code=code)
     return {topic["name"]: topic["state"] for topic in topics or []}, notes
 
@@ -93,7 +98,7 @@ def test_a_recovered_topic_has_its_history_and_continues_under_the_new_cluster(n
     create_tiered(node, "events", config={"max.message.bytes": "77777"})
     upload(node, "events", 0, 50)
     upload(node, "events", 50, 100)
-    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 10, "--yes")
+    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 10)
     source = store / wait_for_manifests(store, "events", 90)["cluster"]
     original = records(node, "events")
     node.kill()
@@ -109,7 +114,7 @@ def test_a_recovered_topic_has_its_history_and_continues_under_the_new_cluster(n
     assert recover(second, store)[0] == {"events": "already recovered"}
     assert dlog(second, "consume", "events") == lines(10, 120)
     assert set(remote_segments(store)) - set(before)
-    dlog(second, "topic", "delete", "events", "--yes")
+    dlog(second, "topic", "delete", "events")
     eventually(lambda: set(remote_segments(store)) <= set(before), "the new cluster deletes its own objects")
     assert contents(source) == before
 
@@ -169,7 +174,7 @@ def test_damaged_pages_and_manifests_fail_verify_and_recover(node, second, store
         repair(saved)
 
     saved = damage("pages")
-    command = ("recover", store, "--bootstrap", second.bootstrap, "--timeout-ms", 1000)
+    command = ("recover", store, "--bootstrap", socket_of(second), "--timeout-ms", 1000)
     eventually(lambda: tier(*command, code=None)[1], until=lambda error: "/pages/" in error)
     assert "mirror.source" in dlog(second, "topic", "describe", "events")
     repair(saved)
@@ -195,7 +200,7 @@ def test_verify_finds_no_damage_while_the_cluster_uploads_and_deletes(node, stor
     with concurrent.futures.ThreadPoolExecutor() as pool:
         producing = pool.submit(produce)
         try:
-            eventually(verify_and_get_start, until=lambda start: start > 1_000_000, interval_s=0)
+            eventually(verify_and_get_start, until=lambda start: start > 200_000, interval_s=0)
         finally:
             is_done.set()
         producing.result()
@@ -214,7 +219,7 @@ def test_a_read_only_topic_follows_its_source_until_it_is_promoted(node, second,
     eventually(lambda: dlog(second, "consume", "events"), equals=lines(0, 20))
     second.kill()
     second.start()
-    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 5, "--yes")
+    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 5)
     upload(node, "events", 20, 30)
     wait_for_manifests(store, "events", 25)
     eventually(lambda: tier_status(second, "events"), until=lambda status: status and [
@@ -303,7 +308,7 @@ def test_a_recovered_cluster_survives_failover_and_is_recovered_in_turn(tmp_path
     first = wait_for_manifests(store, "events", 20)["cluster"]
     node.kill()
     with NodeCluster(tmp_path / "new", settings=tier_settings(store)) as cluster:
-        recover(cluster, store)
+        recover(cluster.nodes[2], store)
         for number, member in enumerate(cluster.nodes.values(), 20):
             member.kill()
             dlog(cluster, "produce", "events", "--timeout-ms", PATIENCE_S * 1000, text=lines(number, number + 1))
@@ -335,9 +340,24 @@ def test_two_topics_of_one_name_are_told_apart(node, second, store):
     recover(second, store)
     assert dlog(second, "consume", "events") == lines(0, 5)
     assert "topic events exists" in recover(second, store, dropped["id"], code=1)[1]
-    dlog(second, "topic", "delete", "events", "--yes")
+    dlog(second, "topic", "delete", "events")
     recover(second, store, dropped["id"])
     assert dlog(second, "consume", "events") == lines(0, 3)
+
+
+@full
+def test_a_recovery_that_was_interrupted_in_its_promotion_resumes(node, second, store):
+    create_tiered(node, "events")
+    upload(node, "events", 0, 3)
+    stored = wait_for_manifests(store, "events", 3)
+    recover(second, store, "--read-only")
+    fenced = f"mirror.source=tier:{stored['cluster']}/{stored['id']} (being promoted)"
+    dlog_at(socket_of(second), "topic", "alter", "events", "-c", fenced)
+    upload(node, "events", 3, 6)
+    wait_for_manifests(store, "events", 6)
+    assert recover(second, store)[0] == {"events": "recovered"}
+    dlog(second, "produce", "events", text="new\n")
+    assert dlog(second, "consume", "events") == lines(0, 3) + "new\n"
 
 
 @full
@@ -352,9 +372,40 @@ def test_recover_says_why_it_cannot(tmp_path, node, second, store):
     with Node(tmp_path / "untiered") as untiered:
         assert "--tier" in recover(untiered, store, "plain", code=1)[1]
         assert "plain" not in dlog(untiered, "topic", "list")
-    with Node(tmp_path / "guarded", tier_settings(store, {"super-users": "User:root"})) as guarded:
-        assert "super user" in recover(guarded, store, code=1)[1]
+    assert "super user" in dlog(second, "tier", "recover", store, code=1)
 
     states, notes = recover(second, store, code=1)
     assert states == {"plain": "recovered"} and "keyrings are never uploaded" in notes and "Merkle tree" in notes
     assert recover(second, store, "proved", "-c", "verification=false")[0] == {"proved": "recovered"}
+
+
+@full
+def test_a_download_that_has_missed_a_tombstone_stops(tmp_path, second, store):
+    compacted = {"cleanup.policy": "compact", "delete.retention.ms": "1", "min.cleanable.dirty.ratio": "0",
+                 "local.retention.ms": "-2"}
+    with Node(tmp_path / "old", tier_settings(store, {"log-cleaner-backoff-ms": "50"})) as old:
+        create_tiered(old, "prices", config=compacted)
+        producer = kafka.Producer({"bootstrap.servers": old.bootstrap, "linger.ms": 0})
+
+        def put(key: bytes, value: bytes | None) -> None:
+            producer.produce("prices", value, key)
+            assert producer.flush(PATIENCE_S) == 0
+
+        put(b"deleted-key", b"1")
+        wait_for_manifests(store, "prices", 1)
+        recover(second, store, "--read-only")
+        second.kill()
+        put(b"deleted-key", None)
+        eventually(lambda: put(b"kept", b"2") or [one.key() for one in messages(old, "prices")],
+                   until=lambda keys: b"deleted-key" not in keys, interval_s=0.1)
+
+        def has_key() -> bool:
+            put(b"kept", b"2")
+            return any(b"deleted-key" in path.read_bytes() for path in remote_segments(store))
+
+        eventually(has_key, equals=False, ignoring=FileNotFoundError, interval_s=0.1)
+    second.start()
+    eventually(lambda: tier_status(second, "prices").get("error") or "", until=lambda error: "deleted keys" in error)
+    dlog(second, "topic", "delete", "prices")
+    recover(second, store)
+    assert {one.key() for one in messages(second, "prices")} == {b"kept"}

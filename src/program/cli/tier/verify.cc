@@ -120,12 +120,13 @@ class TierVerifier {
     Task<backup::Result<void>> check_partition(StoredTopic* topic, std::int32_t number) {
         PartitionCheck check{.topic = topic, .owner = topic->owner(number)};
         std::string checked_name;
-        for (int passes = 0; passes < kTierPassesMax;) {
+        for (int passes = 0;;) {
             DLOG_CO_TRY_ASSIGN(const auto newest, co_await tiercoordinator::read_partition_manifest(
                                                       &at_.store, check.owner));
             if (!newest.manifest && newest.skipped.empty() && co_await await_manifest()) continue;
             if (newest.manifest && newest.name == checked_name) break;
-            check.problems.clear();
+            std::vector<TierProblem> earlier = std::exchange(check.problems, {});
+            std::ranges::sort(earlier);
             for (const std::string& name : newest.skipped) {
                 add(&check, name, "the manifest " + name + " is corrupt");
             }
@@ -138,8 +139,11 @@ class TierVerifier {
             }
             checked_name = newest.name;
             DLOG_CO_TRY(co_await check_list(&check, &newest.manifest->list));
-            if (check.problems.empty()) break;
-            ++passes;
+            const auto is_new = [&](const TierProblem& one) {
+                return !std::ranges::binary_search(earlier, one);
+            };
+            if (++passes == kTierPassesMax) std::erase_if(check.problems, is_new);
+            if (std::ranges::none_of(check.problems, is_new)) break;
         }
         problems_.insert(problems_.end(), check.problems.begin(), check.problems.end());
         co_return {};
