@@ -35,7 +35,7 @@ struct TierProblem {
 };
 
 /// The state of one partition's check.
-struct PartitionCheck {
+struct RemoteCheck {
     StoredTopic* topic = nullptr;
     tier::Owner owner;
     /// The segments that an earlier pass has checked, by their random ids, with their problems.
@@ -118,7 +118,7 @@ class TierVerifier {
     }
 
     Task<backup::Result<void>> check_partition(StoredTopic* topic, std::int32_t number) {
-        PartitionCheck check{.topic = topic, .owner = topic->owner(number)};
+        RemoteCheck check{.topic = topic, .owner = topic->owner(number)};
         std::string checked_name;
         for (int passes = 0;;) {
             DLOG_CO_TRY_ASSIGN(const auto newest, co_await tiercoordinator::read_partition_manifest(
@@ -149,12 +149,12 @@ class TierVerifier {
         co_return {};
     }
 
-    static void add(PartitionCheck* check, std::string object, std::string text) {
+    static void add(RemoteCheck* check, std::string object, std::string text) {
         check->problems.push_back({std::move(object), check->topic->name(), std::move(text)});
     }
 
     /// Decoding a manifest or a page has checked that its entries are contiguous.
-    Task<backup::Result<void>> check_list(PartitionCheck* check, const tier::SegmentList* list) {
+    Task<backup::Result<void>> check_list(RemoteCheck* check, const tier::SegmentList* list) {
         for (const tier::ListPage& page : list->pages) {
             const std::string name = tier::page_object_name(check->owner, page);
             (void)mark_listed(name);
@@ -176,14 +176,14 @@ class TierVerifier {
                error.fault != objects::Fault::kDenied;
     }
 
-    Task<backup::Result<void>> check_segments(PartitionCheck* check,
+    Task<backup::Result<void>> check_segments(RemoteCheck* check,
                                               const std::vector<tier::RemoteSegment>* segments) {
         co_return co_await backup::run_each(at_.ports.spawn, segments->size(), [&](std::size_t i) {
             return check_segment(check, &(*segments)[i]);
         });
     }
 
-    Task<backup::Result<void>> check_segment(PartitionCheck* check,
+    Task<backup::Result<void>> check_segment(RemoteCheck* check,
                                              const tier::RemoteSegment* segment) {
         const auto [entry, is_new] =
             check->checked.try_emplace({segment->start(), segment->id.random});
