@@ -409,3 +409,16 @@ def test_a_download_that_has_missed_a_tombstone_stops(tmp_path, second, store):
     dlog(second, "topic", "delete", "prices")
     recover(second, store)
     assert {one.key() for one in messages(second, "prices")} == {b"kept"}
+
+
+@full
+def test_a_read_only_topic_compacts_what_it_has_downloaded(tmp_path, node, store):
+    create_tiered(node, "prices", config={"cleanup.policy": "compact", "min.compaction.lag.ms": "3600000"})
+    producer = kafka.Producer({"bootstrap.servers": node.bootstrap})
+    for number in range(100):
+        producer.produce("prices", str(number), "key")
+    assert producer.flush(PATIENCE_S) == 0
+    wait_for_manifests(store, "prices", 100)
+    with Node(tmp_path / "second", tier_settings(store, {"log-cleaner-backoff-ms": "50"})) as second:
+        recover(second, store, "--read-only", "-c", "min.compaction.lag.ms=0", "-c", "max.compaction.lag.ms=100")
+        eventually(lambda: dlog(second, "consume", "prices"), equals="99\n")

@@ -50,10 +50,14 @@ storage::SwapFileName swap_name(const Segment& segment) {
     return {segment.base_offset, segment.end_offset};
 }
 
+/// A read-only topic follows another cluster's objects, and uploads nothing before its promotion.
+bool has_copy_in_tier(const storage::LogConfig& config) {
+    return config.tier.is_enabled && !(config.is_copy && config.tier.has_source);
+}
+
 /// Tombstones and markers stay until every copy of the log has them: the replicas and the tier.
 Offset deletions_end(const PartitionState& state) {
-    const storage::TierConfig& tier = state.config().tier;
-    const Offset end = tier.is_enabled ? state.kept_for_tier : Offset(INT64_MAX);
+    const Offset end = has_copy_in_tier(state.config()) ? state.kept_for_tier : Offset(INT64_MAX);
     return state.consensus == nullptr ? end : std::min(end, state.consensus->held_by_all());
 }
 
@@ -70,8 +74,9 @@ std::span<const Segment> LogCleaner::committed_segments() const {
     if (log_.has_remote_range()) return {};
     Offset end = std::min(state_.last_stable_offset(), state_.kept_for_ledger);
     // The tier's copy must not lose a record before it has the record that supersedes it.
-    const storage::TierConfig& tier = state_.config().tier;
-    if (tier.is_enabled && !tier.is_copy_disabled) end = std::min(end, state_.kept_for_tier);
+    if (has_copy_in_tier(state_.config()) && !state_.config().tier.is_copy_disabled) {
+        end = std::min(end, state_.kept_for_tier);
+    }
     if (state_.config().write_caching) {
         end = std::min(end, log_.persisted_offset());
         if (state_.consensus != nullptr) end = std::min(end, state_.consensus->synced_by_quorum());
