@@ -222,7 +222,8 @@ dlog_mutant(push snapshots/push.cc "if (!before->transactions.empty())" "if (fal
 dlog_mutant(hasty snapshots/push.cc "return Fate::kCommitted" "return Fate::kSettled")
 dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(persisted_, keep)" "")
 dlog_mutant(unlisted tiermanager/store_job.cc "drop_limit_ = checked" "drop_limit_ = log_->high_watermark()")
-dlog_mutant(trimmed tiermanager/store_job.cc "lists.trim(claim(), start)" "lists.trim(claim(), list_->end)")
+dlog_mutant(trimmed tiermanager/store_job.cc "lists.trim(claim(), start)"
+    "lists.trim(claim(), std::max(start, list_->end))")
 dlog_mutant(stateless partition/tiered_log.cc "storage::encode_checkpoint(install.image)" "Buffer()")
 dlog_mutant(boundary partition/tiered_log.cc "aborted.marker_offset >= request.from" "aborted.first_offset >= request.from")
 dlog_mutant(undecided partition/tiered_log.cc "std::min(state_.last_stable_offset()," "std::min(state_.high_watermark,")

@@ -97,7 +97,7 @@ void TierHistory::check_start(Watched& one, const Partition& partition, Timestam
     if (is_serving_leader(partition) && start < one.removed_to) {
         history_.fail(one.name + ": the leader's log starts at " + std::to_string(start.value) +
                       ", but segments up to " + std::to_string(one.removed_to.value) +
-                      " are deleted");
+                      " are unlisted or deleted");
     }
     if (one.is_compacted || partition.config().write_caching) return;
     now.ms += skew_max_.ms();
@@ -175,6 +175,7 @@ const std::string* TierHistory::find_listed(const std::string& name, std::uint64
 
 void TierHistory::note_list(Watched& one, const tier::SegmentList& list, std::uint64_t removals) {
     if (list == one.list) return;
+    one.removed_to = std::max(one.removed_to, list.start);
     std::vector<tier::RemoteSegment> segments;
     for (const tier::ListPage& page : list.pages) {
         const std::string* bytes = find_listed(tier::page_object_name(one.owner, page), removals);

@@ -2,7 +2,7 @@
 /// - Each replica agrees with its plain twin (plain_twin.h).
 /// - A replica drops only records that are listed.
 /// - A listed object exists, and no segment is written twice under one name.
-/// - Once a segment is deleted, no leader's log starts before the segment's end.
+/// - Once a segment is unlisted or deleted, no leader's log starts before the segment's end.
 /// - In the end, the store has exactly the listed objects and the current manifests.
 #pragma once
 
@@ -57,7 +57,7 @@ class TierHistory {
         tier::SegmentList list = {};  ///< The newest that was seen.
         std::vector<tier::RemoteSegment> segments = {};
         Offset highest_start = {};  ///< The highest log start offset of any replica.
-        Offset removed_to = {};     ///< The end of the last segment that was deleted.
+        Offset removed_to = {};     ///< The end of the last segment that was unlisted.
     };
 
     /// Returns null for a partition that is not inspected.
