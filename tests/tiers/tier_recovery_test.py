@@ -248,11 +248,11 @@ def test_the_old_transactions_and_leader_epochs_do_not_confuse_clients(tmp_path,
         assert producer.flush(PATIENCE_S) == 0
         (producer.commit_transaction if commits else producer.abort_transaction)(PATIENCE_S)
 
-    with NodeCluster(tmp_path / "old", settings=tier_settings(store)) as old:
+    with Node(tmp_path / "old", tier_settings(store)) as old:
         create_tiered(old, "orders")
-        for node in old.nodes.values():
-            assert node.stop() == 0
-            node.start()
+        # A restart raises the leader epoch.
+        assert old.stop() == 0
+        old.start()
         transact(old, b"kept", commits=True)
         transact(old, b"aborted", commits=False)
         wait_for_manifests(store, "orders", 4)
