@@ -283,6 +283,8 @@ raft::Install install_after_deletion(bool is_level_18) {
         NodeId(2),
         raft::AppendReply{.term = term, .is_accepted = true, .received = end, .persisted = end});
     harness.run(delete_before(&harness.partition(), Offset(1)));
+    harness.program().sent.clear();
+    harness.replica().link_reset(NodeId(3));
     for (const Sent& sent : std::exchange(harness.program().sent, {})) {
         const auto* probe = std::get_if<raft::Append>(&sent.message);
         if (probe == nullptr || sent.to != NodeId(3)) continue;
