@@ -375,8 +375,7 @@ def test_recover_says_why_it_cannot(tmp_path, node, second, store):
     assert "super user" in dlog(second, "tier", "recover", store, code=1)
 
     states, notes = recover(second, store, code=1)
-    assert states == {"plain": "recovered"} and "keyrings are never uploaded" in notes and "Merkle tree" in notes
-    assert recover(second, store, "proved", "-c", "verification=false")[0] == {"proved": "recovered"}
+    assert states == {"plain": "recovered", "proved": "recovered"} and "keyrings are never uploaded" in notes
 
 
 @full

@@ -21,7 +21,6 @@ namespace {
 
 /// The backoff after an error that is not transient.
 constexpr Duration kLongPause = seconds(10);
-constexpr Duration kEmptyPause = milliseconds(200);
 
 std::int64_t record_count_of(const Page& page) {
     std::int64_t count = 0;
@@ -146,9 +145,6 @@ port::Task<Result<void>> PartitionCopy::follow() {
         if (!goal_) goal_ = page->stable_end;
         const bool is_last = until_ == Until::kCaughtUp && page->next >= *goal_;
         const bool is_behind = page->next < page->stable_end;
-        if (is_behind && page->batches.empty() && answered->kind == ReadKind::kBulk) {
-            co_await port::sleep_for(link_.sites.ports().clock, kEmptyPause);
-        }
         const Instant requested_at = std::exchange(next_requested_at, now());
         // Prefetch the next batches while these are appended.
         if (!is_last) {

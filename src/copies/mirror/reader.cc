@@ -26,6 +26,7 @@ namespace {
 constexpr std::int32_t kProbeBytes = 64 << 10;
 constexpr std::int32_t kBulkBytes = 2 << 20;
 constexpr std::int32_t kFetchRequestBytes = 8 << 20;
+constexpr Duration kWithheldPause = milliseconds(5);
 constexpr std::size_t kHeldBytesMax = 128 << 20;
 constexpr std::int16_t kLastVersionWithNames = 12;
 
@@ -141,6 +142,13 @@ Result<Page> page_of(const Reader::Read& read, const Buffer& frame,
     return page;
 }
 
+/// True if the broker has records for the read, but returned none. It does so while it downloads
+/// them from tiered storage (KIP-405).
+bool is_withheld(const Reader::Read& read, const Page& page) {
+    const Offset end = read.kind == ReadKind::kBulk ? page.stable_end : page.log.end;
+    return read.kind != ReadKind::kWait && page.bytes.empty() && read.from < end;
+}
+
 /// Keeps the read alive until its result arrives.
 port::Task<Result<Page>> await_page(Reader::ReadPtr read) {
     co_return co_await read->page.get();
@@ -189,6 +197,15 @@ port::Task<void> Reader::close() {
 void Reader::fail(Read& read, Error error) {
     if (error.is_retriable()) cluster_.forget_topic(read.place.topic);
     read.page.keep(unexpected(std::move(error)));
+}
+
+/// Returns false, and fails the read, once its records have been withheld for a request timeout.
+bool Reader::keep_waiting(Read& read) {
+    const Instant now = cluster_.ports().clock.now();
+    read.empty_since = std::min(read.empty_since, now);
+    if (now - read.empty_since < cluster_.config().request_timeout) return true;
+    fail(read, client::broker_error(ErrorCode::kOffsetNotAvailable, read.place.text()));
+    return false;
 }
 
 bool Reader::holds_too_much() {
@@ -272,10 +289,14 @@ port::Task<Result<void>> Reader::fetch(Line* line, const std::vector<ReadPtr>* r
             fail(*read, std::move(page).error());
             continue;
         }
-        // Only the first partition with records is guaranteed a complete batch (KIP-74).
         if (!waits && has_records && page->bytes.empty() && read->from < page->log.end) {
+            // Only the first partition with records is guaranteed a complete batch (KIP-74).
             read->bytes_max = std::min(read->bytes_max * 4, kBulkBytes);
             unserved.push_back(read);
+            continue;
+        }
+        if (is_withheld(*read, *page)) {
+            if (keep_waiting(*read)) unserved.push_back(read);
             continue;
         }
         has_records = has_records || !page->bytes.empty();
@@ -283,6 +304,8 @@ port::Task<Result<void>> Reader::fetch(Line* line, const std::vector<ReadPtr>* r
         read->page.keep(std::move(page));
     }
     if (has_records) line->busy_until = clock.now() + seconds(1);
+    if (!has_records && !unserved.empty())
+        line->next_request = std::max(line->next_request, clock.now() + kWithheldPause);
     line->queue.insert(line->queue.begin(), unserved.begin(), unserved.end());
     co_return Result<void>();
 }

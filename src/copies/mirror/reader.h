@@ -58,6 +58,7 @@ class Reader {
         ReadKind kind = ReadKind::kProbe;
         std::int32_t bytes_max = 0;
         Promised<Page> page = {};
+        Instant empty_since = kNever;  ///< When the broker first withheld records that it has.
     };
     using ReadPtr = std::shared_ptr<Read>;
 
@@ -65,7 +66,8 @@ class Reader {
 
     [[nodiscard]] client::Cluster& cluster() { return cluster_; }
     /// Starts a read without retries. Dropping the pointer cancels it. Unless it is a probe, it
-    /// waits while the results of earlier reads hold too much memory.
+    /// waits while the results of earlier reads hold too much memory. Except for kWait, the page is
+    /// empty only if the log has nothing to read at `from`.
     [[nodiscard]] ReadPtr begin(Place place, Offset from, ReadKind kind);
     /// Retries transient errors for up to one request timeout.
     [[nodiscard]] port::Task<Result<Page>> read(Place place, Offset from, ReadKind kind);
@@ -89,6 +91,7 @@ class Reader {
     port::Task<void> serve(port::Gate::Hold hold, Line* line);
     port::Task<Result<void>> fetch(Line* line, const std::vector<ReadPtr>* reads);
     void fail(Read& read, Error error);
+    [[nodiscard]] bool keep_waiting(Read& read);
     [[nodiscard]] bool holds_too_much();
 
     client::Cluster& cluster_;

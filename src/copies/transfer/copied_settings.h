@@ -18,12 +18,14 @@ inline constexpr std::string_view kInheritedSettings[] = {
     "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
     "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
 
-/// Settings that are specific to one cluster's state or nodes. See `is_local_setting`.
+/// Settings that are specific to one cluster's state or nodes. See `is_local_setting`. A copy
+/// must not inherit the consent to delete its remote-only records, which its source may still have.
 inline constexpr std::string_view kLocalSettings[] = {client::kMirrorSourceSetting,
                                                       schema::kLiveErrorSetting,
                                                       schema::kPipelineEnabledSetting,
                                                       "leader.replication.throttled.replicas",
                                                       "follower.replication.throttled.replicas",
+                                                      "remote.log.delete.on.disable",
                                                       "remote.source"};
 
 /// A copy of an unaligned pipeline is unaligned too, so that value is copied.
@@ -45,6 +47,7 @@ inline constexpr std::string_view kNotUpdatedSettings[] = {
     "live.owner",
     "mirror.origin",
     "mirror.source",
+    "remote.log.delete.on.disable",
     "remote.source",
     "replication.mode",
     "verification"};

@@ -15,6 +15,7 @@
 #include "ledger/signed_file.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "proof/checkpoint.h"
 #include "proof/note.h"
@@ -31,10 +32,20 @@ constexpr Duration kServesFor = milliseconds(100);
 constexpr Duration kQuorumTimeout = seconds(5);
 constexpr Duration kQuorumRetryPause = milliseconds(100);
 
+/// Rebuilding a tree from tiered storage can take hours. A checkpoint of the partial tree would be
+/// smaller than earlier ones, and would look like a rollback.
+std::uint64_t signable_size_min(const partition::Partition& log) {
+    if (!log.tier().has_remote_range()) return 0;
+    const Offset end = std::min(log.local_log_start_offset(), log.high_watermark());
+    return static_cast<std::uint64_t>(end.value);
+}
+
 Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
                                const proof::TreeHead& head, const proof::SignerKey& signer) {
     if (ledger.has_diverged()) return unexpected(ledger.fault());
     const partition::Partition& log = *ledger.log();
+    if (head.size < signable_size_min(log))
+        return unexpected(std::string("its hashes are being rebuilt"));
     const Timestamp now = core.ports.clock.wall_now();
     proof::Checkpoint checkpoint{
         .origin = signer.verifier().name(), .tree = head, .hashing = ledger.hashing(), .time = now};
@@ -177,6 +188,7 @@ Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger, 
     port::Clock& clock = core.ports.clock;
     SignedHeads& heads = ledger->signed_heads();
     while (true) {
+        size = std::max(size, signable_size_min(*ledger->log()));
         if (size > 0) {
             const Offset last(static_cast<std::int64_t>(size) - 1);
             DLOG_CO_TRY(co_await ledger->reach(last, deadline));

@@ -119,7 +119,8 @@ void Ledger::note_changed(Offset offset) {
 /// with its checksum, while the stored hashes were not.
 Task<void> Ledger::review() {
     port::Clock& clock = core_.ports.clock;
-    reviewed_to_ = std::max(reviewed_to_, log_->log_start_offset());
+    // Remote-only records are checked against their segment's hashes whenever they are read.
+    reviewed_to_ = std::max(reviewed_to_, log_->local_log_start_offset());
     if (std::cmp_greater_equal(reviewed_to_.value, tree_.size())) {
         reviewed_to_ = Offset{0};
         const Duration interval = core_.config.scrub_interval;

@@ -12,6 +12,7 @@
 #include "node/core.h"
 #include "partition/decode_offload.h"
 #include "partition/shard.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "port/turn.h"
 #include "record/reader.h"
@@ -37,9 +38,38 @@ constexpr Duration kCatchUpMax = seconds(1);
 /// The rate at which records are rehashed to detect tampering: about 1% of a core, or a terabyte in
 /// 18 hours.
 constexpr double kReviewedBytesPerSecond = 16 << 20;
+/// The maximum backoff after a failed read of tiered storage.
+constexpr Duration kTierRetryMax = seconds(10);
+/// The only fault that keeps holding back retention, because the records still exist.
+constexpr std::string_view kTierUnreadable =
+    "its Merkle tree needs records that are only in tiered storage, which cannot be read now";
 
 std::string words_of(port::DiskError error) {
     return std::string(port::disk_error_name(error));
+}
+
+bool is_remote_only(const partition::Partition& log, Offset offset) {
+    return offset >= log.log_start_offset() && offset < log.local_log_start_offset();
+}
+
+/// Returns the range of the next leaves before `end` that one RPC can fetch.
+proof::LeafRange next_range(const proof::Frontier& tree, Offset end) {
+    return {tree.size(),
+            std::min(static_cast<std::uint64_t>(end.value), tree.size() + kLeavesPerCall)};
+}
+
+/// Fetches the leaves of `next_range` from a replica whose tree extends `tree`. Returns none if no
+/// such replica has them.
+Task<std::vector<proof::Hash>> fetch_next_leaves(node::Core* core, partition::PartitionPtr log,
+                                                 proof::Frontier tree, Offset end) {
+    for (const NodeId node : peer_replicas(*core, *log)) {
+        auto piece = co_await fetch_tree(*core, node, log->key(), next_range(tree, end));
+        if (!piece) continue;
+        proof::Frontier grown = tree;
+        grown.append(piece->leaves);
+        if (grown.root() == piece->root) co_return std::move(piece->leaves);
+    }
+    co_return std::vector<proof::Hash>();
 }
 
 }  // namespace
@@ -106,7 +136,9 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
     (void)co_await self->save();
     self->is_stopping_ = true;
     self->has_followed_ = true;
-    self->log_->keep_from(partition::Holder::kLedger, Offset(INT64_MAX));
+    // The tier manager may still be running, and the tree may be far behind the log.
+    if (self->has_diverged_ || !self->log_->tier().is_managed())
+        self->log_->keep_from(partition::Holder::kLedger, Offset(INT64_MAX));
     self->grown_.notify_all();
     self->looked_.notify_all();
 }
@@ -124,6 +156,14 @@ Task<void> Ledger::grow_or_pause() {
     // Missing leaves are not a fault in a copied topic, because they arrive after its records.
     const bool is_in_gap = !grown && gap_at_ == next_offset() && is_copy();
     note_fault(grown || is_in_gap ? std::string() : grown.error());
+    if (fault_ == kTierUnreadable) {
+        // Appends must not shorten this pause, because every attempt can download a chunk.
+        gap_pause_ = std::clamp(gap_pause_ * 2, kAskSoon, kTierRetryMax);
+        const Instant retry_at = core_.ports.clock.now() + gap_pause_;
+        while (!is_over() && core_.ports.clock.now() < retry_at)
+            co_await log_->progress().wait_until(core_.ports.clock, retry_at);
+        co_return;
+    }
     gap_pause_ = is_in_gap ? std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain) : Duration{};
     if (grown || (is_in_gap && !awaits_leaves())) co_return;
     const Duration pause = is_in_gap ? gap_pause_ : began_too_late() ? kTryLater : kTryAgain;
@@ -137,7 +177,7 @@ Task<void> Ledger::catch_up() {
     const Instant deadline = clock.now() + kCatchUpMax;
     while (!log_->is_closed() && !has_diverged_ && !wanted_ && clock.now() < deadline &&
            std::cmp_less(tree_.size(), log_->high_watermark().value)) {
-        if (!co_await grow()) co_return;
+        if (is_remote_only(*log_, next_offset()) || !co_await grow()) co_return;
     }
 }
 
@@ -214,13 +254,13 @@ void Ledger::end_rebuild() {
 /// Hashes the next records of the log, and appends their leaves to the tree.
 Task<Result<void>> Ledger::grow() {
     auto leaves = co_await next_leaves();
-    if (!leaves) {
-        // Stop holding back retention for records that cannot be hashed, or a corrupt log would
-        // fill the disk.
-        if (gap_at_ != next_offset() || !is_copy())
-            log_->keep_from(partition::Holder::kLedger, Offset(INT64_MAX));
-        co_return unexpected(std::move(leaves).error());
-    }
+    // Stop holding back retention for records that cannot be hashed, or a corrupt log would fill
+    // the disk.
+    const bool is_stuck =
+        !leaves && leaves.error() != kTierUnreadable && (gap_at_ != next_offset() || !is_copy());
+    const Offset durable(wanted_ ? 0 : static_cast<std::int64_t>(saved_size_));
+    log_->keep_from(partition::Holder::kLedger, is_stuck ? Offset(INT64_MAX) : durable);
+    if (!leaves) co_return unexpected(std::move(leaves).error());
     gap_at_ = kNoOffset;
     if (wanted_) {
         // Adding the last missing leaf ends the rebuild, so at least one is still missing.
@@ -244,6 +284,13 @@ Task<Result<void>> Ledger::grow() {
 Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
     const Offset next = next_offset();
     gap_at_ = kNoOffset;
+    // Another replica's hashes are much smaller than the records, and need no object store.
+    if (is_remote_only(*log_, next) && (core_.ports.clock.now() >= fetch_at_ || !fault_.empty())) {
+        const Offset end = std::min(log_->local_log_start_offset(), log_->high_watermark());
+        auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);
+        if (!fetched.empty()) co_return fetched;
+        fetch_at_ = core_.ports.clock.now() + kTierRetryMax;
+    }
     DLOG_CO_TRY_ASSIGN(leaves::BatchLeaves found, co_await read_next());
     if (found.leaves.empty() && found.gap_end > next) {
         if (is_copy()) co_return co_await find_copied(found.gap_end);
@@ -257,12 +304,19 @@ Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
 }
 
 Task<Result<leaves::BatchLeaves>> Ledger::read_next() {
-    const Semaphore::Permit permit = co_await resources_.permits.take();
     const Offset next = next_offset();
-    if (next < log_->log_start_offset())
+    const partition::ReadRequest request{
+        .from = next, .max_bytes = kTurnBytes, .at_least_one = true};
+    partition::Result<Buffer> bytes;
+    // Fill the tier's cache without a permit, so that a slow store cannot stall other ledgers.
+    if (is_remote_only(*log_, next)) bytes = co_await log_->read_records(request);
+    if (bytes) bytes = Buffer();
+    const Semaphore::Permit permit = co_await resources_.permits.take();
+    if (bytes && next >= log_->log_start_offset()) bytes = co_await log_->read_records(request);
+    if (next < log_->log_start_offset() && (!bytes || bytes->empty()))
         co_return leaves::BatchLeaves{.gap_end = log_->log_start_offset()};
-    const auto bytes =
-        co_await log_->read_records({.from = next, .max_bytes = kTurnBytes, .at_least_one = true});
+    if (!bytes && bytes.error() == partition::Error::kRemoteFailed)
+        co_return unexpected(std::string(kTierUnreadable));
     if (!bytes) co_return unexpected(std::string(partition::error_name(bytes.error())));
     co_return co_await hash(*bytes, next, offered_);
 }
@@ -304,22 +358,14 @@ Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
 /// records fetches them from one that did. If only another tree file was lost, the local leaf file
 /// still has them.
 Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
-    const std::uint64_t size = tree_.size();
-    const proof::LeafRange range{
-        size, std::min(static_cast<std::uint64_t>(end.value), size + kLeavesPerCall)};
-    for (const NodeId node : peer_replicas(core_, *log_)) {
-        auto piece = co_await fetch_tree(core_, node, log_->key(), range);
-        if (!piece) continue;
-        proof::Frontier grown = tree_;
-        grown.append(piece->leaves);
-        if (grown.root() == piece->root) co_return std::move(piece->leaves);
-    }
-    if (const auto own = co_await files_.read_leaves(range)) {
+    auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);
+    if (!fetched.empty()) co_return fetched;
+    if (const auto own = co_await files_.read_leaves(next_range(tree_, end))) {
         std::vector<proof::Hash> leaves = proof::hashes_in(own->view());
         // A crash can leave zeros in place of bytes that were never synced.
         if (std::ranges::find(leaves, proof::Hash{}) == leaves.end()) co_return leaves;
     }
-    co_return unexpected("the records from offset " + std::to_string(size) +
+    co_return unexpected("the records from offset " + std::to_string(tree_.size()) +
                          " onward were deleted, and no node has their hashes");
 }
 
@@ -366,6 +412,10 @@ Task<Result<void>> Ledger::reach(Offset offset, Instant deadline) {
                 co_return unexpected(
                     "the copied topic still lacks the hashes of deleted records, from offset " +
                     std::to_string(gap_at_.value) + " onward");
+            }
+            if (is_remote_only(*log_, next_offset())) {
+                co_return unexpected("its Merkle tree is being rebuilt, and has reached offset " +
+                                     std::to_string(tree_.size()) + "; try again later");
             }
             co_return unexpected("the record at offset " + std::to_string(offset.value) +
                                  " is not committed yet");

@@ -178,8 +178,10 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     leaves::DeletedLeaves offered_;
     /// The offset of the missing record at which the tree of a copied topic is blocked.
     Offset gap_at_ = kNoOffset;
-    /// The backoff before the leaf at `gap_at_` is requested from the other replicas again.
+    /// The backoff after the leaf at `gap_at_` was not found, or tiered storage was unreadable.
     Duration gap_pause_;
+    /// Until then, remote-only records are downloaded, because no replica supplied their hashes.
+    Instant fetch_at_;
     port::Notifier grown_;
     port::Notifier saved_;
     SignedHeads signed_heads_;

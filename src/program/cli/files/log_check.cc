@@ -71,6 +71,13 @@ class PartitionCheck {
         }
         check_missing_segments();
         check_commit_files();
+        if (image_ && image_->has_remote_range()) {
+            note(files_.dir, 0,
+                 "offsets " + std::to_string(image_->log_start_offset.value) + "-" +
+                     std::to_string(image_->remote_end.value - 1) +
+                     " are only in tiered storage; `dlog tier verify` checks them",
+                 false);
+        }
         check_marked_segment(previous ? previous->end_offset : Offset{0});
     }
 

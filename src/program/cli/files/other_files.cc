@@ -86,6 +86,7 @@ constexpr std::array kKnownFiles = {
     KnownFile{"leaves.tree", "", no_fault},
     KnownFile{"nodes-", ".tree", no_fault},
     KnownFile{storage::kTieredFileName, "", no_fault},
+    KnownFile{"store-", ".used", no_fault},
     // These files are checked with their partition, whose checkpoint has their valid sizes.
     KnownFile{"", storage::kCommitFileSuffix, no_fault},
 };

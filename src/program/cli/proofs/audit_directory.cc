@@ -270,6 +270,7 @@ class DirectoryAudit {
                                 {"signed", std::to_string(report.signed_size)},
                                 {"hashed", std::to_string(report.hashed)},
                                 {"deleted", std::to_string(report.deleted)},
+                                {"remote", std::to_string(report.remote)},
                                 {"root", json_string(proof::text_of(report.root))},
                                 {"damaged_hashes", json_array(corrupt)}});
         } else {
@@ -278,6 +279,10 @@ class DirectoryAudit {
             if (report.deleted > 0) {
                 text += "; " + std::to_string(report.deleted) +
                         " were deleted, and only their hashes remain";
+            }
+            if (report.remote > 0) {
+                text += "; " + std::to_string(report.remote) +
+                        " are only in tiered storage, and only their hashes were checked";
             }
             text += ".";
             for (const std::string& file : report.corrupt_hashes) {

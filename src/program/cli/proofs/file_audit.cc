@@ -193,16 +193,20 @@ Audited<FileReport> audit_files(const std::string& dir, StoredLeaves leaves, Evi
     DLOG_TRY(comparison.check_trees());
     std::uint64_t hashed = 0;
     std::uint64_t deleted = 0;
+    std::uint64_t remote = 0;
     while (true) {
         DLOG_TRY_ASSIGN(const StoredLeaves::Piece piece, leaves.next());
         if (piece.leaves.empty()) break;
-        (piece.are_deleted ? deleted : hashed) += piece.leaves.size();
+        using enum StoredLeaves::Piece::Records;
+        std::uint64_t& absent = piece.records == kRemote ? remote : deleted;
+        (piece.records == kLocal ? hashed : absent) += piece.leaves.size();
         DLOG_TRY(comparison.add(piece.leaves));
-        on_progress(hashed + deleted, leaves.read_bytes());
+        on_progress(hashed + deleted + remote, leaves.read_bytes());
     }
     DLOG_TRY_ASSIGN(FileReport report, comparison.finish());
     report.hashed = hashed;
     report.deleted = deleted;
+    report.remote = remote;
     return report;
 }
 

@@ -37,6 +37,7 @@ struct FileReport {
     std::uint64_t signed_size = 0;  ///< records covered by a signature
     std::uint64_t hashed = 0;
     std::uint64_t deleted = 0;  ///< deleted records, of which only the hashes remain
+    std::uint64_t remote = 0;   ///< records that are only in tiered storage, and were not read
     proof::Hash root{};         ///< Merkle root of all records
     /// Tree files that do not match the records. The node rebuilds them.
     std::vector<std::string> corrupt_hashes;

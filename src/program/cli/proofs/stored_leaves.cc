@@ -87,7 +87,18 @@ std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& d
         segments[repairs.finish->base_offset] =
             storage::swap_file_name(repairs.finish->base_offset, repairs.finish->end_offset);
     }
-    if (segments.empty()) return unexpected(printable(dir) + " contains no log segments");
+    // Retention can remove all records, and an empty segment has no file until it is written.
+    const bool is_emptied = image && image->segments.front().is_empty();
+    if (segments.empty() && !is_emptied)
+        return unexpected(printable(dir) + " contains no log segments");
+    leaves.last_base_offset_ =
+        segments.empty() ? image->segments.front().base_offset : segments.rbegin()->first;
+    if (image && image->has_remote_range()) {
+        leaves.remote_start_ = image->log_start_offset;
+        leaves.remote_end_ = image->remote_end;
+    } else if (!image && std::ranges::count(names, storage::kTieredFileName) > 0) {
+        leaves.remote_end_ = segments.begin()->first;
+    }
     for (const auto& [base_offset, name] : segments) {
         const std::string path = dir + "/" + name;
         std::error_code error;
@@ -131,11 +142,21 @@ Audited<bool> StoredLeaves::read_batch() {
     }
 }
 
-Audited<StoredLeaves::Piece> StoredLeaves::take_deleted(Offset end) {
+Audited<StoredLeaves::Piece> StoredLeaves::take_stored(Offset end) {
+    const bool is_remote = next_ >= remote_start_ && next_ < remote_end_;
+    if (next_ < remote_end_) end = std::min(end, is_remote ? remote_end_ : remote_start_);
     const std::uint64_t first = static_cast<std::uint64_t>(next_.value);
     const std::uint64_t count =
         std::min<std::uint64_t>(static_cast<std::uint64_t>(end.value) - first, kHashesPerPiece);
-    Piece piece{.leaves = hashes_.read(first, count), .are_deleted = true};
+    Piece piece{.leaves = hashes_.read(first, count),
+                .records = is_remote ? Piece::Records::kRemote : Piece::Records::kDeleted};
+    if (piece.leaves.empty() && is_remote) {
+        // This is not evidence of tampering: a new replica gets these hashes in the background.
+        return std::unexpected(AuditFailure{
+            .text = "the records from offset " + std::to_string(first) +
+                    " onward are in tiered storage, and leaves.tree does not have their hashes; "
+                    "start the node, and audit it over HTTP"});
+    }
     if (piece.leaves.empty()) {
         return fault_from(next_, "were deleted, and leaves.tree does not have their hashes");
     }
@@ -148,7 +169,7 @@ Audited<StoredLeaves::Piece> StoredLeaves::hash_batch() {
     if (!found) return fault_from(next_, "are corrupt: " + found.error());
     if (found->leaves.empty()) {
         const Offset end = found->gap_end == kNoOffset ? batch_end_ : found->gap_end;
-        return take_deleted(end);
+        return take_stored(end);
     }
     next_ = next_ + static_cast<std::int64_t>(found->leaves.size());
     return Piece{.leaves = std::move(found->leaves)};
@@ -157,7 +178,8 @@ Audited<StoredLeaves::Piece> StoredLeaves::hash_batch() {
 Audited<StoredLeaves::Piece> StoredLeaves::next() {
     while (next_ >= batch_end_) {
         DLOG_TRY_ASSIGN(const bool has_batch, read_batch());
-        if (!has_batch) return Piece{};
+        if (has_batch) continue;
+        return next_ < last_base_offset_ ? take_stored(last_base_offset_) : Piece{};
     }
     return hash_batch();
 }

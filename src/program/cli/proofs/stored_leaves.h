@@ -37,8 +37,8 @@ class StoredLeaves {
 
     struct Piece {
         std::vector<proof::Hash> leaves;
-        /// Whether the records were deleted, so that the hashes come from leaves.tree.
-        bool are_deleted = false;
+        /// The hashes of records that are not local come from leaves.tree.
+        enum class Records : std::uint8_t { kLocal, kRemote, kDeleted } records = Records::kLocal;
     };
     /// Returns the next leaves, or none at the end of the log. Fails with `is_proven` set if
     /// records are corrupt.
@@ -62,7 +62,7 @@ class StoredLeaves {
 
     StoredLeaves(const std::string& dir, proof::Hashing hashing);
     [[nodiscard]] Audited<bool> read_batch();
-    [[nodiscard]] Audited<Piece> take_deleted(Offset end);
+    [[nodiscard]] Audited<Piece> take_stored(Offset end);
     [[nodiscard]] Audited<Piece> hash_batch();
 
     proof::Hashing hashing_;
@@ -72,6 +72,10 @@ class StoredLeaves {
     ByteView batch_;  ///< the batch currently being hashed
     Offset batch_end_;
     Offset next_;
+    Offset last_base_offset_;  ///< The base offset of the last segment, which may be empty.
+    /// The records in [remote_start_, remote_end_) are only in tiered storage.
+    Offset remote_start_{0};
+    Offset remote_end_{0};
     HashFile hashes_;
     std::unique_ptr<proof::LeafHasher> hasher_;
     record::ReaderScratch scratch_;

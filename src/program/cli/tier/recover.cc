@@ -26,6 +26,7 @@
 #include "client/copies.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
+#include "metadata/copy_origin.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
@@ -92,10 +93,21 @@ TopicDefinition recovered_definition(const StoredTopic& stored, const transfer::
                                     : metadata::find_topic_config(name)->definition.default_value);
     }
     topic.settings[std::string(metadata::kRemoteSourceSetting)] = stored.source.text();
+    // The original log may have signed records that were not uploaded, so its name is not reused.
+    if (topic.is_verified()) topic.settings.erase(std::string(metadata::kMirrorOriginSetting));
     return topic;
 }
 
-std::string obstacle_of(const TierPlan& plan, bool allows_partial) {
+/// The store has no hashes, so a Merkle tree can only be rebuilt from all of its records.
+std::string_view tree_obstacle_of(const TierPlan& plan, bool is_read_only) {
+    if (transfer::setting_of(plan.definition, "cleanup.policy").contains("compact"))
+        return "compaction removes records";
+    const auto is_trimmed = [](const auto& one) { return one.second.start > Offset{0}; };
+    if (std::ranges::any_of(plan.ranges, is_trimmed)) return "its first records were deleted";
+    return is_read_only ? "the source of a read-only topic may delete records at any time" : "";
+}
+
+std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
     const TopicDefinition& topic = plan.definition;
     if (!metadata::check_topic_name(topic.name) || !transfer::is_copied(topic.name) ||
         !metadata::check_topic_name(topic.catalog->first_name)) {
@@ -104,15 +116,17 @@ std::string obstacle_of(const TierPlan& plan, bool allows_partial) {
     if (topic.is_encrypted()) {
         return "it is encrypted, and keyrings are never uploaded; restore it from a backup";
     }
-    if (topic.is_verified()) {
-        return "its Merkle tree cannot be rebuilt; restore it from a backup, or recover it without "
-               "proofs with -c verification=false";
+    if (const std::string_view reason = tree_obstacle_of(plan, invocation.is_on("read-only"));
+        topic.is_verified() && !reason.empty()) {
+        return "its Merkle tree cannot be rebuilt, because " + std::string(reason) +
+               "; restore it from a backup, or recover it without proofs with "
+               "-c verification=false";
     }
     if (topic.runs_as_owner()) {
         return "it is a live view, function or trigger, whose progress may be ahead of its "
                "recovered inputs; create it again";
     }
-    for (std::int32_t i = 0; i < topic.partition_count && !allows_partial; ++i) {
+    for (std::int32_t i = 0; i < topic.partition_count && !invocation.is_on("partial"); ++i) {
         if (plan.ranges.contains(i)) continue;
         return tier::partition_manifest_prefix(plan.stored->owner(i)) +
                " has no valid manifest; --partial leaves that partition empty";
@@ -166,7 +180,7 @@ Task<backup::Result<std::vector<TierPlan>>> plan_recovery(backup::Destination at
     }));
     std::erase_if(plans, [](const TierPlan& plan) { return plan.is_deleted; });
     for (TierPlan& plan : plans) {
-        if (plan.obstacle.empty()) plan.obstacle = obstacle_of(plan, invocation->is_on("partial"));
+        if (plan.obstacle.empty()) plan.obstacle = obstacle_of(plan, *invocation);
     }
     co_return plans;
 }
@@ -448,6 +462,11 @@ class TierRecovery {
                 at_.observer.noted(topic + " refers to " + printable(needed) +
                                    ", which is not recovered");
             }
+            if (plan.definition.is_verified()) {
+                at_.observer.noted(topic +
+                                   " has proofs once its history is hashed, with the same Merkle "
+                                   "roots, but under a new log name and this cluster's key");
+            }
             if (plan.definition.settings.contains(schema::kSequenceSetting) && !is_read_only) {
                 at_.observer.noted(topic +
                                    " is a sequence, and may be behind the recovered rows; "
@@ -489,7 +508,8 @@ int tier_recover(const Invocation& invocation) {
         if (!setting) return tell(kUsage, setting.error());
         const std::string& name = setting->first;
         if (name.starts_with("mirror.") || name == metadata::kRemoteSourceSetting ||
-            name == metadata::kRemoteStorageSetting || name == "cleanup.policy") {
+            name == metadata::kRemoteStorageSetting || name == "cleanup.policy" ||
+            name == "encryption") {
             return tell(kUsage, "--config cannot override " + name);
         }
         changes[name] = setting->second;
