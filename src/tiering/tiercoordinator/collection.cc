@@ -74,7 +74,28 @@ bool may_await_deletion(const tier::SegmentList& list, const tier::SegmentId& id
 
 }  // namespace
 
+/// The names belong to one partition. Pinned segments stay, and become orphans.
 Task<Result<void>> SegmentLists::remove(std::vector<std::string> names) {
+    std::optional<tier::SegmentId> segment;
+    for (std::size_t i = 0; i < names.size() && !segment; ++i) {
+        segment = tier::parse_object_name(names[i]);
+    }
+    if (segment) {
+        DLOG_CO_TRY(check_store());
+        DLOG_CO_TRY_ASSIGN(const Offset pinned,
+                           from_store(co_await read_pinned_end(store_, segment->owner)));
+        const std::size_t kept = std::erase_if(names, [pinned](const std::string& name) {
+            const auto id = tier::parse_object_name(name);
+            return id && id->start < pinned;
+        });
+        if (kept > 0) {
+            core_.ports.log.warn(
+                "kept expired objects that dlog tier recover has pinned; delete them and the pin "
+                "once the recovered topic no longer needs them",
+                {{"pin", std::string(kPinsPrefix) + tier::object_prefix(segment->owner)},
+                 {"objects", kept}});
+        }
+    }
     Result<void> outcome;
     for (std::size_t next = 0; next < names.size() && outcome;) {
         DLOG_CO_TRY(check_store());
@@ -102,21 +123,14 @@ Task<Result<void>> SegmentLists::supersede(std::string prefix, tier::ManifestVer
 }
 
 Task<Result<void>> SegmentLists::check_not_behind(ListPtr list, Versions versions) {
-    const auto is_ahead = [&list](const tier::ManifestVersion& version) {
-        return version.claim > list->claim || version.sequence > list->sequence;
-    };
-    if (std::ranges::none_of(versions, is_ahead)) co_return {};
+    const tier::Owner owner = owner_of(list->key);
+    if (newer_manifest_error(*store_, owner, *list, versions).empty()) co_return {};
     // The list may have changed since it was read.
     DLOG_CO_TRY_ASSIGN(list, co_await get(list->key));
-    const auto ahead = std::ranges::find_if(versions, is_ahead);
-    if (ahead == versions.end()) co_return {};
-    const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
-    co_return unexpected(Error{
-        ListFault::kStore,
-        tier::manifest_name(prefix, *ahead) + " in " + store_->location() +
-            " is newer than the remote segment list: __tiers has lost records, or a copy of this "
-            "cluster uses the same store; no objects are deleted; run dlog tier recover, or "
-            "delete that object to keep the current list"});
+    std::string error = newer_manifest_error(*store_, owner, *list, versions);
+    if (error.empty()) co_return {};
+    // A conflict makes the leader stop changing the list, which would otherwise catch up.
+    co_return unexpected(Error{ListFault::kConflict, std::move(error)});
 }
 
 Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {

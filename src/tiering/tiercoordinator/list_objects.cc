@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/result.h"
 
 namespace dlog::tiercoordinator {
@@ -102,6 +103,41 @@ port::Task<objects::Result<std::vector<tier::RemoteSegment>>> read_page(objects:
     auto segments = tier::decode_page(page, bytes.view());
     if (!segments) co_return unexpected(invalid_object(*store, name, segments.error()));
     co_return *std::move(segments);
+}
+
+std::string newer_manifest_error(const objects::Store& store, const tier::Owner& owner,
+                                 const tier::SegmentList& list,
+                                 const std::vector<tier::ManifestVersion>& versions) {
+    const auto newer = std::ranges::find_if(versions, [&](const tier::ManifestVersion& version) {
+        return version.claim > list.claim || version.sequence > list.sequence;
+    });
+    if (newer == versions.end()) return {};
+    return tier::manifest_name(tier::partition_manifest_prefix(owner), *newer) + " in " +
+           store.location() +
+           " is newer than the remote segment list: __tiers has lost records, or a copy of this "
+           "cluster uses the same store; nothing is uploaded or deleted; run dlog tier recover, or "
+           "delete that object to keep the current list";
+}
+
+port::Task<objects::Result<void>> write_pin(objects::Store* store, tier::Owner owner, Offset end,
+                                            std::string holder) {
+    const std::string text = "The cluster " + holder + " has recovered these remote segments.\n";
+    co_return co_await store->put(std::string(kPinsPrefix) + tier::object_prefix(owner) +
+                                      std::to_string(end.value) + '.' + holder,
+                                  Buffer::copy_of(as_bytes(text)));
+}
+
+port::Task<objects::Result<Offset>> read_pinned_end(objects::Store* store, tier::Owner owner) {
+    const std::string prefix = std::string(kPinsPrefix) + tier::object_prefix(owner);
+    DLOG_CO_TRY_ASSIGN(const auto pins, co_await store->list(prefix));
+    Offset highest;
+    for (const objects::Entry& pin : pins) {
+        const std::string_view name = std::string_view(pin.name).substr(prefix.size());
+        std::int64_t end = 0;
+        if (parse_into(name.substr(0, name.find('.')), end))
+            highest = std::max(highest, Offset(end));
+    }
+    co_return highest;
 }
 
 }  // namespace dlog::tiercoordinator

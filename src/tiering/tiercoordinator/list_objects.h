@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "objects/store.h"
@@ -36,5 +37,21 @@ struct Newest {
 /// Returns the versions of the manifests or pages under `prefix`, newest first.
 [[nodiscard]] port::Task<objects::Result<std::vector<tier::ManifestVersion>>> list_versions(
     objects::Store* store, std::string prefix);
+
+/// Returns an error message if one of the partition's manifests is newer than its committed list,
+/// which must have been read after them. Returns an empty string otherwise.
+[[nodiscard]] std::string newer_manifest_error(const objects::Store& store,
+                                               const tier::Owner& owner,
+                                               const tier::SegmentList& list,
+                                               const std::vector<tier::ManifestVersion>& versions);
+
+/// A pin, "pins/CLUSTER/TOPIC-ID/PARTITION/END.HOLDER", stops the partition's cluster from deleting
+/// the remote segments that begin before END, because the cluster HOLDER has recovered them.
+inline constexpr std::string_view kPinsPrefix = "pins/";
+[[nodiscard]] port::Task<objects::Result<void>> write_pin(objects::Store* store, tier::Owner owner,
+                                                          Offset end, std::string holder);
+/// Returns the highest END of the partition's pins, or 0.
+[[nodiscard]] port::Task<objects::Result<Offset>> read_pinned_end(objects::Store* store,
+                                                                  tier::Owner owner);
 
 }  // namespace dlog::tiercoordinator

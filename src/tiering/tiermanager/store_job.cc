@@ -8,6 +8,7 @@
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
+#include "tiercoordinator/list_objects.h"
 #include "tiermanager/segment_upload.h"
 #include "tiermanager/tiered_partition.h"
 #include "tierreader/verified_download.h"
@@ -21,9 +22,51 @@ namespace {
 constexpr Duration kQuorumWaitMax = seconds(5);
 /// Further failed uploads are left to the search for orphans.
 constexpr std::size_t kAbandonedMax = 2 * tier::kPageEntriesMax;
+/// One job verifies about this much before a local drop, so that it does not delay uploads.
+constexpr std::uint64_t kVerifiedBytesMax = 256 << 20;
 
 tier::Owner owner_in(const node::Core& core, tier::PartitionKey key) {
     return {core.view->state().cluster_id(), key.topic, key.partition};
+}
+
+/// Fails if the list is behind the store, or if the store is not the one that has its segments. A
+/// leader that went on would overwrite the newer manifest, or split the history over two stores.
+Task<Result<void>> check_store_of(Context* context, tiercoordinator::ListPtr list, Offset start) {
+    const tier::Owner owner = owner_in(context->core, list->key);
+    const auto versions = co_await tiercoordinator::list_versions(
+        &context->store, tier::partition_manifest_prefix(owner));
+    if (!versions) co_return failure(versions.error());
+    std::string error =
+        tiercoordinator::newer_manifest_error(context->store, owner, *list, *versions);
+    if (!error.empty()) co_return unexpected(std::move(error));
+    if (!versions->empty() || list->end <= start) co_return Result<void>();
+    const auto last = co_await context->lists.find(list->key, list->end - 1);
+    if (!last) co_return unexpected(last.error().text);
+    if (!*last) co_return Result<void>();
+    const tierreader::Downloader downloader{&context->store, &context->core.ports.spawn};
+    const auto index = co_await downloader.index(**last);
+    if (index) co_return Result<void>();
+    co_return unexpected(
+        index.error().text +
+        "; the store has no manifest of the partition either, so nothing is uploaded; correct "
+        "--tier, or give up the uploaded records with dlog topic erase");
+}
+
+/// Checks the hashes of the parts of both objects that have offsets in [from, to).
+Task<objects::Result<void>> verify_range(tierreader::Downloader downloader,
+                                         tier::RemoteSegment segment, Offset from, Offset to) {
+    DLOG_CO_TRY_ASSIGN(const tier::SegmentIndex index, co_await downloader.index(segment));
+    for (std::size_t at = index.find_chunk(from);
+         at < index.chunks.size() && index.chunk_start(at) < to; ++at) {
+        DLOG_CO_TRY(co_await downloader.bytes_of(tier::log_object_name(segment.id),
+                                                 index.chunks[at].range));
+    }
+    for (const tier::Section& section : index.sections) {
+        if (section.end <= from || section.start >= to) continue;
+        DLOG_CO_TRY(
+            co_await downloader.bytes_of(tier::index_object_name(segment.id), section.range));
+    }
+    co_return objects::Result<void>();
 }
 
 }  // namespace
@@ -51,7 +94,13 @@ bool TieredPartition::may_need_rewrite() const {
     // A page does not record when its segments were uploaded, which was soon after their appends.
     const Timestamp copied = list_->pages.empty() ? list_->recent.front().id.created
                                                   : list_->pages.front().extent.last_append;
-    return tier::is_rewrite_due(local(), listed, std::max(copied, rewrite_time_));
+    // A tiny max.compaction.lag.ms must not upload the whole partition again after every record.
+    storage::LogConfig bounded = config;
+    bounded.max_compaction_lag_ms =
+        std::max(config.max_compaction_lag_ms, context_.settings.segment_age.ms());
+    const tier::LocalLog log = local();
+    return tier::is_rewrite_due({bounded, log.segments, log.log_start, log.local_start, log.now},
+                                listed, std::max(copied, rewrite_time_));
 }
 
 bool TieredPartition::has_leader_work() const {
@@ -172,6 +221,7 @@ Result<void> TieredPartition::check_may_cut(const std::string& what) const {
 
 /// After an unclean recovery, the log may have lost listed records and reused their offsets.
 TieredPartition::Step TieredPartition::check_list() {
+    DLOG_CO_TRY(co_await check_store_of(&context_, list_, log_->log_start_offset()));
     // The log may have lost a move of its start. Only offsets that it has reused must stay.
     const Offset reused = rescued_end().value_or(log_->high_watermark());
     const Offset deleted = std::max(log_->local_log_start_offset(), reused);
@@ -211,8 +261,10 @@ TieredPartition::Step TieredPartition::cut_list(tier::RemoteSegment first_stale)
     context_.core.ports.log.warn(
         "unlisting remote segments whose records the log lost in an unclean recovery",
         {{"first_object", tier::log_object_name(first_stale.id)}, {"end_offset", list_->end}});
+    // Records below the log start cannot be read, so the replacement must be able to begin there.
+    if (first_stale.start() < log_->log_start_offset()) DLOG_CO_TRY(co_await trim());
     const Offset local_start = log_->local_log_start_offset();
-    const Offset from = std::max(first_stale.start(), log_->log_start_offset());
+    const Offset from = std::max(first_stale.start(), list_->start);
     Segments kept;
     if (from < local_start) {
         // The front of the segment is valid, and its records are nowhere else.
@@ -224,10 +276,10 @@ TieredPartition::Step TieredPartition::cut_list(tier::RemoteSegment first_stale)
                       [&](const auto& ended) { return ended.marker_offset >= local_start; });
         std::ranges::copy(log_->tier().aborted_in(local_start, log_->high_watermark()),
                           std::back_inserter(aborted));
-        DLOG_CO_TRY(co_await upload_range(first_stale.start(), local_start, UINT64_MAX,
-                                          std::move(aborted), &kept));
+        DLOG_CO_TRY(
+            co_await upload_range(from, local_start, UINT64_MAX, std::move(aborted), &kept));
     }
-    change_ = {.segments = std::move(kept), .replaces_from = first_stale.start()};
+    change_ = {.segments = std::move(kept), .replaces_from = from};
     co_return co_await send_change();
 }
 
@@ -365,6 +417,7 @@ TieredPartition::Step TieredPartition::tidy() {
 
 /// The objects are checked only now, so that nothing is dropped after the store has vanished.
 TieredPartition::Step TieredPartition::allow_drop() {
+    const node::MetadataPtr view = context_.core.view;
     poll_.extend(context_);
     DLOG_CO_TRY(adopt(co_await context_.lists.get(key())));
     const bool compacts = log_->config().compacts;
@@ -377,6 +430,7 @@ TieredPartition::Step TieredPartition::allow_drop() {
     const Offset from = compacts ? limit - 1 : local_start;
     DLOG_CO_TRY_ASSIGN(const Segments segments, co_await entries(from, limit));
     Offset checked;
+    std::uint64_t verified_bytes = 0;
     for (const tier::RemoteSegment& segment : segments) {
         const Offset end = std::min(segment.end, limit);
         DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, end));
@@ -386,8 +440,20 @@ TieredPartition::Step TieredPartition::allow_drop() {
                                  " differ from those of the log, so the local records are kept");
         }
         if (!matches) break;
+        // Reading every upload back at once would double its cost, and find little.
+        const std::int64_t age_ms = local().now.ms - segment.id.created.ms;
+        if (!compacts && end > drop_limit_ && age_ms > context_.settings.segment_age.ms()) {
+            const tierreader::Downloader downloader{&context_.store, &context_.core.ports.spawn};
+            const auto verified =
+                co_await verify_range(downloader, segment, std::max(from, drop_limit_), end);
+            if (!verified) co_return failure(verified.error());
+            verified_bytes += segment.log_bytes;
+        }
         checked = end;
+        if (verified_bytes >= kVerifiedBytesMax && local().boundary_before(end) > from) break;
     }
+    // Tiering may have been turned off and on during these reads, which deletes the objects.
+    if (view->find(key().topic) != context_.core.view->find(key().topic)) co_return Result<void>();
     if (checked <= drop_limit_ || !is_current() || !is_writable()) co_return Result<void>();
     poll_.reset();
     drop_limit_ = checked;

@@ -31,9 +31,13 @@ tier::PartitionKey list_key(const partition::PartitionKey& key) {
     return {.topic = key.topic_id, .partition = key.partition};
 }
 
-std::string partition_name(const partition::PartitionKey& key) {
+/// The name changes with each unclean recovery, after which offsets may have other records.
+std::string partition_name(const node::Core& core, const partition::PartitionKey& key) {
+    const node::TopicView* const topic = core.view->find(key.topic_id);
+    const bool is_known = topic != nullptr && key.partition.value < topic->partition_count();
     return hex(key.topic_id.high, 16) + hex(key.topic_id.low, 16) + '.' +
-           std::to_string(key.partition.value);
+           std::to_string(key.partition.value) + '.' +
+           std::to_string(is_known ? topic->partition(key.partition.value).rescue.id.value : 0);
 }
 
 std::size_t cache_bytes_of(const node::Core& core) {
@@ -130,7 +134,10 @@ void TierReader::report(const Key& key, Offset from, const objects::Error& error
 
 TierReader::Step<tiercoordinator::ListPtr> TierReader::list_covering(Key key, Offset from,
                                                                      Offset to) {
-    const std::string name = partition_name(key);
+    const auto partition = core_.shard.find(key.topic_id, key.partition);
+    const Offset local_start = partition ? partition->local_log_start_offset() : Offset{};
+    // A replica that has restarted its log elsewhere may have missed a replacement in the list.
+    const std::string name = partition_name(core_, key) + '.' + std::to_string(local_start.value);
     const Offset* const trusted_to = trusted_to_.find(name);
     tiercoordinator::ListPtr list;
     if (trusted_to != nullptr && to <= *trusted_to) list = lists_.cached(list_key(key));
@@ -139,8 +146,6 @@ TierReader::Step<tiercoordinator::ListPtr> TierReader::list_covering(Key key, Of
             !co_await core_.stopping.pause_for(core_.ports.clock, kListReadPause * reads)) {
             co_return unlisted_offsets(from, to);
         }
-        const auto partition = core_.shard.find(key.topic_id, key.partition);
-        const Offset local_start = partition ? partition->local_log_start_offset() : Offset{};
         const auto current = co_await lists_.get(list_key(key));
         if (!current) co_return list_failure(current.error());
         trusted_to_.put(name, local_start);
@@ -294,8 +299,8 @@ TierReader::Step<storage::CommitPage> TierReader::read_index_once(Key key, Offse
 // The functions below count records.
 
 std::optional<std::int64_t> TierReader::count_committed(const Key& key, Offset from, Offset to) {
-    const std::string name =
-        partition_name(key) + '.' + std::to_string(from.value) + '.' + std::to_string(to.value);
+    const std::string name = partition_name(core_, key) + '.' + std::to_string(from.value) + '.' +
+                             std::to_string(to.value);
     const Count* count = counts_.find(name);
     if ((count == nullptr || count->retry_at <= core_.ports.clock.now()) &&
         counting_ < kCountingMax) {

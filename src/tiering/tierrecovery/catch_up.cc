@@ -73,12 +73,15 @@ class Round {
         const auto source = Source::parse(metadata::tiering_of(topic_->topic->configs, {}).source);
         if (!source) co_return fail("remote.source is not of the form CLUSTER/TOPIC-ID");
         source_ = *source;
+        store_ = tiermanager::store_of(core_);
+        if (store_ == nullptr) co_return fail("the node has no object store; start it with --tier");
         DLOG_CO_TRY(co_await committed(log_.whole_log()));
         const bool was_following = is_following();
         if (!was_following) {
             if (!log_.tier().has_remote_range()) co_return true;
             DLOG_CO_TRY_ASSIGN(const auto list, co_await lists_.get(key_));
             if (list->end >= log_.local_log_start_offset()) co_return true;
+            DLOG_CO_TRY(co_await check_nothing_uploaded());
         }
         DLOG_CO_TRY(co_await read_source());
         // The cleanup policy of a downloaded topic may have changed since.
@@ -115,9 +118,21 @@ class Round {
         co_return {};
     }
 
+    /// A promoted topic uploads only after its list is complete. From then on, remote offsets may
+    /// be its own, and the source may have other records there.
+    Task<Outcome<void>> check_nothing_uploaded() {
+        const std::string prefix =
+            tier::object_prefix({view_->state().cluster_id(), key_.topic, key_.partition});
+        DLOG_CO_TRY_ASSIGN(const auto entries, co_await store_->list(prefix));
+        for (const objects::Entry& entry : entries) {
+            if (!tier::parse_object_name(entry.name)) continue;
+            co_return fail("the remote segment list lacks uploaded records in " + prefix +
+                           ": __tiers has lost records; save them with `dlog tier recover`");
+        }
+        co_return {};
+    }
+
     Task<Outcome<void>> read_source() {
-        store_ = tiermanager::store_of(core_);
-        if (store_ == nullptr) co_return fail("the node has no object store; start it with --tier");
         DLOG_CO_TRY_ASSIGN(auto newest,
                            co_await tiercoordinator::read_partition_manifest(store_, owner()));
         if (!newest.manifest) {

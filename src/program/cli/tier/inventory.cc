@@ -15,6 +15,29 @@ namespace dlog::cli {
 
 using port::Task;
 
+namespace {
+
+/// Every partition costs requests and memory, even if it has no objects. A forged manifest of a few
+/// bytes can claim a million of them.
+backup::Result<void> check_partition_counts(const Inventory& found, const Invocation& invocation) {
+    constexpr std::int64_t kPartitionsWithoutObjectsMax = 100'000;
+    std::int64_t count = 0;
+    const StoredTopic* largest = nullptr;
+    for (const StoredTopic& topic : found.topics) {
+        if (!topic.is_tiered() || !is_selected(invocation, topic)) continue;
+        count += topic.manifest->partition_count;
+        if (!largest || topic.manifest->partition_count > largest->manifest->partition_count)
+            largest = &topic;
+    }
+    if (count <= std::ssize(found.objects) + kPartitionsWithoutObjectsMax) return {};
+    return backup::failed("the manifests claim far more partitions than the store has objects: " +
+                              std::to_string(largest->manifest->partition_count) + " for topic " +
+                              largest->name() + " in " + largest->source.text(),
+                          "restore or delete that manifest, or name the other topics");
+}
+
+}  // namespace
+
 std::string StoredTopic::id_text() const {
     return metadata::topic_id_hex(source.topic_id);
 }
@@ -46,6 +69,11 @@ Task<backup::Result<void>> read_stored_topic(backup::Destination at, StoredTopic
     topic->corrupt = std::move(newest.skipped);
     topic->has_records = false;
     if (topic->manifest) co_return {};
+    // Pinned segments outlive their topic.
+    DLOG_CO_TRY_ASSIGN(const auto pins,
+                       co_await at.store.list(std::string(tiercoordinator::kPinsPrefix) +
+                                              topic->source.text() + '/'));
+    if (!pins.empty() && topic->corrupt.empty()) co_return {};
     // The topic manifest of a deleted topic can go before the objects of its partitions.
     DLOG_CO_TRY_ASSIGN(const auto objects, co_await at.store.list(topic->source.text() + '/'));
     std::optional<tier::Owner> owner;
@@ -90,6 +118,7 @@ Task<backup::Result<Inventory>> take_inventory(backup::Destination at,
                                      "`dlog tier recover URL --dry-run` lists its topics");
         }
     }
+    DLOG_CO_TRY(check_partition_counts(found, *invocation));
     co_return found;
 }
 

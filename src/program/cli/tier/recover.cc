@@ -2,7 +2,7 @@
 // 1. Choose the source cluster and its topics, and read their manifests.
 // 2. Create each topic as a copy with `remote.source`. Its leaders then follow the manifests.
 // 3. Wait until they have reached the offsets of step 1.
-// 4. Unless --read-only is given, promote the topics.
+// 4. Unless --read-only is given, pin the source's segments, and promote the topics.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -13,6 +13,7 @@
 #include "backup/selection.h"
 #include "base/joined.h"
 #include "base/json.h"
+#include "base/split.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/backup/destination.h"
@@ -30,6 +31,7 @@
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "schema/authors.h"
 #include "schema/sequence.h"
 #include "tiercoordinator/list_objects.h"
 #include "transfer/copied_settings.h"
@@ -63,6 +65,9 @@ struct TierPlan {
     Stage stage = Stage::kAbsent;
 
     [[nodiscard]] bool is_dropped() const { return stored->manifest->visibility != 0; }
+    [[nodiscard]] bool is_downloaded() const {
+        return transfer::setting_of(definition, "cleanup.policy").contains("compact");
+    }
 };
 
 TopicDefinition recovered_definition(const StoredTopic& stored, const transfer::Settings& changes) {
@@ -125,6 +130,11 @@ std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
     if (topic.runs_as_owner()) {
         return "it is a live view, function or trigger, whose progress may be ahead of its "
                "recovered inputs; create it again";
+    }
+    if (topic.settings.contains(schema::kSequenceSetting) && !invocation.is_on("read-only") &&
+        invocation.arguments.size() == 1) {
+        return "it is a sequence, and may repeat values that the recovered rows have; recover it "
+               "by its name, and advance it with setval before the first insert";
     }
     for (std::int32_t i = 0; i < topic.partition_count && !invocation.is_on("partial"); ++i) {
         if (plan.ranges.contains(i)) continue;
@@ -227,6 +237,22 @@ BackupOutput plans_output(const std::vector<TierPlan>& plans,
     return output;
 }
 
+/// Anybody who can write to the store can name any user as the author of any SQL.
+void note_authors(backup::Destination at, const TierPlan& plan) {
+    std::set<std::string> authors;
+    for (const std::string_view line :
+         split_at(transfer::value_in(plan.definition.settings, schema::kAuthorsSetting), '\n')) {
+        if (line.contains(' ')) authors.insert(printable(line.substr(line.find(' ') + 1)));
+    }
+    authors.erase(std::string(schema::kUnknownAuthor));
+    if (authors.empty()) return;
+    at.observer.noted("topic " + plan.stored->name() +
+                      " has a view or column defaults that may use the privileges of " +
+                      joined(authors, ", ") +
+                      "; if others can write to the store, review them, or revoke that with "
+                      "-c sql.authors=");
+}
+
 /// Returns false if the store has records of a selected topic, but no manifest that names it.
 bool note_nameless(backup::Destination at, const Invocation& invocation, const Inventory& inventory,
                    const std::string& cluster) {
@@ -251,6 +277,7 @@ Task<BackupResult> show_store(backup::Destination at, const Invocation* invocati
     DLOG_CO_TRY_ASSIGN(const auto plans,
                        co_await plan_recovery(at, invocation, &inventory, changes, ""));
     (void)note_nameless(at, *invocation, inventory, "");
+    for (const TierPlan& plan : plans) note_authors(at, plan);
     co_return plans_output(plans, [&](const TierPlan& plan) -> std::string {
         if (!plan.obstacle.empty()) return "not recoverable: " + plan.obstacle;
         return is_superseded(inventory, plan) ? "dropped: recoverable by its id" : "recoverable";
@@ -394,6 +421,7 @@ class TierRecovery {
 
     Task<backup::Result<void>> create(TierPlan* plan) {
         if (plan->stage > TierPlan::Stage::kFollowing) co_return {};
+        note_authors(at_, *plan);
         DLOG_CO_TRY_ASSIGN(
             const auto created,
             co_await transfer::create_copy(cluster_, plan->definition,
@@ -408,8 +436,6 @@ class TierRecovery {
         if (plan->stage > TierPlan::Stage::kFollowing) co_return {};
         const std::string& name = plan->definition.name;
         const client::TopicSizes sizes{{name, plan->definition.partition_count}};
-        const bool is_downloaded =
-            transfer::setting_of(plan->definition, "cleanup.policy").contains("compact");
         std::vector<client::CopyAppend> queries;
         for (std::int32_t i = 0; i < plan->definition.partition_count; ++i) {
             queries.push_back(
@@ -427,7 +453,7 @@ class TierRecovery {
                 const auto& copy = copies[static_cast<std::size_t>(number)];
                 const auto& status = ranges.at(name)[static_cast<std::size_t>(number)].tier;
                 ends.push_back(copy ? copy->end : kNoOffset);
-                const bool is_listed = is_downloaded || wanted.start == wanted.end ||
+                const bool is_listed = plan->is_downloaded() || wanted.start == wanted.end ||
                                        (status && status->uploaded_end >= wanted.end.value);
                 if (copy && copy->end >= wanted.end && copy->start >= wanted.start && is_listed)
                     continue;
@@ -448,10 +474,28 @@ class TierRecovery {
 
     Task<backup::Result<void>> promote(TierPlan* plan) {
         if (plan->stage == TierPlan::Stage::kRecovered) co_return {};
+        for (const auto& [number, range] : plan->ranges) co_await pin(plan, number, range.end);
         DLOG_CO_TRY_ASSIGN(const auto promoted,
                            co_await transfer::promote(cluster_, plan->definition.name, deadline()));
         note(promoted.notes);
+        // A running source may have uploaded more meanwhile.
+        for (std::int32_t i = 0; i < std::ssize(promoted.copied_ends); ++i) {
+            const Offset end = promoted.copied_ends[static_cast<std::size_t>(i)];
+            if (!plan->ranges.contains(i) || end > plan->ranges[i].end) co_await pin(plan, i, end);
+        }
         co_return {};
+    }
+
+    /// A store that rejects the pin must not prevent a recovery.
+    Task<void> pin(const TierPlan* plan, std::int32_t number, Offset end) {
+        if (end == Offset{0} || plan->is_downloaded()) co_return;
+        const auto pinned = co_await tiercoordinator::write_pin(
+            &at_.store, plan->stored->owner(number), end, own_id_);
+        if (pinned) co_return;
+        at_.observer.noted(
+            client::partition_text(plan->definition.name, number) +
+            " is not pinned, so its old cluster must not run again: " + pinned.error().text);
+        is_complete_ = false;
     }
 
     void note_losses(const std::string& source, bool is_read_only) const {
@@ -477,10 +521,10 @@ class TierRecovery {
         at_.observer.noted(
             "the store does not have records that were not uploaded yet, untiered topics, consumer "
             "group offsets, users, ACLs or keyrings, and a transaction may be recovered in part");
-        at_.observer.noted(
-            "the topics read their history from " + source +
-            "/ in the store: keep "
-            "those objects, and do not restart that cluster, which would expire them");
+        at_.observer.noted("the topics read their history from " + source +
+                           "/ in the store; the pins in pins/" + source +
+                           "/ stop that cluster from deleting it, so delete both yourself once it "
+                           "has expired here");
     }
 
     const backup::Destination at_;
