@@ -6,6 +6,8 @@ import json
 import time
 import urllib.error
 import urllib.request
+import urllib.error
+import urllib.request
 
 import pytest
 from dlog_command import dlog, dlog_at
@@ -83,6 +85,14 @@ def test_remote_records_have_receipts_and_offline_tools_report_them(node, tmp_pa
     assert f"offsets 0-{COUNT - 1} are only in tiered storage" in dlog_at(None, "log", "check", node.data)
     tree_files(node, "deeds", "leaves.tree")[0].unlink()
     assert "NOT TO BE TRUSTED" not in dlog_at(None, "audit", folder, "--state", tmp_path / "state", code=3)
+
+
+@full
+def test_records_in_an_unreadable_store_are_unavailable_and_not_absent(node, store):
+    fill(node, "leases")
+    with without_records(store), pytest.raises(urllib.error.HTTPError) as failure:
+        urllib.request.urlopen(f"http://{node.host}:{node.http_port}/v1/proofs/leases/0/records/0")
+    assert failure.value.code == 503
 
 
 @full

@@ -90,8 +90,10 @@ Task<Response> tell_records(const node::Core* core, LedgerPtr ledger, Offset fro
     const auto bytes = co_await ledger->log()->read_records(
         {.from = from, .max_bytes = kRecordsBytes, .at_least_one = true});
     if (!bytes) {
-        co_return say(404, "The records cannot be read: " +
-                               std::string(partition::error_name(bytes.error())) + ".");
+        const bool is_absent = bytes.error() == partition::Error::kOffsetOutOfRange;
+        co_return say(is_absent ? 404 : 503, "The records cannot be read: " +
+                                                 std::string(partition::error_name(bytes.error())) +
+                                                 ".");
     }
     co_return Response{.content_type = "application/octet-stream",
                        .body = std::string(as_text(bytes->view()))};
