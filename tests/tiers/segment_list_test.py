@@ -5,6 +5,8 @@ from tiering import create_tiered, wait_until_remote_only
 
 
 def test_no_client_can_change_the_lists_and_a_backup_omits_them(node, tmp_path):
+    squatter = ("topic", "create", "__tiers", "-c", "cleanup.policy=compact", "-c", "write.caching=false")
+    assert "no client may change __tiers" in dlog(node, *squatter, code=1)
     create_tiered(node, "events")
     dlog(node, "produce", "events", text="first\n")
     wait_until_remote_only(node, "events", 1)

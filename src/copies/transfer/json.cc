@@ -281,6 +281,8 @@ Result<TopicDefinition> parse_definition(std::string_view text) {
         .settings = read_settings(reader, root, "settings"),
         .inherited = read_settings(reader, root, "inherited")};
     if (root.contains("catalog")) definition.catalog = read_catalog_fields(reader, root["catalog"]);
+    // Only a forged backup has this setting, which would expose another topic's remote records.
+    definition.settings.erase("remote.source");
     // Validate the topic name, because callers use it in file names.
     if (!metadata::check_topic_name(definition.name)) reader.fail("name");
     if (reader.fault().empty()) return definition;

@@ -134,6 +134,12 @@ TEST_CASE("JSON keeps names that are not UTF-8, and refuses what is damaged or n
         parse_definition(definition_json({.name = "../t", .id = {}, .partition_count = 1})));
 }
 
+TEST_CASE("a forged definition cannot make a restore set remote.source") {
+    const TopicDefinition forged{
+        .name = "t", .id = {}, .partition_count = 1, .settings = {{"remote.source", "a/b"}}};
+    CHECK(parse_definition(definition_json(forged)).value().settings.empty());
+}
+
 TopicDefinition view_of(std::string name, std::string inputs, std::string query = "SELECT 1") {
     return {.name = std::move(name),
             .id = {},

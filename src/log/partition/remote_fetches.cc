@@ -12,6 +12,23 @@ namespace {
 /// A consumer that has not repeated its Fetch within this time has probably left.
 constexpr Duration kUnclaimedMax = seconds(5);
 
+/// Returns a finished read of the topic that holds the most memory, if that is more than `topic`
+/// holds.
+std::optional<RemoteFetches::Key> evictable_for(
+    TopicId topic, const std::map<RemoteFetches::Key, RemoteFetches::Fetch>& fetches) {
+    std::map<TopicId, std::size_t> held;
+    for (const auto& [key, fetch] : fetches) held[std::get<0>(key)] += fetch.size_bytes;
+    std::optional<RemoteFetches::Key> found;
+    std::size_t most = held[topic];
+    for (const auto& [key, fetch] : fetches) {
+        const std::size_t bytes = held[std::get<0>(key)];
+        if (!fetch.result || bytes <= most) continue;
+        found = key;
+        most = bytes;
+    }
+    return found;
+}
+
 }  // namespace
 
 RemoteFetches::Fetch* RemoteFetches::find(const Key& key) {
@@ -29,7 +46,12 @@ bool RemoteFetches::begin(const Key& key, std::size_t size_bytes, Instant now) {
         if (is_same_partition && fetch.is_served) erase(Key(before));
     }
     if (size_bytes_ + size_bytes > kBytesMax) expire(now);
-    if (size_bytes_ + size_bytes > kBytesMax) return false;
+    // A client that never claims its results must not block the consumers of other topics.
+    while (size_bytes_ + size_bytes > kBytesMax) {
+        const auto evicted = evictable_for(std::get<0>(key), fetches_);
+        if (!evicted) return false;
+        erase(*evicted);
+    }
     fetches_.emplace(key, Fetch{.size_bytes = size_bytes});
     size_bytes_ += size_bytes;
     return true;

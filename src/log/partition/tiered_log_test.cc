@@ -263,6 +263,17 @@ TEST_CASE("background reads reserve their memory, and unclaimed results expire")
     CHECK(fetches.begin(key(1), 1, later + seconds(60)));
 }
 
+TEST_CASE("the unclaimed results of one topic do not block the reads of another") {
+    RemoteFetches fetches;
+    const RemoteFetches::Key unclaimed{TopicId{1, 1}, PartitionId(0), Offset{0}};
+    const RemoteFetches::Key other{TopicId{2, 2}, PartitionId(0), Offset{0}};
+    REQUIRE(fetches.begin(unclaimed, RemoteFetches::kBytesMax, Instant{}));
+    CHECK_FALSE(fetches.begin(other, 1, Instant{}));
+    fetches.finish(unclaimed, RemoteBatches{}, Instant{});
+    CHECK(fetches.begin(other, 1, Instant{}));
+    CHECK(fetches.find(unclaimed) == nullptr);
+}
+
 TEST_CASE("a local read that overlaps the drop of its segment still has the aborted transactions") {
     for (int delay_us = 0; delay_us < 2'000; delay_us += 200) {
         FakeTier tier;

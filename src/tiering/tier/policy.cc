@@ -103,8 +103,14 @@ Duration LocalLog::upload_lag(Offset offset, Timestamp appended) const {
 
 bool is_upload_due(const LocalLog& log, const Backlog& backlog) {
     if (backlog.from >= backlog.to) return false;
-    if (log.now.ms - backlog.first_appended.ms >= backlog.segment_age.ms()) return true;
-    if (log.estimate_bytes(backlog.from, backlog.to) >= backlog.segment_bytes) return true;
+    const std::int64_t age_ms = log.now.ms - backlog.first_appended.ms;
+    const std::uint64_t size_bytes = log.estimate_bytes(backlog.from, backlog.to);
+    if (age_ms >= backlog.segment_age.ms() || size_bytes >= backlog.segment_bytes) return true;
+    // A topic's own settings must not cause an upload, and its billed requests, for every record.
+    constexpr int kEarlyDivisor = 64;
+    if (age_ms < backlog.segment_age.ms() / kEarlyDivisor &&
+        size_bytes < backlog.segment_bytes / kEarlyDivisor)
+        return false;
     // The active segment does not count, or else a slow producer would cause many tiny objects.
     const Offset wanted = std::min(log.local_retention_end(), log.segments.back().base_offset);
     return log.boundary_before(std::min(wanted, backlog.to)) > backlog.from;

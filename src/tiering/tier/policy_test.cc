@@ -104,6 +104,15 @@ TEST_CASE("an upload is due by size, by age, or when local retention waits for i
     CHECK(is_upload_due(log.local(), waiting));
 }
 
+TEST_CASE("local retention cannot cause tiny uploads in quick succession") {
+    PolicyLog log;
+    log.config.tier.local_retention_ms = 0;
+    Backlog tiny{Offset(480), Offset(600), Timestamp{480}, 64 << 20, seconds(600)};
+    CHECK(!is_upload_due(log.local(), tiny));
+    tiny.first_appended = Timestamp{600 - 10'000};
+    CHECK(is_upload_due(log.local(), tiny));
+}
+
 TEST_CASE("remote.copy.lag delays uploads, and does not count as upload lag (KIP-1241)") {
     PolicyLog log;
     CHECK(log.local().copyable_end() == Offset(600));

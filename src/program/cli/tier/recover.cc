@@ -45,7 +45,7 @@ using transfer::TopicDefinition;
 
 namespace {
 
-/// What the store has of one topic.
+/// The stored state of one topic, and the progress of its recovery.
 struct TierPlan {
     enum class Stage : std::uint8_t { kAbsent, kFollowing, kPromoting, kRecovered };
     struct Range {

@@ -185,6 +185,9 @@ port::Task<Response> handle_create_topics(Request request) {
         if (!may_change_topic(request, topic.name) ||
             !node::authorize_settings(core, *request.caller, topic)) {
             refused.emplace_back(std::move(topic.name), std::unexpected(not_allowed()));
+        } else if (topic.name == "__tiers") {
+            // Its creator would choose the durability of all remote segment lists, for good.
+            refused.emplace_back(std::move(topic.name), std::unexpected(internal_topic()));
         } else if (body->validate_only || admit(request, topic)) {
             creation.topics.push_back(std::move(topic));
         } else {
