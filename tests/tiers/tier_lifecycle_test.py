@@ -1,6 +1,9 @@
 """Records are uploaded, leave the disks, expire, and are deleted from the object store, also after failures."""
 
+import fcntl
+import secrets
 import shutil
+import signal
 import socket
 import subprocess
 
@@ -192,6 +195,28 @@ def test_tiering_is_turned_off_and_on_again(node, store):
     dlog(node, "topic", "alter", "t", "-c", "remote.storage.enable=true", "-c", "local.retention.ms=1")
     produce_remote(node, 200, 300)
     assert consume(node, 200) == values(100, 300)
+
+
+@pytest.mark.full
+def test_a_check_of_the_store_drops_nothing_if_tiering_was_turned_off_and_on_meanwhile(tmp_path, store):
+    # A young segment is not read back whole, so the check ends with its only read of the records.
+    settings = tier_settings(store, {"tier-segment-ms": "3600000", "tier-segment-bytes": "1024"})
+    value = secrets.token_hex(2048)
+    with Node(tmp_path / "node", settings) as node:
+        create_tiered(node, "t", config={"local.retention.ms": "-2"})
+        dlog(node, "produce", "t", text=value + "\n")
+        wait_until_uploaded(node, "t", 1)
+        with remote_segments(store)[-1].open("rb") as held:
+            # A write lease blocks the node's next open. SIGURG, unlike SIGIO, does not end this process.
+            fcntl.fcntl(held, fcntl.F_SETSIG, signal.SIGURG)
+            fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            dlog(node, "topic", "alter", "t", "-c", "local.retention.ms=1")
+            eventually(lambda: fcntl.fcntl(held, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "the node checks the object")
+            dlog(node, "topic", "alter", "t", *OFF)
+            eventually(lambda: objects(store), "all objects are deleted", equals=[])
+            dlog(node, "topic", "alter", "t", "-c", "remote.storage.enable=true")
+        wait_until_remote_only(node, "t", 1)
+        assert consume(node, 1) == [value]
 
 
 @pytest.mark.full
