@@ -17,6 +17,9 @@ def test_a_tiered_topic_shows_its_remote_size_and_its_errors(visit, tmp_path):
         size = wait_until_remote_only(node, "events", 1)["remote_bytes"]
         window = visit(node, "topics")
         expect(window.rows("Topics").first).to_contain_text(f"{size} B")
+        window.go("topics/events?tab=records")
+        window.page.get_by_role("button", name="Show the timeline").click()
+        expect(window.page.get_by_role("group", name="Records by time")).to_be_visible()
         window.go("topics/events?tab=settings")
         window.shows(f"{size} B in 1 segment")
         store.rename(tmp_path / "away")

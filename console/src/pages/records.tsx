@@ -179,7 +179,7 @@ export function Records({ name, topic }: { name: string; topic?: Topic }) {
   const writing = { topic: name, partitions, done: setWritten, close: () => setDialog(undefined) };
   return (
     <>
-      <TimeBars topic={name} />
+      <TimeBars topic={name} isRemote={!!topic?.remote_bytes} />
       <SearchBox hint="Search keys, values, headers, or key:c-17" resets={firstPage}>
         <span class="right" role="status">
           {written && <WrittenLink {...written} />}

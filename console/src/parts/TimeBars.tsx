@@ -1,7 +1,9 @@
 /// A topic's timeline: one bar for the records of each step. A click travels to that time.
+import { useState } from 'preact/hooks';
 import { get, useAnswer } from '../node';
 import { change, momentSeen } from '../route';
 import { clock, moment, plural, rough } from '../text';
+import { Trouble } from './small';
 
 /// How many records came in each step: differences of the offsets that the time index has.
 interface Times {
@@ -18,12 +20,27 @@ async function timesOf(topic: string, signal: AbortSignal): Promise<Times> {
   return hasOlder(11) ? ofDay : ask(hasOlder(3) ? 'hours=3&steps=90' : 'hours=1&steps=60');
 }
 
-export function TimeBars({ topic }: { topic: string }) {
-  const { value: times } = useAnswer(
+/// Each bar may download a chunk of every partition from the object store. So the timeline of a topic with remote
+/// segments is loaded only on request, and is not refreshed.
+export function TimeBars({ topic, isRemote }: { topic: string; isRemote: boolean }) {
+  const [isWanted, setWanted] = useState(false);
+  if (!isRemote || isWanted) return <Bars topic={topic} isRemote={isRemote} />;
+  return (
+    <div class="no-times">
+      <button type="button" onClick={() => setWanted(true)}>
+        Show the timeline (may read the object store)
+      </button>
+    </div>
+  );
+}
+
+function Bars({ topic, isRemote }: { topic: string; isRemote: boolean }) {
+  const { value: times, error } = useAnswer(
     (signal) => timesOf(topic, signal),
     [],
-    (last) => (last?.step_ms ?? 300_000) / 10,
+    (last) => (isRemote ? 0 : (last?.step_ms ?? 300_000) / 10),
   );
+  if (error && isRemote) return <Trouble error={error} />;
   if (!times) return <div class="no-times" />;
   const { from_ms, step_ms, records } = times;
   const at = momentSeen();
