@@ -421,3 +421,68 @@ def test_a_read_only_topic_compacts_what_it_has_downloaded(tmp_path, node, store
     with Node(tmp_path / "second", tier_settings(store, {"log-cleaner-backoff-ms": "50"})) as second:
         recover(second, store, "--read-only", "-c", "min.compaction.lag.ms=0", "-c", "max.compaction.lag.ms=100")
         eventually(lambda: dlog(second, "consume", "prices"), equals="99\n")
+
+
+@full
+def test_the_old_cluster_keeps_the_objects_that_were_recovered(node, second, store):
+    create_tiered(node, "events")
+    upload(node, "events", 0, 10)
+    wait_for_manifests(store, "events", 10)
+    recover(second, store)
+    recovered = remote_segments(store)
+    upload(node, "events", 10, 20)
+    dlog(node, "topic", "erase", "events", "--partition", 0, "--before", 20)
+    eventually(lambda: remote_segments(store), "only the later segments expire", equals=recovered)
+    dlog(node, "topic", "delete", "events")
+    folder = recovered[0].parent.parent
+    eventually(lambda: {path.suffix for path in files_below(folder) if path.is_file() and "~" not in path.name},
+               "only segments remain", equals={".log", ".meta"})
+    assert dlog(second, "consume", "events") == lines(0, 10)
+    tier("verify", store)
+
+
+@full
+def test_a_promoted_topic_that_loses_its_list_does_not_adopt_later_records_of_the_source(node, second, store):
+    create_tiered(node, "events")
+    upload(node, "events", 0, 10)
+    wait_for_manifests(store, "events", 10)
+    recover(second, store)
+    upload(node, "events", 10, 20)
+    wait_for_manifests(store, "events", 20)
+    dlog(second, "produce", "events", text=lines(110, 120))
+    wait_until_remote_only(second, "events", 20)
+    assert second.stop() == 0
+    # Deleting the markers of the last segments accepts the loss.
+    for folder in [*(second.data / "topics" / "__tiers").iterdir(), *second.data.glob("last*")]:
+        shutil.rmtree(folder)
+    second.start()
+    second.wait_for_log("lacks uploaded records")
+    assert all(partition["remote_bytes"] == 0 for partition in tier_status(second, "events")["partitions"])
+
+
+@full
+def test_a_sequence_is_recovered_only_by_its_name(node, second, store):
+    with connect(node) as sql:
+        sql.execute("CREATE SEQUENCE ids")
+        sql.execute("SELECT nextval('ids')")
+    dlog(node, "topic", "alter", "ids", "-c", "remote.storage.enable=true")
+    eventually(lambda: tier("recover", store, "ids", "--dry-run", code=None)[0],
+               until=lambda found: found and found[0]["offsets"] > 0)
+    states, notes = recover(second, store, code=1)
+    assert states == {} and "setval" in notes
+    assert recover(second, store, "ids")[0] == {"ids": "recovered"}
+
+
+@full
+def test_a_partial_recovery_leaves_a_partition_without_a_manifest_empty(node, second, store):
+    create_tiered(node, "events", partitions=2)
+    for partition in (0, 1):
+        dlog(node, "produce", "events", "--partition", partition, text=lines(0, 5))
+    wait_for_manifests(store, "events", 10)
+    node.kill()
+    shutil.rmtree(next(store.glob("*/*/1/manifests")))
+    assert recover(second, store, "--partial")[0] == {"events": "recovered"}
+    dlog(second, "produce", "events", "--partition", 1, text="new\n")
+    wait_until_remote_only(second, "events")
+    assert dlog(second, "consume", "events", "--partition", 0) == lines(0, 5)
+    assert dlog(second, "consume", "events", "--partition", 1) == "new\n"

@@ -115,7 +115,8 @@ std::string newer_manifest_error(const objects::Store& store, const tier::Owner&
     return tier::manifest_name(tier::partition_manifest_prefix(owner), *newer) + " in " +
            store.location() +
            " is newer than the remote segment list: __tiers has lost records, or a copy of this "
-           "cluster uses the same store; nothing is uploaded or deleted; run dlog tier recover, or "
+           "cluster uses the same store; nothing is uploaded or deleted; run dlog tier recover on "
+           "another cluster, or "
            "delete that object to keep the current list";
 }
 

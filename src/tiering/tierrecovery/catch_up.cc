@@ -126,8 +126,9 @@ class Round {
         DLOG_CO_TRY_ASSIGN(const auto entries, co_await store_->list(prefix));
         for (const objects::Entry& entry : entries) {
             if (!tier::parse_object_name(entry.name)) continue;
-            co_return fail("the remote segment list lacks uploaded records in " + prefix +
-                           ": __tiers has lost records; save them with `dlog tier recover`");
+            co_return fail(
+                "the remote segment list lacks uploaded records in " + prefix +
+                ": __tiers has lost records; run `dlog tier recover` on another cluster");
         }
         co_return {};
     }

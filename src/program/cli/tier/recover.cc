@@ -393,7 +393,12 @@ class TierRecovery {
             ids.insert(topic->id);
         }
         std::erase_if(plans_, [&](const TierPlan& plan) {
-            if (ids.contains(plan.definition.id)) return true;
+            if (ids.contains(plan.definition.id)) {
+                at_.observer.noted(
+                    "topic " + plan.stored->name() +
+                    " still exists here, and can be recovered only on another cluster");
+                return true;
+            }
             if (plan.obstacle.empty()) return false;
             at_.observer.noted("topic " + plan.stored->name() +
                                " is not recovered: " + plan.obstacle);
