@@ -6,8 +6,6 @@ import json
 import time
 import urllib.error
 import urllib.request
-import urllib.error
-import urllib.request
 
 import pytest
 from dlog_command import dlog, dlog_at
