@@ -169,8 +169,10 @@ Task<Result<storage::CutResult>> CommitTimes::find_remote_cut(HybridTime time) {
     storage::CutFinder finder(time);
     while (!finder.is_done() && next < index_.recent().start) {
         DLOG_CO_TRY_ASSIGN(const CommitPage page, co_await read_index(next));
-        if (page.start > next && next >= log_.log_start_offset()) co_return unknown;
-        // Start again if retention has deleted the pages so far.
+        // Missing entries do not matter to a cut that ends after them.
+        const bool ends_later = !page.entries.empty() && page.entries.front().latest <= time;
+        if (page.start > next && next >= log_.log_start_offset() && !ends_later) co_return unknown;
+        // Start again after them, or if retention has deleted the pages so far.
         if (page.start > next) finder = storage::CutFinder(time);
         finder.add(page);
         next = page.end();
@@ -275,6 +277,10 @@ Task<Result<CommitPage>> CommitTimes::read_index(Offset from) {
             auto remote = co_await partition->tier().read_index(first);
             if (!remote && remote.error() == Error::kOffsetOutOfRange) continue;
             if (!remote) co_return unexpected(remote.error());
+            if (remote->entries.empty()) {
+                from = std::min(remote->start, std::max(index_.start(), first + 1));
+                continue;
+            }
             page = *std::move(remote);
             page->truncate_end(std::max(index_.start(), first + 1));
             break;

@@ -280,6 +280,8 @@ Task<Result<Offset>> TieredLog::find_commit_time(HybridTime time, Offset from, O
 Task<Result<storage::CommitPage>> TieredLog::read_index(Offset from) {
     DLOG_CO_TRY_ASSIGN(RemoteLog* const tier, remote());
     auto page = co_await tier->read_index(state_.key, from);
+    // An empty page that starts later means that the entries before it were never uploaded.
+    if (page && page->entries.empty() && page->start > from) co_return std::move(page);
     if (!page || page->start > from || page->end() <= from) co_return unexpected(failure_at(from));
     page->truncate_start(from);
     co_return std::move(page);

@@ -171,8 +171,10 @@ Task<objects::Result<storage::CommitPage>> CachedSegments::commit_page(tier::Rem
                                                                        Offset from) {
     DLOG_CO_TRY_ASSIGN(const IndexPtr contents, co_await index(segment));
     const std::string name = tier::index_object_name(segment.id);
+    Offset next = segment.end;
     for (const tier::Section& section : contents->sections) {
         if (section.kind != tier::SectionKind::kCommitPage) continue;
+        if (from < section.start) next = std::min(next, section.start);
         if (from < section.start || from >= section.end) continue;
         DownloadCache::Loader loader = [this, id = segment.id, section] {
             return as_contents(downloader_.commit_page(id, section));
@@ -181,11 +183,8 @@ Task<objects::Result<storage::CommitPage>> CachedSegments::commit_page(tier::Rem
                            co_await get(&indexes_, key_of(name, section.range), std::move(loader)));
         co_return std::get<storage::CommitPage>(*page);
     }
-    co_return unexpected(objects::Error{
-        .fault = objects::Fault::kInvalid,
-        .text = name + " has no commit timestamps for offset " + std::to_string(from.value) +
-                ", because they were unreadable at the time of the upload",
-        .hint = "Query another time, or SET time_travel_by = record_time."});
+    // The entries were unreadable at the time of the upload. An empty page marks where that ends.
+    co_return storage::CommitPage{.start = next};
 }
 
 Task<objects::Result<std::optional<std::int64_t>>> CachedSegments::count(
