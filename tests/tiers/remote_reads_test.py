@@ -1,13 +1,15 @@
 """Kafka consumers and SQL read records that are only in the object store, and never get wrong ones."""
 
 import concurrent.futures
+import subprocess
 
 import confluent_kafka as kafka
 import confluent_kafka.admin
 import psycopg
 import pytest
 import wire
-from node import Node
+from dlog_command import dlog
+from node import BINARY, Node, files_below
 from sql_clients import connect
 from tiering import create_tiered, remote_segments, tier_settings, wait_until_remote_only
 from waiting import PATIENCE_S, eventually
@@ -134,6 +136,36 @@ def test_sql_scans_counts_and_travels_in_time_in_the_object_store(node):
             assert sql.execute(f"SELECT count(*) FROM {past}").fetchone() == (100 * step,)
 
 
+@pytest.mark.full
+def test_time_travel_is_rejected_only_where_the_commit_index_was_lost_before_the_upload(node, tmp_path):
+    create_tiered(node, "events", config={"remote.storage.enable": "false", "segment.ms": "3600000"})
+    times = {}
+    with wire.Connection(node.port) as client, connect(node) as sql:
+        for count in range(1, 601):
+            assert client.produce("events", 0, wire.Batch([b"x"]).encode())[0] == wire.NO_ERROR
+            # A snapshot between two batches gives them separate entries, which fill a file.
+            sql.execute("SELECT count(*) FROM events")
+            times[count] = sql.execute("SELECT clock_timestamp()").fetchone()[0]
+    files = eventually(lambda: list(files_below(tmp_path / "node", "*.commitindex")), "the commit index has a file")
+    node.stop()
+    for file in files:
+        file.unlink()
+    node.start()
+    dlog(node, "topic", "alter", "events", "-c", "remote.storage.enable=true")
+    wait_until_remote_only(node, "events", 600)
+    node.stop()
+    node.start()
+    with connect(node) as sql:
+        def count_at(count: int) -> int:
+            past = f"events AT (TIMESTAMP => TIMESTAMPTZ '{times[count].isoformat()}')"
+            return sql.execute(f"SELECT count(*) FROM {past}").fetchone()[0]
+
+        with pytest.raises(psycopg.Error) as rejected:
+            count_at(100)
+        assert rejected.value.sqlstate == "72000", rejected.value
+        assert count_at(590) == 590
+
+
 DAMAGES = {
     "changed": lambda path: path.write_bytes(path.read_bytes().replace(b"second", b"forged")),
     "truncated": lambda path: path.write_bytes(path.read_bytes()[:20]),
@@ -172,6 +204,10 @@ def test_a_damaged_object_gives_a_storage_error_until_it_is_restored(node, store
         eventually(lambda: any(path.name in node.log for path in paths), "the log names the object")
         assert node.metric("dlog_tier_download_errors_total") > 0
         if (suffix, damage) == (".log", "deleted"):  # The query retries for 30 seconds.
+            command = [BINARY, "consume", "events", "--timeout-ms", "5000", "--bootstrap", node.bootstrap]
+            ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
+            assert (ended.stdout, ended.returncode != 0) == ("first\n", True)
+            assert "events partition 0" in ended.stderr
             with connect(node) as sql, pytest.raises(psycopg.errors.IoError, match="KAFKA_STORAGE_ERROR"):
                 sql.execute("SELECT max(_offset), count(DISTINCT _timestamp) FROM events")
         for path, contents in intact.items():

@@ -79,7 +79,7 @@ constexpr auto kEntries = std::to_array<Entry>({
     {"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", false, "no permission for the transactional id"},
     {"SECURITY_DISABLED", false, "the broker runs without security features"},
     {"OPERATION_NOT_ATTEMPTED", false, "not attempted, because another part of the request failed"},
-    {"KAFKA_STORAGE_ERROR", true, "the broker cannot write to or read from its disk"},
+    {"KAFKA_STORAGE_ERROR", true, "the broker cannot use its disk or its object store"},
     {"LOG_DIR_NOT_FOUND", false, "the broker has no such log directory"},
     {"SASL_AUTHENTICATION_FAILED", false, "authentication failed"},
     {"UNKNOWN_PRODUCER_ID", false, "the partition has no state for this producer id"},

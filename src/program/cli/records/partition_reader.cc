@@ -24,6 +24,17 @@ client::CommittedOffset offset_of(const TopicPartition& partition, Offset next) 
         .topic = partition.first, .partition = partition.second, .offset = next, .metadata = {}};
 }
 
+/// Returns a partition that has unread records, if no partition has made progress. A broker sends
+/// such responses while it waits for the object store.
+const client::Fetched* stalled_in(const std::vector<client::Fetched>& polled) {
+    const client::Fetched* stalled = nullptr;
+    for (const client::Fetched& fetched : polled) {
+        if (fetched.error || fetched.next_offset > fetched.from) return nullptr;
+        if (fetched.from < fetched.high_watermark) stalled = &fetched;
+    }
+    return stalled;
+}
+
 }  // namespace
 
 void PartitionReader::add(const TopicPartition& partition, const PartitionRange& range) {
@@ -55,7 +66,18 @@ std::vector<client::CommittedOffset> PartitionReader::printed() const {
 }
 
 port::Task<client::Result<void>> PartitionReader::step() {
-    DLOG_CO_TRY_ASSIGN(const auto polled, co_await fetcher_.poll(session_.deadline()));
+    const Instant deadline = session_.deadline();
+    DLOG_CO_TRY_ASSIGN(auto polled, co_await fetcher_.poll(deadline));
+    while (const client::Fetched* const stalled = stalled_in(polled)) {
+        if (session_.ports.clock.now() >= deadline) {
+            co_return unexpected(client::Error{
+                .kind = client::ErrorKind::kTimedOut,
+                .detail = client::partition_text(stalled->topic, stalled->partition) +
+                          " returns no records at offset " + std::to_string(stalled->from.value) +
+                          "; if it is tiered, see `dlog tier status` and the node's log"});
+        }
+        DLOG_CO_TRY_ASSIGN(polled, co_await fetcher_.poll(deadline));
+    }
     for (const client::Fetched& fetched : polled) {
         if (!is_full()) co_await print(&fetched);
     }
