@@ -72,6 +72,42 @@ bool may_await_deletion(const tier::SegmentList& list, const tier::SegmentId& id
     });
 }
 
+/// A copy of the cluster that gives way leaves this object, so that the other copy learns of it.
+std::string conflict_name(const tier::Owner& owner) {
+    return tier::object_prefix(owner) + "conflict";
+}
+
+Error clone_error(const objects::Store& store, const std::string& name) {
+    return {ListFault::kConflict,
+            name + " in " + store.location() +
+                " shows that a copy of this cluster has used the same store, or that __tiers has "
+                "lost records; objects that may be needed are not deleted; stop the copy, and then "
+                "delete that object"};
+}
+
+/// Fails if the store has a manifest that no earlier state of `list` can have had. Segments that
+/// were unlisted since the last recorded manifest are still in `unlisted`, so none is unknown.
+Task<Result<void>> check_same_history(SegmentLists* lists, objects::Store* store, tier::Owner owner,
+                                      ListPtr list) {
+    DLOG_CO_TRY_ASSIGN(const auto newest,
+                       from_store(co_await read_partition_manifest(store, owner)));
+    if (!newest.manifest || newest.version.sequence <= list->manifest_sequence ||
+        newest.version.sequence > list->sequence || newest.manifest->list.recent.empty())
+        co_return {};
+    const tier::SegmentId last = newest.manifest->list.recent.back().id;
+    bool is_known = last.owner != owner || may_await_deletion(*list, last);
+    if (!is_known) {
+        const Visitor find = [&](const tier::Extent&, const tier::RemoteSegment* segment) {
+            if (segment == nullptr) return Visit::kOpen;
+            is_known = segment->id == last;
+            return Visit::kStop;
+        };
+        DLOG_CO_TRY(co_await lists->visit(list, last.start, find));
+    }
+    if (is_known) co_return {};
+    co_return unexpected(clone_error(*store, newest.name));
+}
+
 }  // namespace
 
 /// The names belong to one partition. Pinned segments stay, and become orphans.
@@ -138,7 +174,15 @@ Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
     DLOG_CO_TRY(check_store());
     const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
     DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
-    DLOG_CO_TRY(co_await check_not_behind(list, listed));
+    auto checked = co_await check_not_behind(list, listed);
+    if (checked && !listed.empty() && listed.front().sequence > list->manifest_sequence)
+        checked = co_await check_same_history(this, store_, owner_of(list->key), list);
+    if (!checked && checked.error().fault == ListFault::kConflict) {
+        // The conflict is reported anyway, and the next attempt repeats this write.
+        (void)co_await store_->put(conflict_name(owner_of(list->key)),
+                                   Buffer::copy_of(as_bytes(checked.error().text + '\n')));
+    }
+    DLOG_CO_TRY(checked);
     tier::PartitionManifest manifest{.written = core_.ports.clock.wall_now(), .list = *list};
     manifest.list.unlisted.clear();
     const tier::ManifestVersion version{list->claim, list->sequence, core_.ports.entropy.next()};
@@ -238,7 +282,7 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
         DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(prefix)));
         for (objects::Entry& entry : entries) names.push_back(std::move(entry.name));
     }
-    // Another coordinator may have finished meanwhile, after which tiering can be turned on again.
+    // A later coordinator may have finished meanwhile, after which tiering can be turned on again.
     // If the list is still retired now, none of these names belongs to a later claim.
     DLOG_CO_TRY_ASSIGN(const ListPtr current, co_await get(list->key));
     if (!current->is_retired() || current->sequence != list->sequence) co_return {};
@@ -327,9 +371,14 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
     const std::set<std::string> pages = pages_in_use(owner, *list);
     Versions manifests;
     std::vector<std::string> orphans;
+    std::optional<tier::SegmentId> of_later_claim;
     for (objects::Entry& entry : entries) {
+        if (entry.name == conflict_name(owner))
+            co_return unexpected(clone_error(*store_, entry.name));
         bool is_orphan = false;
         if (const auto id = tier::parse_object_name(entry.name)) {
+            if (id->claim > (of_later_claim ? of_later_claim->claim : list->claim))
+                of_later_claim = id;
             // Beyond the list's end, an object may be the only copy of its records.
             if (id->claim >= list->claim || id->created.ms > newest_ms || id->start >= list->end ||
                 may_await_deletion(*list, *id)) {
@@ -350,6 +399,12 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
         if (is_orphan) orphans.push_back(std::move(entry.name));
     }
     DLOG_CO_TRY(co_await check_not_behind(list, std::move(manifests)));
+    if (of_later_claim) {
+        // A new leader may have claimed the list during the listing.
+        DLOG_CO_TRY_ASSIGN(const ListPtr current, co_await get(key));
+        if (of_later_claim->claim > current->claim)
+            co_return unexpected(clone_error(*store_, tier::log_object_name(*of_later_claim)));
+    }
     const std::uint64_t count = orphans.size();
     DLOG_CO_TRY(co_await remove(std::move(orphans)));
     co_return count;

@@ -11,6 +11,7 @@
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
 #include "record/copy.h"
+#include "tiermanager/reused_offsets.h"
 #include "tiermanager/tier_store.h"
 #include "tiermanager/tiered_partition.h"
 
@@ -92,6 +93,12 @@ TieredPartition::Step TieredPartition::acquire_claim() {
 TieredPartition::Step TieredPartition::continue_behind_list() {
     const Offset start = list_->start;
     const Offset end = list_->end;
+    if (end > log_->log_end_offset() && is_freshly_rescued(context_.core, *log_)) {
+        DLOG_CO_TRY_ASSIGN(
+            const bool is_newer,
+            co_await has_reused_offsets(&context_, log_, list_, log_->log_end_offset()));
+        if (is_newer) co_return Result<void>();
+    }
     const bool is_empty = log_->local_log_start_offset() == log_->log_end_offset();
     const node::TopicView* const topic = context_.core.view->find(key().topic);
     if (end <= log_->log_end_offset() || !is_current() || topic == nullptr ||
@@ -136,9 +143,12 @@ TieredPartition::Step TieredPartition::disable() {
     if (is_active) {
         DLOG_CO_TRY(co_await acquire_claim());
         if (log_->config().tier.is_enabled || !claim_) co_return Result<void>();
+        // Without a claim, the store job stays idle even if tiering is turned on meanwhile.
+        const tiercoordinator::Claim last = claim();
+        claim_.reset();
         is_checked_ = false;
         log_->tier().set_listed_end({});
-        DLOG_CO_TRY(adopt(co_await context_.lists.disable(claim())));
+        DLOG_CO_TRY(adopt(co_await context_.lists.disable(last)));
     }
     claim_.reset();
     change_.reset();

@@ -9,6 +9,7 @@
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
 #include "tiercoordinator/list_objects.h"
+#include "tiermanager/reused_offsets.h"
 #include "tiermanager/segment_upload.h"
 #include "tiermanager/tiered_partition.h"
 #include "tierreader/verified_download.h"
@@ -22,6 +23,8 @@ namespace {
 constexpr Duration kQuorumWaitMax = seconds(5);
 /// Further failed uploads are left to the search for orphans.
 constexpr std::size_t kAbandonedMax = 2 * tier::kPageEntriesMax;
+/// A search for orphans that has met a copy of the cluster is repeated after at most this time.
+constexpr Duration kConflictPauseMax = seconds(600);
 /// One job verifies about this much before a local drop, so that it does not delay uploads.
 constexpr std::uint64_t kVerifiedBytesMax = 256 << 20;
 
@@ -67,6 +70,38 @@ Task<objects::Result<void>> verify_range(tierreader::Downloader downloader,
             co_await downloader.bytes_of(tier::index_object_name(segment.id), section.range));
     }
     co_return objects::Result<void>();
+}
+
+/// Succeeds if a segment that could not be checked, for `reason`, is damaged and may be uploaded
+/// again. Otherwise it fails with that reason, and the next step if there is one.
+Task<Result<void>> check_replaceable(Context* context, partition::PartitionPtr log,
+                                     tiercoordinator::ListPtr list, tier::RemoteSegment segment,
+                                     std::string reason) {
+    if (!log->leadership().is_here || log->config().tier.is_copy_disabled)
+        co_return unexpected(std::move(reason));
+    // Only the list's own manifest proves that this is the right store, and not an old copy of it.
+    const auto versions = co_await tiercoordinator::list_versions(
+        &context->store, tier::partition_manifest_prefix(owner_in(context->core, list->key)));
+    if (!versions || versions->empty() || versions->front().sequence < list->manifest_sequence ||
+        versions->front().sequence > list->sequence)
+        co_return unexpected(std::move(reason));
+    const tierreader::Downloader downloader{&context->store, &context->core.ports.spawn};
+    const auto verified = co_await downloader.verify(segment);
+    if (verified || (verified.error().fault != objects::Fault::kNotFound &&
+                     verified.error().fault != objects::Fault::kInvalid))
+        co_return unexpected(std::move(reason));
+    // The copy of a compacted log can only be replaced as a whole.
+    const Offset local_start = log->local_log_start_offset();
+    if (log->tier().has_remote_range() &&
+        (log->config().compacts || segment.start() < local_start)) {
+        co_return unexpected(verified.error().text + "; the records before offset " +
+                             std::to_string(local_start.value) +
+                             " are not on this node, so restore the object, or give them up with "
+                             "dlog topic erase");
+    }
+    context->core.ports.log.warn("a remote segment is damaged; its records are uploaded again",
+                                 {{"reason", verified.error().text}});
+    co_return Result<void>();
 }
 
 }  // namespace
@@ -197,7 +232,7 @@ Task<Result<bool>> TieredPartition::matches_log(tier::RemoteSegment segment, Off
                                  " has the wrong size; run dlog tier verify");
         }
     }
-    // Another cluster's segments have its epochs, and are never local.
+    // The segments of a source cluster have its epochs, and are never local.
     if (segment.id.owner != owner_in(context_.core, key())) co_return true;
     co_return end <= log_->high_watermark() &&
         tier::epoch_at(index->epochs, end - 1) == log_->epoch_of(end - 1);
@@ -225,7 +260,10 @@ TieredPartition::Step TieredPartition::check_list() {
     // The log may have lost a move of its start. Only offsets that it has reused must stay.
     const Offset reused = rescued_end().value_or(log_->high_watermark());
     const Offset deleted = std::max(log_->local_log_start_offset(), reused);
-    DLOG_CO_TRY(co_await move_start(std::min({list_->start, deleted, log_->high_watermark()})));
+    const Offset start = std::min({list_->start, deleted, log_->high_watermark()});
+    DLOG_CO_TRY_ASSIGN(const bool is_newer,
+                       co_await has_reused_offsets(&context_, log_, list_, start));
+    DLOG_CO_TRY(co_await move_start(is_newer ? log_->local_log_start_offset() : start));
     if (list_->start > log_->log_start_offset()) {
         DLOG_CO_TRY(check_may_cut("the start of the remote segment list"));
         change_ = {.replaces_from = log_->log_start_offset()};
@@ -233,20 +271,29 @@ TieredPartition::Step TieredPartition::check_list() {
     }
     // Remote-only records matched when they were dropped.
     Offset from = log_->local_log_start_offset();
+    bool is_stale = list_->end > log_->high_watermark();
     if (list_->end > from) {
         DLOG_CO_TRY_ASSIGN(const Segments last, co_await entries(list_->end - 1, list_->end));
         for (const tier::RemoteSegment& segment : last) {
-            DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, segment.end));
-            if (matches) from = segment.end;
+            // After a failure, the search below finds the first damaged segment.
+            const auto matches = co_await matches_log(segment, segment.end);
+            if (matches.value_or(false)) from = segment.end;
+            if (matches && !*matches) is_stale = true;
         }
     }
     while (from < list_->end) {
         DLOG_CO_TRY_ASSIGN(const Segments segments, co_await entries(from, list_->end));
         if (segments.empty()) break;
         for (const tier::RemoteSegment& segment : segments) {
-            DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, segment.end));
+            const auto matches = co_await matches_log(segment, segment.end);
+            if (!matches) {
+                if (is_stale) DLOG_CO_TRY(check_may_cut("the end of the remote segment list"));
+                DLOG_CO_TRY(
+                    co_await check_replaceable(&context_, log_, list_, segment, matches.error()));
+                co_return co_await rewrite();
+            }
             from = segment.end;
-            if (matches) continue;
+            if (*matches) continue;
             DLOG_CO_TRY(co_await cut_list(segment));
             from = list_->end;
             break;
@@ -272,10 +319,13 @@ TieredPartition::Step TieredPartition::cut_list(tier::RemoteSegment first_stale)
         auto index = co_await downloader.index(first_stale);
         if (!index) co_return failure(index.error());
         auto aborted = std::move(index->aborted);
-        std::erase_if(aborted,
-                      [&](const auto& ended) { return ended.marker_offset >= local_start; });
-        std::ranges::copy(log_->tier().aborted_in(local_start, log_->high_watermark()),
-                          std::back_inserter(aborted));
+        // A transaction stays aborted even if the log has lost its marker.
+        const auto first_offset = &storage::AbortedTransaction::first_offset;
+        for (const auto& ended : log_->tier().aborted_in(local_start, log_->high_watermark())) {
+            if (std::ranges::find(aborted, ended.first_offset, first_offset) == aborted.end())
+                aborted.push_back(ended);
+        }
+        std::ranges::sort(aborted, {}, &storage::AbortedTransaction::marker_offset);
         DLOG_CO_TRY(
             co_await upload_range(from, local_start, UINT64_MAX, std::move(aborted), &kept));
     }
@@ -313,26 +363,43 @@ TieredPartition::Step TieredPartition::upload() {
     co_return co_await send_change();
 }
 
-/// Replaces the whole list at once. A mix of two versions of the log could have a record without
-/// the tombstone that cancels it.
+/// Uploads listed records again, and replaces their entries at once, because other replicas may
+/// have dropped them. A compacted log is replaced as a whole: a mix of two versions could have a
+/// record without the tombstone that cancels it. Any other log is replaced from its damage on.
 TieredPartition::Step TieredPartition::rewrite() {
-    const Offset start = list_->start;
+    if (list_->start < log_->log_start_offset()) DLOG_CO_TRY(co_await trim());
+    Offset start = list_->start;
     if (start != log_->log_start_offset()) co_return Result<void>();
     const Offset cleaned = log_->tier().cleaned_to();
     // Compaction pauses, or it could remove a tombstone whose record is uploaded already.
     drop_limit_ = {};
     log_->keep_from(partition::Holder::kTier, drop_limit_);
+    if (!log_->config().compacts) {
+        const Offset local_start = log_->local_log_start_offset();
+        DLOG_CO_TRY_ASSIGN(Segments listed, co_await entries(local_start, list_->end));
+        std::erase_if(listed,
+                      [&](const auto& one) { return std::max(one.start(), start) < local_start; });
+        if (listed.empty()) co_return Result<void>();
+        auto first = listed.begin();
+        for (; first != listed.end(); ++first) {
+            const auto matches = co_await matches_log(*first, first->end);
+            if (!matches.value_or(false)) break;
+        }
+        // That check misses changed bytes, which are found only before the oldest records leave.
+        start = std::max(start, (first == listed.end() ? listed.front() : *first).start());
+    }
     const std::uint64_t size_bytes = std::max(
         context_.settings.segment_bytes, 2 * log_->status().size_bytes / tier::kPageEntriesMax + 1);
     Segments segments;
     Result<void> outcome;
     // Compaction may have removed a record in favour of one after the list's end.
+    const Offset end = std::min(list_->end, log_->high_watermark());
     for (Offset from = start; outcome &&
-                              from < std::max(list_->end, log_->commit_times().compacted_end()) &&
+                              from < std::max(end, log_->commit_times().compacted_end()) &&
                               segments.size() < tier::kPageEntriesMax;) {
         const Offset limit = log_->tier().uploadable_end();
         if (limit <= from) {
-            outcome = unexpected("the replicas have not synced the compacted records yet");
+            outcome = unexpected("the replicas have not synced the records yet");
             break;
         }
         outcome = co_await upload_range(from, limit, size_bytes,
@@ -400,6 +467,9 @@ TieredPartition::Step TieredPartition::tidy() {
     }
     if (context_.now() < orphans_at_) co_return Result<void>();
     const auto orphans = co_await context_.lists.remove_orphans(key());
+    // This lasts until the operator acts, and a failure of every job would slow the uploads.
+    if (!orphans && orphans.error().fault == tier::ListFault::kConflict)
+        orphans_at_ = context_.now() + std::min(context_.settings.orphan_age, kConflictPauseMax);
     if (!orphans) co_return unexpected(orphans.error().text);
     // A deposed leader that is still working must not abort its successor's upload.
     if (log_->may_serve_reads() && is_current()) {
@@ -433,22 +503,29 @@ TieredPartition::Step TieredPartition::allow_drop() {
     std::uint64_t verified_bytes = 0;
     for (const tier::RemoteSegment& segment : segments) {
         const Offset end = std::min(segment.end, limit);
-        DLOG_CO_TRY_ASSIGN(const bool matches, co_await matches_log(segment, end));
-        // A follower waits until its leader has cut the list.
-        if (!matches && is_leader_) {
-            co_return unexpected("the leader epochs of " + tier::log_object_name(segment.id) +
-                                 " differ from those of the log, so the local records are kept");
-        }
-        if (!matches) break;
+        auto matches = co_await matches_log(segment, end);
         // Reading every upload back at once would double its cost, and find little.
         const std::int64_t age_ms = local().now.ms - segment.id.created.ms;
-        if (!compacts && end > drop_limit_ && age_ms > context_.settings.segment_age.ms()) {
+        if (matches.value_or(false) && !compacts && end > drop_limit_ &&
+            age_ms > context_.settings.segment_age.ms()) {
             const tierreader::Downloader downloader{&context_.store, &context_.core.ports.spawn};
             const auto verified =
                 co_await verify_range(downloader, segment, std::max(from, drop_limit_), end);
-            if (!verified) co_return failure(verified.error());
+            if (!verified) matches = failure(verified.error());
             verified_bytes += segment.log_bytes;
         }
+        if (!matches) {
+            if (!claim_ || change_) co_return unexpected(std::move(matches.error()));
+            DLOG_CO_TRY(
+                co_await check_replaceable(&context_, log_, list_, segment, matches.error()));
+            co_return co_await rewrite();
+        }
+        // A follower waits until its leader has cut the list.
+        if (!*matches && is_leader_) {
+            co_return unexpected("the leader epochs of " + tier::log_object_name(segment.id) +
+                                 " differ from those of the log, so the local records are kept");
+        }
+        if (!*matches) break;
         checked = end;
         if (verified_bytes >= kVerifiedBytesMax && local().boundary_before(end) > from) break;
     }

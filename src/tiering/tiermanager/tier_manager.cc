@@ -18,6 +18,31 @@ namespace {
 /// A retention job mostly waits for a commit of the coordinator, and holds no data.
 constexpr std::size_t kRetentionWorkersMax = 32;
 constexpr std::size_t kStoreWorkersMax = 4;
+constexpr std::int64_t kLeftoverSearchIntervals = 32;
+
+/// Adds the topics that still have a list although their settings no longer show that they were
+/// tiered. `probed` has the partitions that need no further request.
+Task<void> find_leftovers(Context* context, std::set<TopicId>* topics,
+                          std::set<tier::PartitionKey>* probed) {
+    node::Core& core = context->core;
+    if (core.view->find(std::string_view("__tiers")) == nullptr) co_return;
+    std::erase_if(*probed, [&](const auto& key) { return core.view->find(key.topic) == nullptr; });
+    std::vector<tier::PartitionKey> unknown;
+    for (const partition::PartitionPtr& log : core.shard.partitions()) {
+        const tier::PartitionKey key{log->key().topic_id, log->key().partition};
+        if (log->leadership().is_here && !topics->contains(key.topic) && !probed->contains(key))
+            unknown.push_back(key);
+    }
+    for (const tier::PartitionKey key : unknown) {
+        if (core.view->find(key.topic) == nullptr) continue;
+        const auto list = co_await context->lists.get(key);
+        if (!list) co_return;
+        probed->insert(key);
+        if ((*list)->state == tier::ListState::kActive && core.view->find(key.topic) != nullptr)
+            topics->insert(key.topic);
+        co_await port::yield_if_due(core.ports);
+    }
+}
 
 }  // namespace
 
@@ -147,7 +172,11 @@ Task<void> TierManager::run_collector(TierManager* self) {
     Context& context = *self->context_;
     const port::Gate::Hold hold = core.work.enter();
     Backoff backoff;
+    std::set<tier::PartitionKey> probed;
+    std::int64_t intervals = 0;
     while (co_await context.stopping.pause_for(core.ports.clock, context.settings.interval)) {
+        if (++intervals % kLeftoverSearchIntervals == 0)
+            co_await find_leftovers(&context, &self->topics_, &probed);
         if (!backoff.is_over(context)) continue;
         const auto deleted = co_await context.lists.collect();
         if (deleted) {

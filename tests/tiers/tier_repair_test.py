@@ -1,0 +1,240 @@
+"""The leader replaces damaged objects, and copes with leftovers, clones and repeated unclean recoveries."""
+
+import shutil
+
+import confluent_kafka as kafka
+import confluent_kafka.admin
+import pytest
+from dlog_command import dlog, dlog_at
+from node import Node, NodeCluster, files_below
+from tiering import create_tiered, remote_segments, tier_settings, tier_status, wait_until_remote_only, wait_until_uploaded
+from waiting import PATIENCE_S, eventually
+
+pytestmark = pytest.mark.full
+
+STAYS_LOCAL = {"local.retention.ms": "-2"}
+
+
+def lines(start: int, end: int, kind: str = "record") -> str:
+    return "".join(f"{kind}-{number:06}\n" for number in range(start, end))
+
+
+def write(node, start: int, end: int, kind: str = "record") -> None:
+    producer = kafka.Producer({"bootstrap.servers": node.bootstrap, "enable.idempotence": True})
+    for value in lines(start, end, kind).splitlines():
+        producer.produce("t", value, value)
+    assert producer.flush(PATIENCE_S) == 0
+
+
+def upload(node, *ends: int) -> None:
+    """Gives the topic at least one remote segment for each of `ends`, after the first."""
+    for start, end in zip(ends, ends[1:]):
+        write(node, start, end)
+        wait_until_uploaded(node, "t", end)
+
+
+def segment_at(store, offset: int):
+    return max(path for path in remote_segments(store) if int(path.name.split(".")[0]) <= offset)
+
+
+def wait_for_new_object(store, folder: str, known: set[str]) -> None:
+    eventually(lambda: names_in(store, folder) - known, f"there is a new object in {folder}")
+
+
+def names_in(store, folder: str) -> set[str]:
+    return {path.name for path in files_below(store) if path.parent.name == folder and "~" not in path.name}
+
+
+def wait_for_error(node, text: str) -> None:
+    eventually(lambda: tier_status(node, "t").get("error") or "", "the status has the error", until=lambda error: text in error)
+    before = node.metric("dlog_tier_errors_total")
+    eventually(lambda: node.metric("dlog_tier_errors_total") >= before + 2, "two more attempts fail")
+
+
+def restart(node, settings: dict[str, str]) -> None:
+    assert node.stop() == 0
+    node.settings = settings
+    node.start()
+
+
+DAMAGES = {
+    "missing": lambda path: path.unlink(),
+    "no index": lambda path: path.with_suffix(".meta").unlink(),
+    "truncated": lambda path: path.write_bytes(path.read_bytes()[:-1]),
+    "changed": lambda path: path.write_bytes(path.read_bytes()[:-1] + b"!"),
+}
+
+
+@pytest.mark.parametrize("damage", DAMAGES)
+def test_a_damaged_segment_is_uploaded_again_before_the_local_drop(tmp_path, store, damage):
+    # Hashes are checked only for segments older than tier.segment.ms, which the first ones are by the third upload.
+    with Node(tmp_path / "node", tier_settings(store)) as node:
+        create_tiered(node, "t", config=STAYS_LOCAL)
+        upload(node, 0, 100, 200, 300)
+        DAMAGES[damage](segment_at(store, 100))
+        dlog(node, "topic", "alter", "t", "-c", "local.retention.ms=1")
+        wait_until_remote_only(node, "t", 300)
+        assert dlog(node, "consume", "t", "--count", 300) == lines(0, 300)
+
+
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+def test_a_new_leader_uploads_a_missing_last_segment_again(node, store, policy):
+    create_tiered(node, "t", config=STAYS_LOCAL | {"cleanup.policy": policy})
+    upload(node, 0, 1, 2)
+    assert node.stop() == 0
+    first = segment_at(store, 0)
+    segment_at(store, 1).unlink()
+    node.start()
+    upload(node, 2, 3)
+    eventually(lambda: dlog_at(None, "tier", "verify", store), "the store is intact", ignoring=AssertionError)
+    assert policy == "compact" or first.exists()
+
+
+def test_nothing_is_replaced_in_another_store_or_in_an_old_copy(tmp_path, node, store):
+    create_tiered(node, "t", config=STAYS_LOCAL)
+    upload(node, 0, 100)
+    right = node.settings
+    assert node.stop() == 0
+    shutil.copytree(store, tmp_path / "old")
+    node.start()
+    upload(node, 100, 200, 300)
+    for other in (tmp_path / "empty", tmp_path / "old"):
+        restart(node, tier_settings(other))
+        before = remote_segments(other)
+        wait_for_error(node, str(other))
+        assert remote_segments(other) == before
+    restart(node, right)
+    upload(node, 300, 400)
+
+
+def test_a_segment_with_remote_only_records_stays_listed(tmp_path, store):
+    """One remote segment spans several local ones, of which only the first are dropped."""
+    settings = tier_settings(store)
+    with Node(tmp_path / "node", settings) as node:
+        create_tiered(node, "t", config=STAYS_LOCAL | {"segment.bytes": "1048576", "remote.log.copy.disable": "true"})
+        text = "".join(f"{number:01000}\n" for number in range(4000))
+        dlog(node, "produce", "t", "--quiet", text=text)
+        dlog(node, "topic", "alter", "t", "-c", "remote.log.copy.disable=false")
+        wait_until_uploaded(node, "t", 4000)
+        dlog(node, "topic", "alter", "t", "-c", "local.retention.bytes=1500000")
+        wait_until_remote_only(node, "t", 1)
+        assert node.stop() == 0
+        (segment,) = remote_segments(store)
+        away = segment.rename(tmp_path / "away")
+        node.start()
+        wait_for_error(node, "restore the object")
+        away.rename(segment)
+        assert dlog(node, "consume", "t", "--count", 4000) == text
+
+        segment.unlink()
+        start = tier_status(node, "t")["partitions"][0]["local_start_offset"]
+        dlog(node, "topic", "erase", "t", "--before", start)
+        dlog(node, "topic", "alter", "t", "-c", "local.retention.bytes=-2", "-c", "local.retention.ms=1")
+        wait_until_remote_only(node, "t", 4000)
+        assert dlog(node, "consume", "t", "--count", 4000 - start).splitlines() == text.splitlines()[start:]
+
+
+def test_objects_are_deleted_although_the_settings_no_longer_show_the_disabling(node, store):
+    create_tiered(node, "t", config=STAYS_LOCAL)
+    upload(node, 0, 100)
+    tiered = node.settings
+    restart(node, {})
+    dlog(node, "topic", "alter", "t", "-c", "remote.storage.enable=false", "-c", "remote.log.delete.on.disable=true")
+    dlog(node, "topic", "alter", "t", "-c", "remote.log.delete.on.disable=false")
+    restart(node, tiered)
+    eventually(lambda: remote_segments(store), "the objects are deleted", equals=[])
+    assert dlog(node, "consume", "t", "--count", 100) == lines(0, 100)
+
+
+def test_neither_of_two_equally_advanced_clones_deletes_the_segments_of_the_other(tmp_path, store):
+    settings = tier_settings(store, {"tier-orphan-age-ms": "100"})
+    with Node(tmp_path / "node", settings) as node:
+        create_tiered(node, "t", config=STAYS_LOCAL)
+        # A topic manifest is written after the list is checked and its own manifest is recorded.
+        wait_for_new_object(store, "topic", set())
+        assert node.stop() == 0
+        shutil.copytree(node.data, tmp_path / "clone" / node.data.name, ignore=shutil.ignore_patterns("*.sock"))
+        topics, manifests = names_in(store, "topic"), names_in(store, "manifests")
+        with Node(tmp_path / "clone", settings) as clone:
+            wait_for_new_object(store, "topic", topics)
+            node.start()
+            upload(node, 0, 1)
+            wait_for_new_object(store, "manifests", manifests)
+            write(clone, 0, 1, "cloned")
+            wait_for_error(clone, "copy of this cluster")
+        segments = remote_segments(store)
+        assert len(segments) == 2
+        restart(node, settings)
+        wait_for_error(node, "/conflict")
+        assert remote_segments(store) == segments
+        upload(node, 1, 2)
+
+        (conflict,) = [path for path in files_below(store) if path.name == "conflict"]
+        conflict.unlink()
+        eventually(lambda: len(remote_segments(store)), "the clone's segment is deleted", equals=2)
+
+
+def test_an_object_of_a_later_claim_stops_the_search_for_orphans(tmp_path, store):
+    with Node(tmp_path / "node", tier_settings(store, {"tier-orphan-age-ms": "100"})) as node:
+        create_tiered(node, "t", config=STAYS_LOCAL)
+        upload(node, 0, 1)
+        (listed,) = remote_segments(store)
+        start, claim, *rest = listed.name.split(".")
+        later = listed.with_name(".".join([start, claim[:-1] + "9", *rest]))
+        shutil.copy(listed, later)
+        wait_for_error(node, later.name)
+
+
+def test_write_caching_does_not_hold_back_uploads(node):
+    create_tiered(node, "t", config={"write.caching": "true"})
+    write(node, 0, 100)
+    wait_until_remote_only(node, "t", 100)
+    assert dlog(node, "consume", "t", "--count", 100) == lines(0, 100)
+
+
+def test_an_upload_waits_for_bandwidth_but_does_not_delay_the_shutdown(tmp_path, store):
+    with Node(tmp_path / "node", tier_settings(store, {"tier-upload-bytes-per-second": "1"})) as node:
+        create_tiered(node, "t")
+        dlog(node, "produce", "t", "--quiet", text="x" * 10_000 + "\n")
+        eventually(lambda: tier_status(node, "t")["partitions"][0]["lag_ms"] > 1000, "the upload is overdue")
+        assert remote_segments(store) == []
+        restart(node, tier_settings(store, {"tier-upload-bytes-per-second": "100000"}))
+        assert "shutdown timed out" not in node.log
+        wait_until_remote_only(node, "t", 1)
+
+
+def test_records_written_between_two_unclean_recoveries_win_over_listed_ones(tmp_path, store):
+    """Without an object store, the first recovery reuses the lost offsets and cannot cut the list."""
+    with NodeCluster(tmp_path / "cluster", 5, tier_settings(store, {"offsets-topic-replication-factor": "5"})) as cluster:
+        first, _, survivor, *others = cluster.nodes.values()
+        config = {"remote.storage.enable": "true", "unclean.leader.election.enable": "true"}
+        admin = kafka.admin.AdminClient({"bootstrap.servers": first.bootstrap})
+        topic = kafka.admin.NewTopic("t", 1, replica_assignment=[[3, 4, 5]], config=config)
+        admin.create_topics([topic])["t"].result(PATIENCE_S)
+
+        def wait_for_copy(value: bytes) -> None:
+            eventually(lambda: any(value in path.read_bytes() for path in files_below(survivor.data / "topics" / "t", "*.log")),
+                       "the survivor has the records", ignoring=FileNotFoundError)
+
+        write(first, 0, 10, "kept")
+        wait_for_copy(b"kept-000009")
+        survivor.kill()
+        write(first, 10, 20, "lost")
+        wait_until_uploaded(first, "t", 20)
+        tiered = survivor.settings
+        for node in (survivor, *others):
+            node.settings = {name: value for name, value in node.settings.items() if not name.startswith("tier")}
+        for node in others:
+            node.kill()
+        survivor.start()
+        write(first, 10, 15, "next")
+        for node in others:
+            node.start()
+        dlog(first, "cluster", "status", "--wait")
+        for node in (*others, survivor):
+            node.kill()
+        survivor.settings = tiered
+        survivor.start()
+        write(first, 15, 30, "last")
+        wait_until_uploaded(first, "t", 30)
+        assert dlog(first, "consume", "t", "--count", 30) == lines(0, 10, "kept") + lines(10, 15, "next") + lines(15, 30, "last")
