@@ -322,6 +322,8 @@ def test_an_unclean_recovery_continues_behind_the_list_or_cuts_it(tmp_path, stor
         admin = kafka.admin.AdminClient({"bootstrap.servers": first.bootstrap})
         topic = kafka.admin.NewTopic("t", 1, replica_assignment=[[3, 4, 5]], config=config)
         admin.create_topics([topic])["t"].result(PATIENCE_S)
+        # The leader creates __tiers through the controller, while all of its five replicas are up.
+        wait_until_uploaded(first, "t", 0)
 
         def write(start: int, end: int, kind: str) -> None:
             producer = kafka.Producer({"bootstrap.servers": first.bootstrap, "enable.idempotence": True})

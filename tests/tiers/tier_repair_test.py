@@ -211,6 +211,8 @@ def test_records_written_between_two_unclean_recoveries_win_over_listed_ones(tmp
         admin = kafka.admin.AdminClient({"bootstrap.servers": first.bootstrap})
         topic = kafka.admin.NewTopic("t", 1, replica_assignment=[[3, 4, 5]], config=config)
         admin.create_topics([topic])["t"].result(PATIENCE_S)
+        # The leader creates __tiers through the controller, while all of its five replicas are up.
+        wait_until_uploaded(first, "t", 0)
 
         def wait_for_copy(value: bytes) -> None:
             eventually(lambda: any(value in path.read_bytes() for path in files_below(survivor.data / "topics" / "t", "*.log")),

@@ -179,13 +179,15 @@ port::Task<Response> handle_create_topics(Request request) {
     metadata::CreateTopics creation{.validate_only = body->validate_only,
                                     .author = author_of(request)};
     metadata::CreateTopicsReply refused;
+    // A node forwards the creation of its internal topics to the controller as the owner.
+    const bool is_from_node = request.listener == nullptr && request.caller->is_owner;
     for (auto& asked : body->topics) {
         co_await share_loop(&request);
         metadata::NewTopic topic = new_topic(asked);
         if (!may_change_topic(request, topic.name) ||
             !node::authorize_settings(core, *request.caller, topic)) {
             refused.emplace_back(std::move(topic.name), std::unexpected(not_allowed()));
-        } else if (topic.name == "__tiers") {
+        } else if (topic.name == "__tiers" && !is_from_node) {
             // Its creator would choose the durability of all remote segment lists, for good.
             refused.emplace_back(std::move(topic.name), std::unexpected(internal_topic()));
         } else if (body->validate_only || admit(request, topic)) {
