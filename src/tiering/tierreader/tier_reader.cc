@@ -327,7 +327,7 @@ Task<void> TierReader::count_in_background(Key key, Offset from, Offset to, std:
 TierReader::Step<std::optional<std::int64_t>> TierReader::count_once(Key key, Offset from,
                                                                      Offset to) {
     DLOG_CO_TRY_ASSIGN(const Overlap found, co_await overlap(key, from, to));
-    // Another cluster's counts are untrusted, and there cannot be more records than offsets.
+    // A source cluster's counts are untrusted, and there cannot be more records than offsets.
     std::int64_t left = to.since(from);
     for (const tier::Extent& extent : found.inside) {
         if ((left -= extent.record_count) < 0) co_return std::nullopt;
