@@ -7,7 +7,9 @@ import confluent_kafka.admin
 import pytest
 from dlog_command import dlog, dlog_at
 from node import Node, NodeCluster, files_below
-from tiering import create_tiered, remote_segments, tier_settings, tier_status, wait_until_remote_only, wait_until_uploaded
+from tiering import (
+    create_tiered, remote_segments, tier_settings, tier_status, wait_until_remote_only, wait_until_uploaded,
+)
 from waiting import PATIENCE_S, eventually
 
 pytestmark = pytest.mark.full
@@ -46,7 +48,7 @@ def names_in(store, folder: str) -> set[str]:
 
 
 def wait_for_error(node, text: str) -> None:
-    eventually(lambda: tier_status(node, "t").get("error") or "", "the status has the error", until=lambda error: text in error)
+    eventually(lambda: tier_status(node, "t").get("error") or "", "the error appears", until=lambda got: text in got)
     before = node.metric("dlog_tier_errors_total")
     eventually(lambda: node.metric("dlog_tier_errors_total") >= before + 2, "two more attempts fail")
 
@@ -205,7 +207,8 @@ def test_an_upload_waits_for_bandwidth_but_does_not_delay_the_shutdown(tmp_path,
 
 def test_records_written_between_two_unclean_recoveries_win_over_listed_ones(tmp_path, store):
     """Without an object store, the first recovery reuses the lost offsets and cannot cut the list."""
-    with NodeCluster(tmp_path / "cluster", 5, tier_settings(store, {"offsets-topic-replication-factor": "5"})) as cluster:
+    settings = tier_settings(store, {"offsets-topic-replication-factor": "5"})
+    with NodeCluster(tmp_path / "cluster", 5, settings) as cluster:
         first, _, survivor, *others = cluster.nodes.values()
         config = {"remote.storage.enable": "true", "unclean.leader.election.enable": "true"}
         admin = kafka.admin.AdminClient({"bootstrap.servers": first.bootstrap})
@@ -215,7 +218,8 @@ def test_records_written_between_two_unclean_recoveries_win_over_listed_ones(tmp
         wait_until_uploaded(first, "t", 0)
 
         def wait_for_copy(value: bytes) -> None:
-            eventually(lambda: any(value in path.read_bytes() for path in files_below(survivor.data / "topics" / "t", "*.log")),
+            folder = survivor.data / "topics" / "t"
+            eventually(lambda: any(value in path.read_bytes() for path in files_below(folder, "*.log")),
                        "the survivor has the records", ignoring=FileNotFoundError)
 
         write(first, 0, 10, "kept")
@@ -239,4 +243,5 @@ def test_records_written_between_two_unclean_recoveries_win_over_listed_ones(tmp
         survivor.start()
         write(first, 15, 30, "last")
         wait_until_uploaded(first, "t", 30)
-        assert dlog(first, "consume", "t", "--count", 30) == lines(0, 10, "kept") + lines(10, 15, "next") + lines(15, 30, "last")
+        expected = lines(0, 10, "kept") + lines(10, 15, "next") + lines(15, 30, "last")
+        assert dlog(first, "consume", "t", "--count", 30) == expected
