@@ -9,7 +9,7 @@ foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_fo
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
         cluster/snapshots/push.cc log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/partition/tiered_log.cc
-        tiering/tiermanager/store_job.cc system/reactor/net_test.cc)
+        copies/tiermanager/store_job.cc system/reactor/net_test.cc)
     list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
 endforeach()
 
@@ -101,14 +101,12 @@ dlog_module(leaves)
 dlog_module(ledger TEST_LIBRARIES dlog_sim)
 dlog_module(keyrings TEST_LIBRARIES dlog_sim)
 
-# tiering
+# copies
 dlog_module(tier)
 dlog_module(tiercoordinator COLD TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(tierreader TEST_LIBRARIES dlog_sim)
 dlog_module(tiermanager COLD)
 dlog_module(tierrecovery COLD)
-
-# copies
 dlog_module(transfer TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(backup TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(mirror TEST_LIBRARIES dlog_broker dlog_sim)

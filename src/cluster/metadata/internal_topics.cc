@@ -9,8 +9,8 @@
 namespace dlog::metadata {
 
 bool must_be_compacted(std::string_view name) {
-    return name == "__consumer_offsets" || name == "__transaction_state" ||
-           name == "__tiers" || name == kSchemasTopicName;
+    return name == "__consumer_offsets" || name == "__transaction_state" || name == "__tiers" ||
+           name == kSchemasTopicName;
 }
 
 std::expected<void, std::string> check_internal_topic(std::string_view name, const ConfigMap& topic,

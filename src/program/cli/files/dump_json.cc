@@ -142,20 +142,20 @@ class JsonSink final : public DumpSink {
 
     void checkpoint(const std::string& path, const storage::LogImage& image) override {
         const storage::LogPosition point = image.recovery_point();
-        line(json_object({{"kind", json_string("checkpoint")},
-                          {"file", json_string(path)},
-                          {"log_start_offset", std::to_string(image.log_start_offset.value)},
-                          {"local_log_start_offset",
-                           std::to_string(image.local_log_start_offset().value)},
-                          {"recovery_offset", std::to_string(point.offset.value)},
-                          {"recovery_segment", std::to_string(point.segment.value)},
-                          {"recovery_position", std::to_string(point.position)},
-                          {"clean_stop", json_bool(image.is_clean)},
-                          {"cleaned_to", std::to_string(image.cleaned_to.value)},
-                          {"swapping", offset_json(image.swapping.value_or(kNoOffset))},
-                          {"segments", segments_json(image)},
-                          {"epochs", epochs_json(image)},
-                          {"producers", producers_json(image.producers)}}));
+        line(json_object(
+            {{"kind", json_string("checkpoint")},
+             {"file", json_string(path)},
+             {"log_start_offset", std::to_string(image.log_start_offset.value)},
+             {"local_log_start_offset", std::to_string(image.local_log_start_offset().value)},
+             {"recovery_offset", std::to_string(point.offset.value)},
+             {"recovery_segment", std::to_string(point.segment.value)},
+             {"recovery_position", std::to_string(point.position)},
+             {"clean_stop", json_bool(image.is_clean)},
+             {"cleaned_to", std::to_string(image.cleaned_to.value)},
+             {"swapping", offset_json(image.swapping.value_or(kNoOffset))},
+             {"segments", segments_json(image)},
+             {"epochs", epochs_json(image)},
+             {"producers", producers_json(image.producers)}}));
     }
 
     void corrupt_file(const std::string& path, std::string_view reason,
