@@ -12,11 +12,15 @@ from waiting import PATIENCE_S, eventually
 RECORDS = "".join(f"record {number}\n" for number in range(100))
 
 
-def overview(node: Node) -> dict:
-    request = urllib.request.Request(f"http://{node.host}:{node.http_port}/v1/cluster")
+def get_json(node: Node, path: str) -> dict:
+    request = urllib.request.Request(f"http://{node.host}:{node.http_port}{path}")
     request.add_header("Accept", "application/json")
     with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
         return json.load(response)
+
+
+def overview(node: Node) -> dict:
+    return get_json(node, "/v1/cluster")
 
 
 def test_sizes_and_record_counts_cover_the_object_store(node, store):
@@ -46,6 +50,13 @@ def test_sizes_and_record_counts_cover_the_object_store(node, store):
         return [(row["name"], row["records"], row.get("remote_bytes")) for row in overview(node)["topics"]]
 
     eventually(listed, "the console lists the topics", equals=[("events", 100, remote_bytes), ("plain", 0, None)])
+
+
+def test_the_console_waits_for_records_that_are_being_downloaded(node):
+    create_tiered(node, "events")
+    dlog(node, "produce", "events", text=RECORDS)
+    wait_until_remote_only(node, "events", 100)
+    assert len(get_json(node, "/v1/topics/events/records?limit=300")["records"]) == 100
 
 
 @pytest.mark.full

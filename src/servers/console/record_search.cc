@@ -28,6 +28,7 @@ constexpr std::int64_t kFetchBytes = 1 << 20;
 /// The target size of a window. The next window grows if the current one is well below it.
 constexpr std::size_t kWindowBytes = 2 << 20;
 constexpr std::int64_t kGrowth = 8;
+constexpr Duration kFetchWait = milliseconds(500);
 constexpr Duration kFetchTimeout = seconds(5);
 /// The maximum number of record views buffered to visit them in reverse order.
 constexpr std::size_t kRecordsAtOnce = 65'536;
@@ -91,22 +92,29 @@ Task<client::Result<client::Fetched>> RecordSearch::fetch(client::Cluster& clust
                                                           const Span* span) {
     const auto bytes = static_cast<std::int32_t>(
         std::min(span->end.since(span->next), kFetchBytes / kRecordBytes) * kRecordBytes);
-    client::Fetcher fetcher(cluster, {.wait_max = {},
+    client::Fetcher fetcher(cluster, {.wait_max = kFetchWait,
                                       .bytes_max = bytes,
                                       .partition_bytes_max = bytes,
                                       .isolation = client::Isolation::kReadCommitted});
     fetcher.assign(topic_, span->partition, span->next);
-    auto responses = co_await fetcher.poll(cluster.ports().clock.now() + kFetchTimeout);
+    const port::Clock& clock = cluster.ports().clock;
+    const Instant deadline = clock.now() + kFetchTimeout;
+    client::Result<std::vector<client::Fetched>> responses;
+    const auto has_result = [&] {
+        if (!responses) return true;
+        return !responses->empty() &&
+               (responses->front().error || responses->front().next_offset > span->next);
+    };
+    // A response is empty while the leader downloads the records from tiered storage, or if it is
+    // new and does not know yet that they are committed.
+    while (!has_result() && clock.now() < deadline) responses = co_await fetcher.poll(deadline);
     co_await fetcher.close();
-    if (!responses) co_return unexpected(std::move(responses).error());
-    for (client::Fetched& fetched : *responses) {
-        if (fetched.error || fetched.next_offset > span->next ||
-            fetched.high_watermark >= span->end)
-            co_return std::move(fetched);
+    if (!has_result()) {
+        co_return unexpected(client::broker_error(protocol::ErrorCode::kOffsetNotAvailable,
+                                                  client::partition_text(topic_, span->partition)));
     }
-    // A new leader may not know yet that the records are committed.
-    co_return unexpected(client::broker_error(protocol::ErrorCode::kOffsetNotAvailable,
-                                              client::partition_text(topic_, span->partition)));
+    if (!responses) co_return unexpected(std::move(responses).error());
+    co_return std::move(responses->front());
 }
 
 record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& span,
@@ -192,8 +200,7 @@ Task<client::Result<void>> RecordSearch::step(client::Cluster& cluster, const Vi
                 client::Error{.kind = client::ErrorKind::kCorrupt,
                               .detail = std::string(record::error_text(outcome.error()))});
         }
-        // A fetch makes no progress if compaction has removed the rest of the window.
-        span.next = fetched.next_offset > next ? std::min(fetched.next_offset, span.end) : span.end;
+        span.next = std::min(fetched.next_offset, span.end);
         unread_ -= span.next.since(next) + from.since(span.from);
     }
     spans_.pop_front();
