@@ -63,6 +63,9 @@ port::Task<client::Result<std::vector<std::uint8_t>>> key_of(Session& session,
     record::ReaderScratch scratch;
     for (const client::Fetched& fetched : *polled) {
         if (fetched.error) co_return unexpected(*fetched.error);
+        // The leader may still be downloading the record from tiered storage.
+        if (fetched.next_offset == fetched.from && fetched.from < fetched.high_watermark)
+            co_return reject("is not readable yet; try again");
         for (const ByteView batch : fetched.batches) {
             auto reader = record::BatchReader::open(batch, scratch);
             record::Record record;
