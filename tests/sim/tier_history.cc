@@ -1,6 +1,7 @@
 #include "tier_history.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "batches.h"
 #include "node/core.h"
@@ -203,10 +204,22 @@ void TierHistory::note_removal(const std::string& name) {
     removal_order_[name] = ++removals_;
     const auto listed = listed_ends_.find(name);
     if (listed == listed_ends_.end()) return;
-    const tier::Owner owner = tier::parse_object_name(name)->owner;
-    Watched& one = partitions_.at({owner.topic_id, owner.partition});
-    // The segments of a compacted topic are replaced without a change of the start.
-    if (!one.is_compacted) one.removed_to = std::max(one.removed_to, listed->second);
+    const tier::SegmentId id = *tier::parse_object_name(name);
+    Watched& one = partitions_.at({id.owner.topic_id, id.owner.partition});
+    // Compacted and damaged segments are replaced without a change of the start.
+    if (one.is_compacted || has_replacement(id, listed->second)) return;
+    one.removed_to = std::max(one.removed_to, listed->second);
+}
+
+bool TierHistory::has_replacement(const tier::SegmentId& id, Offset end) const {
+    const std::string prefix = tier::object_prefix(id.owner);
+    for (auto at = store_.objects.lower_bound(prefix);
+         at != store_.objects.end() && at->first.starts_with(prefix); ++at) {
+        const auto other = tier::parse_object_name(at->first);
+        if (!other || other->start >= end) continue;
+        if (std::tie(other->claim, other->created) > std::tie(id.claim, id.created)) return true;
+    }
+    return false;
 }
 
 /// Returns the name of a manifest that has the current list, or an empty string.

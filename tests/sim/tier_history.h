@@ -2,7 +2,8 @@
 /// - Each replica agrees with its plain twin (plain_twin.h).
 /// - A replica drops only records that are listed.
 /// - A listed object exists, and no segment is written twice under one name.
-/// - Once a segment is unlisted or deleted, no leader's log starts before the segment's end.
+/// - Once a segment is trimmed, or deleted without a replacement, no leader's log starts before its
+///   end.
 /// - In the end, the store has exactly the listed objects and the current manifests.
 #pragma once
 
@@ -69,6 +70,8 @@ class TierHistory {
     const std::string* find_listed(const std::string& name, std::uint64_t removals);
     void note_list(Watched& one, const tier::SegmentList& list, std::uint64_t removals);
     void note_removal(const std::string& name);
+    /// True if the store has a later upload that begins before `end`, the end of the segment `id`.
+    [[nodiscard]] bool has_replacement(const tier::SegmentId& id, Offset end) const;
     [[nodiscard]] std::string find_manifest(const Watched& one) const;
 
     History& history_;
