@@ -31,11 +31,23 @@ S3_KEY, S3_SECRET = "ann", "se/cr+et-of-ann"
 AZURE_ACCOUNT, AZURE_KEY = "acme", base64.b64encode(b"the key of the account acme").decode()
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
-# The emulator serves one request at a time, and Arrow leaves a download open while it sends others.
+# The emulator serves one request at a time, and Arrow leaves a download open while it sends others. So it gets
+# threads, and a lock around its storage, which is not thread-safe.
 GCS_EMULATOR = """
-import http.server, sys
+import http.server, sys, threading
 http.server.HTTPServer = http.server.ThreadingHTTPServer
+http.server.HTTPServer.request_queue_size = 128
 from gcp_storage_emulator.server import create_server
+from gcp_storage_emulator.storage import Storage
+lock = threading.RLock()
+def locked(method):
+    def call(*arguments, **options):
+        with lock:
+            return method(*arguments, **options)
+    return call
+for name, method in list(vars(Storage).items()):
+    if type(method) is type(locked):
+        setattr(Storage, name, locked(method))
 create_server("127.0.0.1", int(sys.argv[1]), in_memory=True, default_bucket=sys.argv[2]).run()
 """
 

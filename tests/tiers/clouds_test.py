@@ -143,7 +143,7 @@ def test_wrong_and_expired_credentials_of_azure_are_explained_and_not_shown(serv
     def with_token(token: str, code: int) -> str:
         return backup("list", server.url("empty"), code=code, AZURE_STORAGE_KEY="", AZURE_STORAGE_SAS_TOKEN=token)
 
-    with_token(azure_sas("2099-01-01T00:00:00Z"), 0)
+    assert "there is no finished backup" in with_token(azure_sas("2099-01-01T00:00:00Z"), 1)
     expired = with_token(azure_sas("2020-01-01T00:00:00Z"), 1)
     assert "az://history/empty/" in expired and "wrong or expired" in expired and "sig=" not in expired
     wrong = backup("list", server.url("empty"), code=1, AZURE_STORAGE_KEY="SElEREVO")
