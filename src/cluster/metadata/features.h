@@ -74,8 +74,11 @@ inline constexpr std::int16_t kRulesLevel = 17;
 /// Adds tiered storage: remote.storage.enable, the topic `__tiers`, and log state in Install.
 inline constexpr std::int16_t kTiersLevel = 18;
 
+/// Adds external tables and locations, and Iceberg tables in the object store.
+inline constexpr std::int16_t kLakehouseLevel = 19;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 18;
+inline constexpr std::int16_t kLatestFeatureLevel = 19;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

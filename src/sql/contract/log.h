@@ -98,6 +98,7 @@ struct Scan {
 
 class Locks;
 class Node;
+class Objects;
 
 /// `kSession` covers session state other than topics: the catalog and temporary objects.
 enum class Privilege : std::int8_t { kDescribe, kRead, kWrite, kAlter, kSession };
@@ -208,6 +209,8 @@ class Log {
                                                   std::string_view topic);
     /// Null if this log is not backed by a node.
     [[nodiscard]] virtual Node* node() { return nullptr; }
+    /// The user's access to object stores (contract/objects.h). Null if this log has none.
+    [[nodiscard]] virtual Objects* objects() { return nullptr; }
 
   protected:
     /// Fails as `truncate` does.

@@ -105,6 +105,7 @@ class StagedLog final : public Log {
         return log_->is_granted(user, privilege, topic);
     }
     Node* node() override { return log_->node(); }
+    Objects* objects() override { return log_->objects(); }
 
     /// Like `drop`, but the topic cannot be restored.
     [[nodiscard]] Result<void> purge(const TopicPtr& topic);

@@ -149,6 +149,8 @@ struct Topic {
     std::shared_ptr<const cdc::TableFormat> cdc = {};
     /// The raw setting `pipeline.definition`.
     std::string pipeline = {};
+    /// The raw setting `external.definition` of an external table or location. Otherwise empty.
+    std::string external = {};
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }
