@@ -34,8 +34,8 @@ dlog_module(decoding TEST_LIBRARIES dlog_idl)
 dlog_module(hashing)
 dlog_module(tablefile)
 dlog_module(telemetry)
-dlog_module(columnar)
 dlog_module(iceberg COLD)
+dlog_module(columnar)
 
 # system
 dlog_module(port TEST_LIBRARIES dlog_sim)

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "columnar/export_request.h"
 #include "protocol/record_variant.h"
 
 namespace dlog::runner {
@@ -30,6 +31,8 @@ std::optional<Buffer> encode(ReplyType answer) {
 struct TableFiles::Copy {
     std::atomic<bool> is_unwanted = false;
     bool is_made = false;
+    /// The client is the publisher of Iceberg tables, rather than an engine.
+    bool is_export = false;
     /// A request is using the copy. A second concurrent request is rejected.
     bool is_taken = false;
     Clock::time_point asked_at = Clock::now();
@@ -92,11 +95,14 @@ TableFiles::CopyPtr TableFiles::copy_for(const ipc::TableCopyCall& call) {
         known->second->asked_at = Clock::now();
         return known->second;
     }
-    // The column file builder has only one client, so a new job means that its earlier jobs are
-    // abandoned.
-    if (build_ && call.at == 0) drop_all();
+    // Each of the column builder's two clients runs one job at a time, so a new job means that the
+    // client has abandoned its earlier one.
+    const bool is_export = columnar::parse_export_request(call.version).has_value();
+    if (build_ && call.at == 0)
+        drop_if([&](const Copy& earlier) { return earlier.is_export == is_export; });
     if (is_stopping_ || call.at != 0 || copies_.size() >= kCopiesMax) return nullptr;
     const CopyPtr copy = copies_.emplace(call.number, std::make_shared<Copy>()).first->second;
+    copy->is_export = is_export;
     threads_.add({}, [this, copy, topic_id = call.topic_id, version = call.version] {
         auto file = build_ ? build_(version, copy->is_unwanted)
                            : engine_.copy_table(topic_id, version, copy->is_unwanted);
@@ -108,25 +114,22 @@ TableFiles::CopyPtr TableFiles::copy_for(const ipc::TableCopyCall& call) {
     return copy;
 }
 
-void TableFiles::drop_all() {
-    for (const auto& [number, copy] : copies_) copy->is_unwanted = true;
-    copies_.clear();
+void TableFiles::drop_if(const std::function<bool(const Copy&)>& is_abandoned) {
+    std::erase_if(copies_, [&](const auto& one) {
+        return one.second->is_unwanted = is_abandoned(*one.second);
+    });
 }
 
 void TableFiles::drop_idle() {
     const std::lock_guard lock(mutex_);
-    std::erase_if(copies_, [now = Clock::now()](const auto& one) {
-        const bool is_idle = now - one.second->asked_at > kIdleMax;
-        if (is_idle) one.second->is_unwanted = true;
-        return is_idle;
-    });
+    drop_if([now = Clock::now()](const Copy& copy) { return now - copy.asked_at > kIdleMax; });
 }
 
 void TableFiles::stop() {
     {
         const std::lock_guard lock(mutex_);
         is_stopping_ = true;
-        drop_all();
+        drop_if([](const Copy&) { return true; });
         made_.notify_all();
     }
     (void)threads_.finish(std::chrono::hours(1));

@@ -51,7 +51,7 @@ class TableFiles {
     /// Starts the copy on its first request. Returns null for an unknown copy, or at `kCopiesMax`.
     [[nodiscard]] CopyPtr copy_for(const ipc::TableCopyCall& call);
     /// Requires the mutex.
-    void drop_all();
+    void drop_if(const std::function<bool(const Copy&)>& is_abandoned);
 
     static constexpr std::size_t kCopiesMax = 2;
 

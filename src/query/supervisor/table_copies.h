@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "columnar/build_request.h"
 #include "columnar/copy_request.h"
+#include "columnar/export_request.h"
 #include "contract/error.h"
 #include "node/core.h"
 #include "port/task.h"
@@ -55,7 +56,8 @@ class TableCopy {
     const WantedCopy wanted_;
     const bool is_column_file_ = columnar::parse_copy_request(wanted_.version).has_value();
     /// The file comes from this node's column builder.
-    const bool is_build_ = columnar::parse_build_request(wanted_.version).has_value();
+    const bool is_build_ = columnar::parse_build_request(wanted_.version).has_value() ||
+                           columnar::parse_export_request(wanted_.version).has_value();
     NodeId source_;
     std::int64_t position_ = -1;  ///< the offset that the source's copy has reached
     std::int64_t number_ = 0;     ///< random id of the copy
