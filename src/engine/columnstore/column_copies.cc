@@ -22,12 +22,11 @@ constexpr std::size_t kColumnCopyPieceBytes = 1 << 20;
 /// The backoff after no other engine could supply a file for a missing offset range.
 constexpr std::int64_t kMissPauseMs = 2'000;
 
-/// Streams a column file, and holds a reference to it so that it stays on disk.
+/// Streams a column file. It keeps the file open, so the file may be deleted meanwhile.
 class ColumnFileCopy final : public contract::TableCopy {
   public:
-    ColumnFileCopy(std::string head, ColumnFilePtr file)
-        : file_(std::move(file)), piece_(std::move(head)) {
-        if (file_) stream_.open(file_->path(), std::ios::binary);
+    ColumnFileCopy(std::string head, const ColumnFilePtr& file) : piece_(std::move(head)) {
+        if (file) stream_.open(file->path(), std::ios::binary);
     }
 
     contract::Result<std::optional<std::string_view>> next() override {
@@ -41,7 +40,6 @@ class ColumnFileCopy final : public contract::TableCopy {
     }
 
   private:
-    const ColumnFilePtr file_;
     std::ifstream stream_;
     std::string piece_;
     bool has_named_ = false;
@@ -107,8 +105,8 @@ std::unique_ptr<contract::TableCopy> copy_requested(ColumnStore& store, const st
     return stream_file(file->name().text(), file);
 }
 
-std::unique_ptr<contract::TableCopy> stream_file(std::string head, ColumnFilePtr file) {
-    return std::make_unique<ColumnFileCopy>(std::move(head), std::move(file));
+std::unique_ptr<contract::TableCopy> stream_file(std::string head, const ColumnFilePtr& file) {
+    return std::make_unique<ColumnFileCopy>(std::move(head), file);
 }
 
 std::optional<std::string_view> next_piece(contract::TableCopy& copy,

@@ -25,7 +25,7 @@ namespace dlog::duck {
 
 /// Streams `head` as the first piece, followed by the contents of `file` if it is not null.
 [[nodiscard]] std::unique_ptr<contract::TableCopy> stream_file(std::string head,
-                                                               ColumnFilePtr file);
+                                                               const ColumnFilePtr& file);
 /// Waits for the next bytes. Returns nothing at the end, after an error, or if `pause` returns
 /// false.
 [[nodiscard]] std::optional<std::string_view> next_piece(contract::TableCopy& copy,

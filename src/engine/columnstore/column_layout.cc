@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/trim.h"
 #include "codec/crc32c.h"
+#include "iceberg/schema.h"
 #include "tables/table_indexes.h"
 #include "types/json_fields.h"
 #include "types/jsonb_type.h"
@@ -71,6 +72,51 @@ Value ids_of(const LogicalType& type, std::int32_t id) {
     for (const auto& [name, child] : children_of(type))
         ids.emplace_back(name, ids_of(child, child_field_id(id, name)));
     return Value::STRUCT(std::move(ids));
+}
+
+/// Returns a type that Iceberg, Spark and Parquet all support, and to which the cast is lossless.
+/// `depth` is the number of nesting levels that are left.
+LogicalType export_type(const LogicalType& type, int depth) {
+    using enum LogicalTypeId;
+    if (type.IsNested() && depth == 0) return LogicalType::JSON();
+    const auto child = [&](const LogicalType& part) { return export_type(part, depth - 1); };
+    switch (type.id()) {
+        case UTINYINT:
+        case USMALLINT:
+            return LogicalType::INTEGER;
+        case UINTEGER:
+            return LogicalType::BIGINT;
+        case UBIGINT:
+            return LogicalType::DECIMAL(20, 0);
+        case TIMESTAMP_SEC:
+        case TIMESTAMP_MS:
+            return LogicalType::TIMESTAMP;
+        // Iceberg has TIME, but Spark rejects any table with such a column.
+        case TIME:
+        case VARCHAR:
+            return LogicalType::VARCHAR;
+        case LIST:
+            return LogicalType::LIST(child(duckdb::ListType::GetChildType(type)));
+        case ARRAY:
+            return LogicalType::LIST(child(duckdb::ArrayType::GetChildType(type)));
+        case MAP:
+            return LogicalType::MAP(child(duckdb::MapType::KeyType(type)),
+                                    child(duckdb::MapType::ValueType(type)));
+        case STRUCT: {
+            auto members = children_of(type);
+            for (auto& [name, member] : members) {
+                if (name.empty() || is_reserved(name)) return LogicalType::JSON();
+                member = child(member);
+            }
+            return LogicalType::STRUCT(std::move(members));
+        }
+        // Their text would not tell the number 1 from the string '1'.
+        case UNION:
+        case VARIANT:
+            return LogicalType::JSON();
+        default:
+            return fits_file(type) ? type : LogicalType::VARCHAR;
+    }
 }
 
 }  // namespace
@@ -204,6 +250,40 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const contr
     return columns;
 }
 
+std::vector<FileColumn> export_columns(duckdb::ClientContext& context,
+                                       const contract::Topic& topic) {
+    std::vector<FileColumn> columns = file_columns(context, topic);
+    std::erase_if(columns, [](const auto& column) { return column.source >= Source::kField; });
+    for (std::size_t i = 0; i < topic.fields.size(); ++i) {
+        const contract::Field& field = topic.fields[i];
+        // As in SQL, only the first field of a name is a column. The others remain in `_rest`.
+        if (field.name.empty() || topic.find_field(field.name) != &field) continue;
+        columns.push_back({.name = field.name,
+                           .type = type_of(context, field),
+                           .id = field_id(topic, source_of_field(i)),
+                           .source = source_of_field(i)});
+    }
+    std::set<std::string> names;
+    std::set<std::int32_t> ids;
+    for (FileColumn& column : columns) {
+        // A declared column keeps its name if Iceberg allows it, even that of a system column.
+        const contract::Field* const own =
+            column.source < Source::kField ? nullptr : &topic.fields[field_index(column.source)];
+        const auto is_taken = [&](const std::string& name) {
+            const contract::Field* const owner = topic.find_field(name);
+            return iceberg::column_name(name) != name || is_reserved(name) ||
+                   (owner != nullptr && owner != own) || !names.insert(lower_ascii(name)).second;
+        };
+        while (is_taken(column.name)) column.name.insert(0, "_log");
+        column.stored_name = column.name;
+        column.stored_type = export_type(column.type, kColumnDepthMax);
+        // Field ids are hashes, which can collide. A JSON column needs no ids for its children.
+        while (ids.contains(column.id)) ++column.id;
+        if (!take_ids(column.stored_type, column.id, ids)) column.stored_type = LogicalType::JSON();
+    }
+    return columns;
+}
+
 std::vector<Source> sorted_columns(const contract::Topic& topic) {
     std::set<Source> sources;
     const auto add = [&](std::string_view name) {
@@ -221,7 +301,7 @@ std::vector<Source> sorted_columns(const contract::Topic& topic) {
 Value field_ids_option(const std::vector<FileColumn>& columns) {
     duckdb::child_list_t<Value> ids;
     for (const FileColumn& column : columns)
-        ids.emplace_back(column.stored_name, ids_of(column.type, column.id));
+        ids.emplace_back(column.stored_name, ids_of(column.stored_type, column.id));
     return Value::STRUCT(std::move(ids));
 }
 

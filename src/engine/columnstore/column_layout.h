@@ -22,6 +22,8 @@ struct FileColumn {
     Source source = Source::kRow;
     /// The name in the file: for a declared column its member, which a rename does not change.
     std::string stored_name = name;
+    /// The type in the file, to which the writer casts the values.
+    duckdb::LogicalType stored_type = type;
 };
 
 /// Returns the field id of a column, or 0 for `Source::kRow`. The id of a declared column is a hash
@@ -56,6 +58,11 @@ inline constexpr std::int64_t kUsualWidth = 16;
 /// an active transaction.
 [[nodiscard]] std::vector<FileColumn> file_columns(duckdb::ClientContext& context,
                                                    const contract::Topic& topic);
+/// Returns the columns of a file that is written only for Iceberg readers: the system columns of
+/// `file_columns`, and every declared column. Their names are valid in Iceberg and unique, and
+/// their stored types hold all values exactly (docs/iceberg.md). Requires an active transaction.
+[[nodiscard]] std::vector<FileColumn> export_columns(duckdb::ClientContext& context,
+                                                     const contract::Topic& topic);
 
 /// Limits the sorted copies per file. Each takes 12 bytes per record, which can exceed the size of
 /// the column file.

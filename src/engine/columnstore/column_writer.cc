@@ -28,20 +28,20 @@ constexpr std::int64_t kDictionaryEntries = 24'576 * kUsualWidth;
 constexpr std::int64_t kDictionaryBytes = 32 << 20;
 
 std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
-                                        const std::vector<FileColumn>& columns) {
+                                        const std::vector<FileColumn>& columns, FileUse use) {
     duckdb::vector<std::string> names;
     duckdb::vector<duckdb::LogicalType> types;
     std::int64_t width = 0;
     for (const FileColumn& column : columns) {
-        width += count_leaves(column.type);
+        width += count_leaves(column.stored_type);
         names.push_back(column.stored_name);
-        types.push_back(column.type);
+        types.push_back(column.stored_type);
     }
     const auto share_of = [&](std::int64_t all) {
         return Value::BIGINT(all / std::max(width, kUsualWidth));
     };
     return make_parquet_writer(context, names, std::move(types),
-                               {{"parquet_version", Value("V2")},
+                               {{"parquet_version", Value(use == FileUse::kExport ? "V1" : "V2")},
                                 {"compression", Value("zstd")},
                                 {"write_bloom_filter", Value::BOOLEAN(false)},
                                 {"dictionary_size_limit", share_of(kDictionaryEntries)},
@@ -74,21 +74,31 @@ void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, OffsetS
 }  // namespace
 
 GroupWriter::GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns,
-                         std::int64_t group_rows, Append append, Pause pause)
+                         FileUse use, std::int64_t group_rows, Append append, Pause pause)
     : context_(context),
-      writer_(make_writer(context, columns)),
+      writer_(make_writer(context, columns, use)),
       group_rows_(static_cast<duckdb::idx_t>(group_rows)),
       append_(std::move(append)),
-      pause_(std::move(pause)) {}
-
-const duckdb::vector<duckdb::LogicalType>& GroupWriter::types() const {
-    return writer_->types();
+      pause_(std::move(pause)) {
+    for (const FileColumn& column : columns) types_.push_back(column.type);
 }
 
 void GroupWriter::add(duckdb::DataChunk& rows) {
     if (rows.size() == 0) return;
-    if (!group_) group_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context_, types());
-    group_->Append(rows);
+    if (!group_)
+        group_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context_, writer_->types());
+    duckdb::DataChunk stored;
+    stored.InitializeEmpty(writer_->types());
+    for (std::size_t i = 0; i < types_.size(); ++i) {
+        if (types_[i] == stored.data[i].GetType()) {
+            stored.data[i].Reference(rows.data[i]);
+            continue;
+        }
+        stored.data[i].Initialize();
+        duckdb::VectorOperations::Cast(context_, rows.data[i], stored.data[i], rows.size());
+    }
+    stored.SetCardinality(rows);
+    group_->Append(stored);
     row_count_ += static_cast<std::int64_t>(rows.size());
     if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMax) return;
     row_bytes_ += group_->SizeInBytes();
@@ -103,9 +113,10 @@ void GroupWriter::finish() {
     append_(writer_->take());
 }
 
-BuiltFile ColumnWriter::make(contract::Log& log) const {
+BuiltFile ColumnWriter::make(contract::Log& log, FileUse use) const {
     const OffsetSpan offsets = target.offsets;
-    const std::vector<FileColumn> columns = file_columns(context, *topic);
+    const std::vector<FileColumn> columns =
+        use == FileUse::kExport ? export_columns(context, *topic) : file_columns(context, *topic);
     std::vector<Source> sources;
     for (const FileColumn& column : columns) sources.push_back(column.source);
     std::vector<DeclaredColumn> declared;
@@ -115,7 +126,7 @@ BuiltFile ColumnWriter::make(contract::Log& log) const {
         static_cast<std::size_t>(std::ranges::find(sources, Source::kOffset) - sources.begin());
 
     NewColumnFile file(store, target, replaced_bytes);
-    GroupWriter writer(context, columns, group_rows, append_to(file), pause);
+    GroupWriter writer(context, columns, use, group_rows, append_to(file), pause);
     RecordColumns records(context, topic, std::move(sources), std::move(declared));
     records.open(target.partition,
                  log.read({.topic = topic,
@@ -139,7 +150,7 @@ BuiltFile ColumnWriter::merge(const std::vector<ColumnFilePtr>& files) const {
     const OffsetSpan offsets = target.offsets;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     NewColumnFile file(store, target, replaced_bytes);
-    GroupWriter writer(context, columns, group_rows, append_to(file), pause);
+    GroupWriter writer(context, columns, FileUse::kColumnFile, group_rows, append_to(file), pause);
     std::int64_t next = offsets.first;
     for (const ColumnFilePtr& each : files) {
         const OffsetSpan part = each->name().offsets.within(offsets);

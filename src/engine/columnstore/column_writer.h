@@ -17,16 +17,21 @@ namespace dlog::duck {
 /// A callback that throttles the writer; false cancels it. See `ColumnMaintainer::Turn::pause`.
 using Pause = std::function<bool()>;
 
-/// Encodes rows as a Parquet file (version 2, zstd, with field ids). Throws DuckDB's exceptions,
-/// including an interrupt if `pause` returns false.
+/// A column file uses the encodings of Parquet 2, which are smaller. An export has `export_columns`
+/// and the encodings of Parquet 1, which all Iceberg readers support.
+enum class FileUse : std::uint8_t { kColumnFile, kExport };
+
+/// Encodes rows as a Parquet file (zstd, with field ids). Throws DuckDB's exceptions, including an
+/// interrupt if `pause` returns false.
 class GroupWriter {
   public:
     using Append = std::function<void(std::string_view bytes)>;
 
-    GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns,
+    GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns, FileUse use,
                 std::int64_t group_rows, Append append, Pause pause);
 
-    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const;
+    /// The types that `add` expects.
+    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const { return types_; }
     [[nodiscard]] std::int64_t row_count() const { return row_count_; }
     /// The total in-memory size of the row groups written so far.
     [[nodiscard]] std::size_t row_bytes() const { return row_bytes_; }
@@ -37,6 +42,7 @@ class GroupWriter {
   private:
     duckdb::ClientContext& context_;
     const std::unique_ptr<FileWriter> writer_;
+    duckdb::vector<duckdb::LogicalType> types_;
     const duckdb::idx_t group_rows_;
     const Append append_;
     const Pause pause_;
@@ -67,7 +73,7 @@ struct ColumnWriter {
 
     /// Builds the file from records. It covers fewer offsets than `target` if the records are
     /// large.
-    BuiltFile make(contract::Log& log) const;
+    BuiltFile make(contract::Log& log, FileUse use = FileUse::kColumnFile) const;
     /// `files` must have the topic's current columns and cover the target's offsets, in order.
     BuiltFile merge(const std::vector<ColumnFilePtr>& files) const;
     /// Builds a sorted copy of `file`, which must have the topic's current columns.

@@ -69,15 +69,12 @@ std::optional<iceberg::Field> iceberg_field(std::string name, const LogicalType&
 
 }  // namespace
 
-bool fits_iceberg(const LogicalType& type) {
-    return iceberg_field("", type, 0).has_value();
-}
-
 iceberg::Schema iceberg_schema(const std::vector<FileColumn>& columns, std::uint32_t columns_hash) {
     iceberg::Schema schema{.id = static_cast<std::int32_t>(columns_hash >> 1), .fields = {}};
     std::set<std::string> names;
     for (const FileColumn& column : columns) {
-        auto field = iceberg_field(iceberg::column_name(column.name), column.type, column.id);
+        auto field =
+            iceberg_field(iceberg::column_name(column.name), column.stored_type, column.id);
         if (field && names.insert(lower_ascii(field->name)).second)
             schema.fields.push_back(*std::move(field));
     }

@@ -9,10 +9,8 @@
 
 namespace dlog::duck {
 
-/// Returns false for types that Iceberg or its readers do not support (docs/iceberg.md).
-[[nodiscard]] bool fits_iceberg(const duckdb::LogicalType& type);
-
-/// Omits the columns of unsupported types. `columns_hash` is `FileName::columns` of the files.
+/// Omits the columns whose stored types Iceberg or its readers do not support; `export_columns`
+/// returns none of them. `columns_hash` is `FileName::columns` of the files.
 [[nodiscard]] iceberg::Schema iceberg_schema(const std::vector<FileColumn>& columns,
                                              std::uint32_t columns_hash);
 

@@ -4,6 +4,7 @@
 
 #include "base/sqlstate.h"
 #include "columnar/build_request.h"
+#include "columnar/export_request.h"
 #include "columnstore/column_copies.h"
 #include "duck/errors.h"
 
@@ -80,8 +81,10 @@ std::unique_ptr<contract::TableCopy> ColumnBuilder::serve(std::string_view reque
                                                           contract::Log& log,
                                                           const Pause& pause) const {
     const auto parsed = columnar::parse_build_request(request);
-    if (!parsed) return nullptr;
+    const auto exported = columnar::parse_export_request(request);
+    if (!parsed && !exported) return nullptr;
     try {
+        if (exported) return serve_export(*exported, *connect_(log), log, options_, pause);
         ColumnJob job{.topic = value_or_raise(log.find(parsed->topic)), .target = parsed->target};
         if (!job.topic || !is_target_current(job.target, *job.topic))
             return stream_file("the topic changed after the job was planned", nullptr);
@@ -89,7 +92,6 @@ std::unique_ptr<contract::TableCopy> ColumnBuilder::serve(std::string_view reque
             job.inputs.push_back(std::make_shared<ColumnFile>(options_.columns_dir, name));
         ColumnStore scratch(options_.spill_dir, options_.columns_bytes);
         const BuiltFile built = build(job, scratch, log, pause);
-        // The file stays on disk until the stream releases it.
         scratch.remove(built.file);
         columnar::BuildResponse response{.name = built.file->name(), .row_count = built.row_count};
         for (const contract::OffsetRange& range : built.ranges)

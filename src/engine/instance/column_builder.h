@@ -36,8 +36,8 @@ class ColumnBuilder {
     /// exits.
     BuiltFile build(const ColumnJob& job, ColumnStore& store, contract::Log& log,
                     const Pause& pause) const;
-    /// Serves a `build` request in the builder process. If the job fails, the stream holds only the
-    /// error message.
+    /// Serves a `build` or `export` request in the builder process. If the job fails, the stream
+    /// holds only the error message.
     [[nodiscard]] std::unique_ptr<contract::TableCopy> serve(std::string_view request,
                                                              contract::Log& log,
                                                              const Pause& pause) const;

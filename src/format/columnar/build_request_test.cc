@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "columnar/export_request.h"
+
 namespace dlog::columnar {
 namespace {
 
@@ -19,6 +21,28 @@ TEST_CASE("build requests and responses round-trip, and other texts are rejected
     CHECK_FALSE(parse_build_response(response.text() + " 1"));
     CHECK_FALSE(parse_build_response(file.text() + " -1"));
     CHECK_FALSE(parse_build_response(""));
+}
+
+TEST_CASE("export requests and responses round-trip, and other texts are rejected") {
+    const ExportRequest request{"t.1", "a-b", kAllRows, {3, INT64_MAX}};
+    CHECK((parse_export_request(request.text()) == request));
+    CHECK_FALSE(parse_export_request(request.text() + " 1"));
+    CHECK_FALSE(parse_export_request("build t.1 a-b 0 3 9"));
+
+    const iceberg::Field list{7, "a \"b\"\n\\", "list", {{8, "element", "decimal(20, 0)"}}};
+    ExportResponse response{.schema = {5, {list}}, .sources = {{{1, 9}, 2}}, .row_count = 6};
+    const auto parsed = parse_export_response(response.text());
+    REQUIRE(parsed);
+    CHECK(parsed->schema.json() == response.schema.json());
+    CHECK((parsed->sources == response.sources));
+    CHECK_FALSE(parse_export_response("the topic changed after the job was planned"));
+    CHECK_FALSE(parse_export_response("0 0 0 0 18446744073709551615"));
+    response.schema.fields[0].children.clear();
+    CHECK_FALSE(parse_export_response(response.text()));
+    response.schema.fields = {list};
+    for (int i = 0; i < 100; ++i)
+        response.schema.fields = {{1, "s", "struct", response.schema.fields}};
+    CHECK_FALSE(parse_export_response(response.text()));
 }
 
 }  // namespace

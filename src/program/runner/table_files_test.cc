@@ -73,7 +73,7 @@ struct CopyCalls {
     std::string piece(std::int64_t number, std::int64_t at, const std::string& topic_id = "t") {
         ipc::TableCopyCall call;
         call.topic_id = topic_id;
-        call.version = "1";
+        call.version = version;
         call.number = number;
         call.at = at;
         return text<ipc::TableCopyReply>(std::move(call), [](const auto& answer) {
@@ -92,7 +92,14 @@ struct CopyCalls {
     ~CopyCalls() { files.stop(); }
 
     SmallEngine engine;
-    TableFiles files{engine};
+    bool is_builder = false;
+    std::string version = "1";
+    TableFiles files{
+        engine,
+        is_builder
+            ? [this](std::string_view,
+                     const auto& is_unwanted) { return engine.copy_table("t", "1", is_unwanted); }
+            : TableFiles::Build()};
 };
 
 TEST_CASE("other nodes get copies of tables piece by piece, two at a time") {
@@ -117,6 +124,21 @@ TEST_CASE("other nodes get copies of tables piece by piece, two at a time") {
     CHECK(calls.first_piece(4, "u") == "refused");
     calls.engine.is_free = false;
     CHECK(calls.piece(5, 0) == "waits");
+}
+
+TEST_CASE("a job of the column builder cancels only the earlier job of the same client") {
+    CopyCalls calls{.engine = {}, .is_builder = true};
+    calls.engine.is_free = true;
+    CHECK(calls.first_piece(1) == "a");
+    calls.version = "export t t 0 0 9";
+    CHECK(calls.first_piece(2) == "a");
+    CHECK(calls.first_piece(3) == "a");
+    CHECK(calls.piece(2, 1) == "refused");
+    CHECK(calls.piece(1, 1) == "b");
+    calls.version = "1";
+    CHECK(calls.first_piece(4) == "a");
+    CHECK(calls.piece(1, 2) == "refused");
+    CHECK(calls.piece(3, 1) == "b");
 }
 
 }  // namespace
