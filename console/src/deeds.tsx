@@ -36,6 +36,7 @@ export const verbs: Record<string, [string, string]> = {
   CreateTopics: ['create', 'created'],
   DeleteAcls: ['delete ACLs of', 'deleted ACLs of'],
   DeleteGroups: ['delete', 'deleted'],
+  DeleteObject: ['delete', 'deleted'],
   DeleteRecords: ['erase records of', 'erased records of'],
   DeleteTopics: ['delete', 'deleted'],
   ElectLeaders: ['elect leaders in', 'elected leaders in'],
@@ -43,6 +44,8 @@ export const verbs: Record<string, [string, string]> = {
   OffsetCommit: ['reset offsets of', 'reset offsets of'],
   OffsetDelete: ['delete offsets of', 'deleted offsets of'],
   Produce: ['produce to', 'produced to'],
+  ReadObjects: ['read', 'read'],
+  WriteObject: ['write', 'wrote'],
 };
 
 export const nameOf = (principal: string) => (principal === 'User:*' ? 'all users' : principal.replace(/^User:/, ''));

@@ -10,6 +10,7 @@
 #include "metadata/state.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
+#include "schema/external.h"
 
 namespace dlog::metadata {
 namespace {
@@ -22,11 +23,19 @@ std::string_view setting_or_empty(const ConfigMap& topic, std::string_view name)
 }
 
 std::set<std::string> sql_definitions(const ConfigMap& topic) {
-    std::set<std::string> definitions = {std::string(setting_or_empty(topic, "view"))};
+    std::set<std::string> definitions = {
+        std::string(setting_or_empty(topic, "view")),
+        std::string(setting_or_empty(topic, schema::kExternalSetting))};
     if (const auto columns = schema::parse_columns(setting_or_empty(topic, schema::kSetting)))
         for (const schema::Column& column : *columns) definitions.insert(column.default_value);
     definitions.erase("");
     return definitions;
+}
+
+bool is_external_location(const ConfigMap& topic, std::string_view definition) {
+    if (definition != setting_or_empty(topic, schema::kExternalSetting)) return false;
+    const auto external = schema::parse_external(definition);
+    return external && external->kind == schema::External::Kind::kLocation;
 }
 
 std::string_view principal_in(std::string_view user) {
@@ -71,6 +80,9 @@ std::expected<void, std::string> record_authors(const State& state, const Author
         const schema::Authors named = requested.of(sql);
         const schema::Authors known = before.of(sql);
         const bool is_unchanged = kept.contains(sql) && (named.empty() || named == known);
+        // The copy of a location is accepted, but works only if all its authors are super users.
+        if (!is_unchanged && named.empty() && !author.is_super && is_external_location(next, sql))
+            return std::unexpected("Only a super user can define an external location.");
         list.add(sql, is_unchanged ? known : written_by(author, named));
     }
     std::string text = list.text();
@@ -86,6 +98,10 @@ std::expected<void, std::string> record_authors(const State& state, const Author
 std::string authors_of_copy(const ConfigMap& topic) {
     schema::AuthorList list(setting_or_empty(topic, schema::kAuthorsSetting));
     for (const std::string& sql : sql_definitions(topic)) list.complete(sql);
+    // Unlike a view, this definition lends its author's privileges to others, and the source of a
+    // copy can name any author.
+    if (const auto external = topic.find(schema::kExternalSetting); external != topic.end())
+        list.add(external->second, {std::string(schema::kUnknownAuthor)});
     return list.text();
 }
 

@@ -37,6 +37,7 @@ constexpr NewSetting kNewSettings[] = {
     {"compaction.strategy.rule", kRulesLevel},
     {"debezium.decimals", kRulesLevel},
     {"debezium.time.unit", kRulesLevel},
+    {"external.definition", kLakehouseLevel},
     {"format", kRulesLevel},
     {"key.format", kRulesLevel},
     {"mirror.writer", kMirrorWriterLevel},

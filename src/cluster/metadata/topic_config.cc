@@ -10,12 +10,14 @@
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
+#include "metadata/settings/external_settings.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
 #include "rules/record_rule.h"
 #include "schema/columns.h"
 #include "schema/comments.h"
 #include "schema/constraints.h"
+#include "schema/external.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
@@ -266,6 +268,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
         return std::unexpected("Configuration " + format.error() + '.');
     if (auto check = check_unclean_election(topic); !check) return check;
     if (auto check = check_pipeline_settings(topic); !check) return check;
+    if (auto check = check_external_settings(topic); !check) return check;
     if (auto check = check_tiering(topic, broker); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
@@ -318,8 +321,9 @@ std::expected<void, std::string> check_immutable(const ConfigMap& present, const
                                                    : after != next.end() && *before == *after;
         if (!stays) changed = name;
     }
-    if (present.contains(schema::kLiveQuerySetting) != next.contains(schema::kLiveQuerySetting))
-        changed = schema::kLiveQuerySetting;
+    for (const std::string_view name : {schema::kLiveQuerySetting, schema::kExternalSetting}) {
+        if (present.contains(name) != next.contains(name)) changed = name;
+    }
     if (changed.empty()) return {};
     return std::unexpected("Configuration " + std::string(changed) +
                            " can only be set at topic creation.");

@@ -16,6 +16,7 @@
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
 #include "protocol/messages/create_topics.h"
+#include "schema/external.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
 #include "transfer/access_plan.h"
@@ -46,6 +47,7 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "debezium.decimals",
                                            "debezium.time.unit",
                                            "encryption",
+                                           "external.definition",
                                            "format",
                                            "indexes",
                                            "key.format",
@@ -156,6 +158,8 @@ class CopyMaker {
             other = query;
         if (present.contains(schema::kPipelineSetting) != wanted_.is_pipeline())
             other = schema::kPipelineSetting;
+        const std::string_view external = schema::kExternalSetting;
+        if (present.contains(external) != wanted_.settings.contains(external)) other = external;
         if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +

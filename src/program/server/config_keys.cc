@@ -420,6 +420,13 @@ std::vector<ConfigKey> tier_keys() {
          .documentation = "How long the objects of a failed upload stay in the object store.",
          .minimum = 1,
          .maximum = kTokenMsMax},
+        {.name = "tier.verify.replicas",
+         .type = KeyType::kChoice,
+         .default_value = "all",
+         .value_name = "WHICH",
+         .documentation = "The replicas that download and check records before dropping them. "
+                          "With `leader`, this node's followers check only the index and the size.",
+         .choices = "all|leader"},
         {.name = "tier.interval.ms",
          .type = KeyType::kInteger,
          .default_value = "1000",
@@ -427,6 +434,20 @@ std::vector<ConfigKey> tier_keys() {
          .documentation = "How often tiered partitions are checked for uploads and retention.",
          .minimum = 1,
          .maximum = 3'600'000},
+        {.name = "iceberg.commit.interval.ms",
+         .type = KeyType::kInteger,
+         .default_value = "60000",
+         .value_name = "MS",
+         .documentation = "How often new records are added to the Iceberg table of a tiered topic.",
+         .minimum = 1,
+         .maximum = 86'400'000},
+        {.name = "iceberg.snapshot.retention.ms",
+         .type = KeyType::kInteger,
+         .default_value = "3600000",
+         .value_name = "MS",
+         .documentation = "How long a snapshot of such a table stays readable after the next one.",
+         .minimum = 0,
+         .maximum = kTokenMsMax},
     };
 }
 
@@ -660,6 +681,13 @@ std::vector<ConfigKey> sql_keys() {
                           "may use the same amount again.",
          .minimum = 64 << 20,
          .maximum = std::int64_t{1} << 50},
+        {.name = "sql.external.directories",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "DIRS",
+         .documentation = "The directories that external tables and COPY may name in `file://` "
+                          "URLs, separated by commas. They must not overlap the data directory or "
+                          "`tier.url`."},
         {.name = "sql.engines.max",
          .type = KeyType::kInteger,
          .default_value = "8",
@@ -765,6 +793,7 @@ int find_config_key(std::string_view name) {
 
 std::string flag_name(std::string_view key) {
     if (key == "tier.url") return "tier";
+    if (key == "sql.external.directories") return "external-dir";
     std::string name(key);
     for (char& c : name) {
         if (c == '.') c = '-';

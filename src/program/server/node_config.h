@@ -1,6 +1,9 @@
 /// Converts the configuration to the broker's NodeConfig.
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "node/node_config.h"
 #include "server/config.h"
 
@@ -8,6 +11,9 @@ namespace dlog::server {
 
 /// The error names the invalid key, or the two keys that conflict.
 [[nodiscard]] ConfigResult<node::NodeConfig> make_node_config(const Config& config);
+
+/// Returns `sql.external.directories` as absolute paths that end with a slash.
+[[nodiscard]] std::vector<std::string> external_directories(const Config& config);
 
 /// Lowers `connections_max` and `open_files_max` to fit the file descriptor limit. Connections get
 /// at most three quarters and segment files the rest, so that clients cannot starve partitions of

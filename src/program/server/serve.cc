@@ -37,7 +37,9 @@
 #include "port/spawn.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
+#include "publisher/publisher.h"
 #include "reactor/clock.h"
+#include "reactor/loop.h"
 #include "reactor/reactor.h"
 #include "registry/service.h"
 #include "server/alert_settings.h"
@@ -205,6 +207,11 @@ pipelines::Settings pipeline_settings(const Config& config, const port::Ports& h
             .make_transformer = std::bind_front(transform::make_transformer, home, home, launcher)};
 }
 
+publisher::Settings publisher_settings(const Config& config) {
+    return {.commit_interval = milliseconds(config.integer("iceberg.commit.interval.ms")),
+            .snapshot_retention = milliseconds(config.integer("iceberg.snapshot.retention.ms"))};
+}
+
 /// Owns the broker and the services around it, and serves HTTP. Runs on core 0.
 class Server {
   public:
@@ -221,6 +228,8 @@ class Server {
           node_(cores_, std::move(config),
                 {.peers = pointers_to(peer_nets_), .encrypting = pointers_to(client_nets_)}),
           sql_(node_.cores(), inner_access(node_), std::move(sql)),
+          publisher_(publisher::add_publisher(*node_.cores()[0], publisher_settings(settings),
+                                              inner_access(node_), sql_)),
           telemetry_(*node_.cores()[0], make_otlp_config(settings), security_.otlp,
                      [this] { return node_.is_ready(); }),
           alerts_(*node_.cores()[0], sql_, telemetry_.store(), std::move(security_.alerts)),
@@ -250,6 +259,7 @@ class Server {
         postgres_ = co_await node_.serve_sql(&sql_, security_.postgres);
         cores_[0].spawn.spawn(sql_.clean_up());
         sql_.keep_topics();
+        publisher_.serve();
         telemetry_.start();
         alerts_.start();
         pipelines_.serve();
@@ -263,6 +273,7 @@ class Server {
     port::Task<void> stop() {
         stopping_.raise();
         alerts_.interrupt();
+        publisher_.interrupt();
         sql_.interrupt();
         if (observer_ != nullptr) co_await observer_->finish();
         co_await node_.stop();
@@ -350,6 +361,7 @@ class Server {
     const std::shared_ptr<node::TokenIssuers> tokens_;
     broker::Broker node_;
     supervisor::EngineService sql_;
+    publisher::Publisher& publisher_;
     otlp::Service telemetry_;
     alerts::Service alerts_;
     pipelines::Service& pipelines_;
@@ -393,6 +405,14 @@ void handle_signals(Running& running) {
     });
 }
 
+port::Task<void> run_on_pool(std::shared_ptr<reactor::WorkerPool> pool,
+                             std::function<void()> work) {
+    co_await reactor::BlockingCall(*reactor::Loop::current(), pool.get(), [&work] {
+        work();
+        return true;
+    });
+}
+
 /// Both arguments must outlive the returned runner.
 supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config) {
     const auto start = [&reactor, &config](const std::string& privileges,
@@ -404,6 +424,12 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& 
             .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
             .is_compiling = is_engine_compiling,
             .launcher = subprocess_launcher(reactor),
+            .objects = {.directories = external_directories(config),
+                        .run_blocking = std::bind_front(
+                            run_on_pool,
+                            std::make_shared<reactor::WorkerPool>(
+                                "dlog-external", 8, reactor::WorkerPool::Priority::kBackground)),
+                        .cloud_launcher = cloud_launcher(reactor.ports(CoreId{0}))},
             .engines_max = static_cast<std::size_t>(config.integer("sql.engines.max")),
             .has_columns = config.integer("sql.columns.bytes") > 0};
 }
@@ -415,7 +441,7 @@ port::Task<objects::Result<void>> open_tier(Running* running, node::NodeConfig* 
     const objects::OpenOptions options{.clouds = &*running->clouds, .state_dir = node->data_dir};
     const auto stores = std::make_shared<std::vector<objects::StorePtr>>();
     for (CoreId core{0}; core.value < running->reactor.core_count(); ++core.value) {
-        port::Ports& ports = running->reactor.ports(core);
+        port::Ports& ports = running->reactor.background_ports(core);
         co_await port::hop(home.spawn, core);
         auto store = co_await objects::open_store(ports, node->tier->url,
                                                   objects::process_environment(), options);

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "ipc/messages/log.h"
 #include "ipc/messages/node.h"
+#include "ipc/messages/objects.h"
 #include "ipc/messages/sessions.h"
 #include "protocol/record_variant.h"
 #include "protocol/writer.h"
@@ -20,11 +21,12 @@
 namespace dlog::ipc {
 
 /// The messages from the node to the engine.
-using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
-                              CopiesRequest, Failed, Done, Truth, TopicList, RangeList, OffsetList,
-                              Batches, CopyPiece, Recall, Appended, LockList, SessionList, RoleList,
-                              PrivilegeList, WarningList, ActivityRequest, OpenRequest, LockGrants,
-                              WatchedList, RefreshedViews, SchemaList, CommitTimeList>;
+using ToEngine =
+    std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession, CopiesRequest,
+                 Failed, Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall,
+                 Appended, LockList, SessionList, RoleList, PrivilegeList, WarningList,
+                 ActivityRequest, OpenRequest, LockGrants, WatchedList, RefreshedViews, SchemaList,
+                 CommitTimeList, ObjectList, ObjectBytes>;
 /// The messages from the engine to the node.
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
@@ -34,12 +36,15 @@ using ToNode =
                  ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks, ListLocks, ListSessions,
                  SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
                  ListPrivileges, StageAccess, CommitAccess, ActivityList, CheckPrivilege,
-                 FindWatched, RefreshViews, FindSchemas, FindCommitTimes, CheckModule>;
+                 FindWatched, RefreshViews, FindSchemas, FindCommitTimes, CheckModule, ListObjects,
+                 ReadObject, CheckTarget, CreateObject, WriteObject, EndObject>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.
 constexpr std::size_t kMessageBytesMax = std::size_t{128} << 20;
 constexpr std::size_t kPayloadBytesMax = std::size_t{1} << 30;
+/// The most bytes of an object that one request reads or writes.
+constexpr std::size_t kObjectChunkBytesMax = std::size_t{4} << 20;
 
 /// The pseudo session id under which the engine reads records to keep its tables up to date.
 constexpr std::int64_t kMaintenanceSession = -1;

@@ -19,6 +19,7 @@
 #include "remote/node_link.h"
 #include "remote/node_pages.h"
 #include "remote/remote_locks.h"
+#include "remote/remote_objects.h"
 
 namespace dlog::remote {
 
@@ -83,6 +84,7 @@ class RemoteLog final : public contract::Log {
     contract::Result<void> check_change(const contract::CatalogChange& change) override;
     void forget_topics() override { trust_topics(-1); }
     contract::Node* node() override { return node_.get(); }
+    contract::Objects* objects() override { return &objects_; }
 
   private:
     /// Adds `topics` to the request, and sends it to the node.
@@ -108,6 +110,7 @@ class RemoteLog final : public contract::Log {
     const NodePages pages_;
     const std::shared_ptr<contract::Node> node_;
     const WaitHooks waits_;
+    RemoteObjects objects_{link_, session_};
     /// The last id assigned to a cursor, writer, lock set or copy.
     std::atomic<std::int64_t> last_number_ = 0;
 

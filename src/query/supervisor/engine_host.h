@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "gateway/settings.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/process.h"
@@ -44,6 +45,7 @@ struct EngineRunner {
     std::function<bool()> is_compiling = [] { return false; };
     /// Starts `dlog-functions`, without which SQL cannot call WebAssembly functions.
     subprocess::Launcher launcher = {};
+    gateway::Settings objects = {};
     /// The maximum number of concurrent engine processes.
     std::size_t engines_max = 1;
     /// An engine without sessions is stopped after this time.

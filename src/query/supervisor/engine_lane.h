@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "columnar/build_request.h"
+#include "gateway/session.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/net.h"
@@ -134,6 +135,8 @@ class EngineLane {
 
     /// Set while a session's `ipc::CheckModule` request runs.
     bool is_checking_module = false;
+    const std::shared_ptr<gateway::EngineUsage> object_usage =
+        std::make_shared<gateway::EngineUsage>();
 
   private:
     /// Kills the engine when encrypted values that it has read are erased.

@@ -45,8 +45,9 @@ EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess acce
                 .runner = std::move(runner),
                 .ended_counts = ended_counts_,
                 .on_end = [this] { sweeper_.wake(); }},
-      services_(settings_.cores, settings_.access, *this,
-                [this](CoreId core) { return lanes_of(core); }),
+      services_(
+          settings_.cores, settings_.access, *this, [this](CoreId core) { return lanes_of(core); },
+          settings_.runner.objects),
       sweeper_(
           first(), settings_.access,
           {.is_running =
@@ -300,6 +301,7 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
                tail_bytes);
     columns.measure(sums);
     services_.committer(core).measure(sums);
+    services_.objects().on(core).measure(sums);
     if (is_first) views_.measure(sums);
 }
 
@@ -334,6 +336,7 @@ port::Task<void> EngineService::stop() {
         });
     }
     co_await services_.locks().stop();
+    co_await services_.objects().stop();
 }
 
 }  // namespace dlog::supervisor

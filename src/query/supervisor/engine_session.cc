@@ -45,6 +45,8 @@ bool is_lasting(const ipc::ToNode& question) {
     const auto* const write = std::get_if<ipc::WriteRecords>(&question);
     const auto* const access = std::get_if<ipc::CommitAccess>(&question);
     if (access != nullptr) return access->count > 0;
+    if (const auto* const object = std::get_if<ipc::WriteObject>(&question))
+        return object->is_commit;
     return (write != nullptr && write->is_commit) || is_made<ipc::CreateTopic>(question) ||
            is_made<ipc::DropTopic>(question) || is_made<ipc::AlterTopic>(question) ||
            std::holds_alternative<ipc::TruncateTopic>(question);
@@ -80,6 +82,7 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
     log_.on_ranges([this](const std::string& topic, std::int32_t partition) {
         lane_->show_range(topic, partition);
     });
+    log_.use_objects(lane_->services().objects().on(lane_->core().id()), lane_->object_usage);
 }
 
 wire::Response EngineSession::last_answer() const {
@@ -251,6 +254,7 @@ void EngineSession::lose_engine() {
     if (has_unreported_commit_) loss_ = unknown_commit();
     if (!loss_) loss_ = lane_->end_error();
     if (lane_->is_stopping()) log_.end();
+    log_.abort_uploads();
     release_if_locking();
     changed_.notify_all();
     if (watcher_ != nullptr) watcher_->notify_all();

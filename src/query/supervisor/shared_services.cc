@@ -10,10 +10,11 @@
 namespace dlog::supervisor {
 
 SharedServices::SharedServices(const std::vector<node::Core*>& cores, const InternalAccess& access,
-                               Service& service, FindLanes find_lanes)
+                               Service& service, FindLanes find_lanes, gateway::Settings objects)
     : first_(*cores.front()),
       service_(service),
       find_lanes_(std::move(find_lanes)),
+      objects_(cores, std::move(objects)),
       locks_(first_, access, [this](std::int32_t process) { return end_lock_holder(process); }),
       names_(first_.shared),
       observed_(cores.size()),

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "gateway/gateway.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "subprocess/subprocess.h"
@@ -31,7 +32,7 @@ class SharedServices {
 
     /// `access` and `service` must outlive this object.
     SharedServices(const std::vector<node::Core*>& cores, const InternalAccess& access,
-                   Service& service, FindLanes find_lanes);
+                   Service& service, FindLanes find_lanes, gateway::Settings objects);
     SharedServices(const SharedServices&) = delete;
     SharedServices& operator=(const SharedServices&) = delete;
 
@@ -39,6 +40,8 @@ class SharedServices {
     [[nodiscard]] node::Core& first() const { return first_; }
     [[nodiscard]] Service& service() const { return service_; }
     [[nodiscard]] AdvisoryLocks& locks() { return locks_; }
+    [[nodiscard]] gateway::Gateway& objects() { return objects_; }
+    [[nodiscard]] const gateway::Gateway& objects() const { return objects_; }
     [[nodiscard]] ObservedTimes& observed() { return observed_; }
     [[nodiscard]] Committer& committer(CoreId core) const { return *committers_[core.value]; }
     [[nodiscard]] Notifications& notifications(CoreId core) { return *notifications_[core.value]; }
@@ -59,6 +62,7 @@ class SharedServices {
     node::Core& first_;
     Service& service_;
     const FindLanes find_lanes_;
+    gateway::Gateway objects_;
     AdvisoryLocks locks_;
     std::vector<std::unique_ptr<Notifications>> notifications_;  ///< by core
     TransactionNames names_;

@@ -49,7 +49,8 @@ std::string_view subject_stem(const node::TopicView& topic) {
     const auto model = metadata::model_of(settings);
     if (topic.is_internal || topic.topic->name == metadata::kSchemasTopicName || model == "facts" ||
         model == "graph" || is_set("view") || is_set(schema::kLiveQuerySetting) ||
-        is_set(schema::kSequenceSetting) || is_set(schema::kPipelineSetting))
+        is_set(schema::kSequenceSetting) || is_set(schema::kPipelineSetting) ||
+        is_set("external.definition"))
         return {};
     return topic.is_hidden() ? topic.topic->catalog.current.name : topic.topic->name;
 }

@@ -133,8 +133,8 @@ port::Task<void> audit_inner_change(node::Core* core, access::Caller caller,
     const bool is_done = change.outcome == protocol::ErrorCode::kNone;
     for (auto next = change.topics.begin(); next != change.topics.end();) {
         std::set<std::string> some;
-        while (next != change.topics.end() && some.size() < kResourcesMax)
-            some.insert("topic:" + *next++);
+        for (; next != change.topics.end() && some.size() < kResourcesMax; ++next)
+            some.insert((next->contains("://") ? "object:" : "topic:") + *next);
         const std::string resources = joined(some);
         co_await audit.write(
             {.event = "change",

@@ -43,13 +43,15 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
         return unexpected("the input " + input.topic->name + " is an internal topic");
     if (!own_setting(input, "view").empty())
         return unexpected("the input " + input.topic->name + " is a view without records");
+    if (!own_setting(input, "external.definition").empty())
+        return unexpected("the input " + input.topic->name + " is external, and has no records");
     return {};
 }
 
 std::expected<void, std::string> check_output(const node::TopicView& output) {
     const bool is_managed = std::ranges::any_of(
         std::initializer_list<std::string_view>{schema::kPipelineSetting, schema::kLiveQuerySetting,
-                                                "view"},
+                                                "view", "external.definition"},
         [&](std::string_view name) { return !own_setting(output, name).empty(); });
     if (is_managed || output.is_internal || output.config.is_copy) {
         return unexpected("the output " + output.topic->name +

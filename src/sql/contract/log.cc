@@ -40,6 +40,7 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
         if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
             topic.secrecy = "0";
         if (name == "view") topic.view = value;
+        if (name == "external.definition") topic.external = value;
         if (name == "indexes") topic.indexes = value;
         if (name == "clustering.columns") topic.clustering = value;
         if (name == "constraints") topic.constraints = value;

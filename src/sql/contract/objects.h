@@ -42,8 +42,11 @@ class ObjectWriter {
     virtual ~ObjectWriter() = default;
     /// Appends any number of bytes. Small writes are buffered, up to a megabyte.
     [[nodiscard]] virtual Result<void> write(std::string_view bytes) = 0;
-    /// Must be the last call. After an error the object may exist, but never partially.
+    /// After an error the object may exist, but never partially.
     [[nodiscard]] virtual Result<void> commit() = 0;
+    /// Undoes `commit`, even one that was cancelled, by deleting the object. After a cancellation
+    /// the node does so in the background. Must be the last call.
+    [[nodiscard]] virtual Result<void> remove() = 0;
 };
 
 /// Belongs to one session's `Log`, which must outlive all that it returns. Thread-safe; calls
@@ -60,7 +63,7 @@ class Objects {
     /// Lists the objects of an external table. Needs SELECT on the table.
     [[nodiscard]] virtual Result<std::shared_ptr<ObjectSet>> open_table(const Topic& table) = 0;
     /// Lists the objects that a URL selects, at most 100,000. Needs SELECT on an external location
-    /// above it. Fails with 58P01 if the URL names a single object that does not exist. Stored SQL,
+    /// above it. Fails with 42704 if the URL names a single object that does not exist. Stored SQL,
     /// such as a view, must never reach this call, because only the session's user is checked.
     [[nodiscard]] virtual Result<std::shared_ptr<ObjectSet>> open_url(std::string_view url) = 0;
 
@@ -69,7 +72,8 @@ class Objects {
     [[nodiscard]] virtual Result<bool> check_target(std::string_view url) = 0;
     /// Begins the object `url`, or if that ends with a slash, the object `name` beneath it, such
     /// as `year=2026/data_0.parquet`. The sessions of an engine on one core can have 256 unfinished
-    /// objects, which buffer at most 256 MiB in the node; each counts with its first 8 MiB.
+    /// objects, which buffer at most 256 MiB in the node; each counts with its first 8 MiB. A
+    /// session can have 16,384 writers, including the committed ones.
     [[nodiscard]] virtual Result<std::unique_ptr<ObjectWriter>> create(std::string_view url,
                                                                        std::string_view name) = 0;
 };

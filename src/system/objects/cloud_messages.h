@@ -13,8 +13,13 @@ inline constexpr std::uint64_t kCloudResponseBytesMax = 1 << 30;
 
 /// Unlike the name of an object in a `Store`, a key may be any text without a null character.
 enum class CloudCall : std::uint64_t {
-    kList,    ///< The key is a prefix. The response has "SIZE KEY\0" for each object, unsorted.
-    kRead,    ///< Uses `position` and `length`.
+    /// The key is a prefix. The response has "SIZE KEY\0" for each object, unsorted. It may have at
+    /// most `length` bytes.
+    kList,
+    kFind,  ///< The response is "SIZE VERSION", where the version is a number.
+    kRead,  ///< Uses `position` and `length`.
+    /// Like kRead, but fails with kNotFound unless the object's version is `upload_id`.
+    kReadVersion,
     kCreate,  ///< Begins the upload `upload_id`.
     kWrite,   ///< `length` bytes follow the text.
     kCommit,

@@ -9,7 +9,9 @@
 #include "base/result.h"
 #include "base/split.h"
 #include "base/text.h"
+#include "objects/foreign.h"
 #include "port/entropy.h"
+#include "port/spawn.h"
 
 namespace dlog::objects {
 
@@ -21,7 +23,9 @@ namespace {
 constexpr Duration kTransferTimeout = seconds(300);
 constexpr Duration kListTimeout = seconds(1800);
 
-class CloudStore final : public Store {
+constexpr std::uint64_t kSelectionBytesMax = 128 << 20;
+
+class CloudStore final : public Store, public ForeignStore {
   public:
     CloudStore(const port::Ports& ports, CloudProcess& process, Location location)
         : ports_(ports), process_(process), location_(std::move(location)) {}
@@ -40,7 +44,15 @@ class CloudStore final : public Store {
 
     Task<Result<void>> remove(std::string name) override {
         DLOG_CO_TRY(check_name(name));
-        DLOG_CO_TRY(co_await call("cannot remove", std::move(name), {.call = CloudCall::kRemove}));
+        co_return co_await erase(std::move(name));
+    }
+
+    Task<Result<void>> select(Selection* selection) override;
+    Task<Result<Buffer>> read_version(ForeignObject* object, std::uint64_t position,
+                                      std::size_t length) override;
+    Task<Result<WriterPtr>> upload(std::string key) override;
+    Task<Result<void>> erase(std::string key) override {
+        DLOG_CO_TRY(co_await call("cannot remove", std::move(key), {.call = CloudCall::kRemove}));
         co_return {};
     }
 
@@ -62,6 +74,8 @@ class CloudStore final : public Store {
     void abandon(std::uint64_t upload_id) { abandoned_.push_back(upload_id); }
 
   private:
+    Task<Result<ForeignObject>> find(std::string key);
+
     const port::Ports ports_;
     CloudProcess& process_;
     const Location location_;
@@ -135,7 +149,8 @@ Task<Result<Buffer>> CloudStore::call(const char* action, std::string name, Clou
 Task<Result<std::vector<Entry>>> CloudStore::list(std::string prefix) {
     DLOG_CO_TRY(check_prefix(prefix));
     DLOG_CO_TRY_ASSIGN(const Buffer listed,
-                       co_await call("cannot list", prefix, {.call = CloudCall::kList}));
+                       co_await call("cannot list", prefix,
+                                     {.call = CloudCall::kList, .length = kCloudResponseBytesMax}));
     std::vector<Entry> entries;
     // A long list would stall the event loop.
     co_await ports_.spawn.offload([&] {
@@ -158,11 +173,61 @@ Task<Result<WriterPtr>> CloudStore::create(std::string name, WriteOptions option
             "cannot write " + location() + '/' + name + ": this store has no conditional writes",
             "use a directory, or S3 with a fixed access key"});
     }
+    co_return co_await upload(std::move(name));
+}
+
+Task<Result<WriterPtr>> CloudStore::upload(std::string key) {
     for (const std::uint64_t id : std::exchange(abandoned_, {})) co_await abort(id);
     // A random id is unknown to a restarted process, and distinct from those of other cores.
     const std::uint64_t id = ports_.entropy.next();
-    DLOG_CO_TRY(co_await call("cannot write", name, {.call = CloudCall::kCreate, .upload_id = id}));
-    co_return std::make_unique<CloudWriter>(*this, std::move(name), id);
+    DLOG_CO_TRY(co_await call("cannot write", key, {.call = CloudCall::kCreate, .upload_id = id}));
+    co_return std::make_unique<CloudWriter>(*this, std::move(key), id);
+}
+
+Task<Result<ForeignObject>> CloudStore::find(std::string key) {
+    DLOG_CO_TRY_ASSIGN(const Buffer found,
+                       co_await call("cannot read", key, {.call = CloudCall::kFind}));
+    const std::string_view text = as_text(found.view());
+    co_return ForeignObject{std::move(key), parse_prefix<std::uint64_t>(text),
+                            std::string(text.substr(text.find(' ') + 1))};
+}
+
+Task<Result<void>> CloudStore::select(Selection* selection) {
+    if (selection->is_single) {
+        auto object = co_await find(selection->prefix);
+        if (object) co_return selection->offer(*std::move(object));
+        if (object.error().fault == Fault::kNotFound) co_return {};
+        co_return unexpected(std::move(object).error());
+    }
+    DLOG_CO_TRY_ASSIGN(const Buffer listed,
+                       co_await call("cannot list", selection->prefix,
+                                     {.call = CloudCall::kList, .length = kSelectionBytesMax}));
+    Result<void> offered;
+    co_await ports_.spawn.offload([&] {
+        for (const std::string_view line : split_at(as_text(listed.view()), '\0')) {
+            if (line.empty() || !offered || selection->is_full()) break;
+            offered = selection->offer(
+                {std::string(line.substr(line.find(' ') + 1)), parse_prefix<std::uint64_t>(line)});
+        }
+    });
+    co_return offered;
+}
+
+Task<Result<Buffer>> CloudStore::read_version(ForeignObject* object, std::uint64_t position,
+                                              std::size_t length) {
+    const Error changed = changed_object(location() + '/' + object->key);
+    if (object->version.empty()) {
+        DLOG_CO_TRY_ASSIGN(const ForeignObject found, co_await find(object->key));
+        if (found.size_bytes != object->size_bytes) co_return unexpected(changed);
+        object->version = found.version;
+    }
+    DLOG_CO_TRY_ASSIGN(Buffer bytes,
+                       co_await call("cannot read", object->key,
+                                     {.call = CloudCall::kReadVersion,
+                                      .upload_id = parse_prefix<std::uint64_t>(object->version),
+                                      .position = position,
+                                      .length = length}));
+    co_return bytes;
 }
 
 }  // namespace

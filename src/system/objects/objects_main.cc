@@ -13,6 +13,7 @@
 #include <arrow/filesystem/s3fs.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/util/io_util.h>
+#include <arrow/util/key_value_metadata.h>
 #include <fcntl.h>
 #include <nss.h>
 #include <poll.h>
@@ -178,6 +179,7 @@ Error error_of(const Target& target, const Status& status) {
                 "check its name, or create it"};
     }
     if (is_not_found(status)) return {Fault::kNotFound, "there is no such object", ""};
+    if (status.IsIndexError()) return {Fault::kNotFound, std::move(text), ""};
     if (status.IsCancelled()) return {Fault::kUnavailable, std::move(text), "try again"};
     if (status.IsOutOfMemory()) return {Fault::kTooLarge, std::move(text), ""};
     if (arrow::internal::ErrnoFromStatus(status) == EACCES ||
@@ -230,14 +232,14 @@ arrow::Result<fs::FileInfoVector> find_files(const Target& target, const std::st
     return files;
 }
 
-arrow::Result<Bytes> list(const Target& target) {
+arrow::Result<Bytes> list(const Target& target, std::uint64_t bytes_max) {
     ARROW_ASSIGN_OR_RAISE(const fs::FileInfoVector files, find_files(target, target.path()));
     std::string text;
     const std::size_t root_bytes = target.root().size();
     for (const fs::FileInfo& file : files) {
         text += std::to_string(file.size()) + ' ' + file.path().substr(root_bytes) + '\0';
     }
-    if (text.size() > kCloudResponseBytesMax) return Status::OutOfMemory("the list is too long");
+    if (text.size() > bytes_max) return Status::OutOfMemory("the list is too long");
     return Bytes(text);
 }
 
@@ -252,6 +254,30 @@ arrow::Result<Bytes> read_range(const InputFile& file, std::uint64_t position, s
                                        static_cast<std::int64_t>(size), bytes.data.get()));
     if (std::cmp_not_equal(count, size)) return Status::IOError("the response was incomplete");
     return bytes;
+}
+
+arrow::Result<InputFile> open_file(const Target& target) {
+    auto file = target.system->OpenInputFile(target.path());
+    if (is_not_found(file.status())) ARROW_RETURN_NOT_OK(check_bucket(target));
+    return file;
+}
+
+/// Hashes the size and the tags that the object had when the file was opened.
+arrow::Result<std::uint64_t> version_of(const InputFile& file) {
+    ARROW_ASSIGN_OR_RAISE(const auto metadata, file->ReadMetadata());
+    ARROW_ASSIGN_OR_RAISE(const std::int64_t size, file->GetSize());
+    std::string tags;
+    for (const char* name : {"ETag", "etag", "generation"}) {
+        if (metadata != nullptr) tags += metadata->Get(name).ValueOr("");
+    }
+    if (tags.empty()) return Status::IOError("the server reports no ETag");
+    return std::hash<std::string>()(std::to_string(size) + ' ' + tags);
+}
+
+arrow::Result<Bytes> find(const Target& target) {
+    ARROW_ASSIGN_OR_RAISE(const InputFile file, open_file(target));
+    ARROW_ASSIGN_OR_RAISE(const std::uint64_t version, version_of(file));
+    return Bytes(std::to_string(file->GetSize().ValueOr(0)) + ' ' + std::to_string(version));
 }
 
 Status remove_file(const Target& target, const std::string& path) {
@@ -289,6 +315,7 @@ class Service {
     Status connect(Target& target);
     arrow::Result<Bytes> execute(const CloudRequest& request, Target& target, int stream);
     arrow::Result<Bytes> read(const Target& target, std::uint64_t position, std::uint64_t length);
+    arrow::Result<Bytes> read_version(const Target& target, const CloudRequest& request);
     InputFile open_without_request(const Target& target, std::uint64_t end);
     void remember(const Target& target, InputFile file);
     Status create(const Target& target, std::uint64_t id);
@@ -358,12 +385,7 @@ arrow::Result<Bytes> Service::read(const Target& target, std::uint64_t position,
             if (bytes.ok() && bytes->data[length - 1] != kUnread) return bytes;
         }
     }
-    const auto open = [&]() -> arrow::Result<InputFile> {
-        auto file = target.system->OpenInputFile(target.path());
-        if (is_not_found(file.status())) ARROW_RETURN_NOT_OK(check_bucket(target));
-        return file;
-    };
-    ARROW_ASSIGN_OR_RAISE(InputFile file, open());
+    ARROW_ASSIGN_OR_RAISE(InputFile file, open_file(target));
     for (int attempt = 0; attempt < 5; ++attempt) {
         ARROW_ASSIGN_OR_RAISE(const std::int64_t size, file->GetSize());
         const auto end = static_cast<std::uint64_t>(size);
@@ -377,10 +399,26 @@ arrow::Result<Bytes> Service::read(const Target& target, std::uint64_t position,
         }
         if (bytes.ok() && count == length && bytes->data[count - 1] != kUnread) return bytes;
         // The object may have been replaced between the two requests, by one of another size.
-        ARROW_ASSIGN_OR_RAISE(file, open());
+        ARROW_ASSIGN_OR_RAISE(file, open_file(target));
         if (!target.is("gs") && file->GetSize().ValueOr(-1) == size) return bytes;
     }
     return Status::IOError("the object was replaced during each attempt to read it");
+}
+
+/// Arrow has no conditional reads, so this checks the version after the read. A cached file of
+/// GCS could be of an earlier version.
+arrow::Result<Bytes> Service::read_version(const Target& target, const CloudRequest& request) {
+    InputFile file;
+    if (target.is("gs")) {
+        ARROW_ASSIGN_OR_RAISE(file, open_file(target));
+    } else if (file = open_without_request(target, request.position + request.length); !file) {
+        return Status::IOError("the object cannot be opened");
+    }
+    auto bytes = read_range(file, request.position, request.length);
+    ARROW_ASSIGN_OR_RAISE(file, open_file(target));
+    ARROW_ASSIGN_OR_RAISE(const std::uint64_t version, version_of(file));
+    if (version != request.upload_id) return Status::IndexError("it has changed");
+    return bytes;
 }
 
 arrow::Result<Upload*> Service::find_upload(std::uint64_t id) {
@@ -453,7 +491,11 @@ arrow::Result<Bytes> Service::execute(const CloudRequest& request, Target& targe
     Status status;
     switch (call) {
         case kList:
-            return list(target);
+            return list(target, request.length);
+        case kFind:
+            return find(target);
+        case kReadVersion:
+            return read_version(target, request);
         case kRead:
             return read(target, request.position, request.length);
         case kCreate:

@@ -9,7 +9,10 @@
 
 #include "base/assert.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "base/result.h"
+#include "base/trim.h"
+#include "objects/foreign.h"
 #include "objects/s3_client.h"
 #include "objects/s3_xml.h"
 #include "port/entropy.h"
@@ -259,7 +262,12 @@ bool is_range(const http::Reply& reply, std::uint64_t position, std::size_t leng
     return reply.body.size() == length || range.substr(begin.size()) == std::to_string(end);
 }
 
-class BucketStore final : public Store {
+/// Listings and response headers may differ in quoting.
+std::string version_in_tag(std::string_view tag) {
+    return std::string(trim(tag.substr(0, 200), "\""));
+}
+
+class BucketStore final : public Store, public ForeignStore {
   public:
     explicit BucketStore(BucketPtr bucket)
         : bucket_(std::move(bucket)),
@@ -271,25 +279,14 @@ class BucketStore final : public Store {
 
     Task<Result<std::vector<Entry>>> list(std::string prefix) override {
         DLOG_CO_TRY(check_prefix(prefix));
-        S3Request request{.action = "list",
-                          .method = "GET",
-                          .query = {{"list-type", "2"}, {"prefix", prefix_ + prefix}}};
         std::vector<Entry> entries;
-        for (std::size_t pages = 1;; ++pages) {
-            DLOG_CO_TRY_ASSIGN(const http::Reply reply, co_await client_.send(request));
-            const std::optional<ObjectPage> page = read_object_page(reply.body);
-            if (!page) co_return unexpected(bucket_->nonsense("list", prefix));
-            for (const Entry& entry : page->entries) {
+        for (Listing listing{.prefix = prefix}; !listing.has_ended;) {
+            DLOG_CO_TRY_ASSIGN(const ObjectPage page, co_await next_page(&listing));
+            for (const Entry& entry : page.entries) {
                 if (auto name = name_of(entry.name, prefix)) {
                     entries.push_back({*std::move(name), entry.size_bytes});
                 }
             }
-            if (page->next_token.empty()) break;
-            std::string& token = request.query["continuation-token"];
-            if (token == page->next_token || pages == kPagesMax) {
-                co_return unexpected(bucket_->nonsense("list", prefix));
-            }
-            token = page->next_token;
         }
         std::ranges::sort(entries, {}, &Entry::name);
         co_return entries;
@@ -298,32 +295,7 @@ class BucketStore final : public Store {
     Task<Result<Buffer>> read(std::string name, std::uint64_t position,
                               std::size_t length) override {
         DLOG_CO_TRY(check_name(name));
-        // Servers parse range bounds as signed integers.
-        constexpr std::uint64_t kEndMax = std::numeric_limits<std::int64_t>::max();
-        position = std::min(position, kEndMax - 1);
-        const std::size_t asked = std::clamp<std::uint64_t>(length, 1, kEndMax - position);
-        std::string range =
-            "bytes=" + std::to_string(position) + '-' + std::to_string(position + asked - 1);
-        DLOG_CO_TRY_ASSIGN(
-            const http::Reply reply,
-            co_await client_.send({.action = "read",
-                                   .method = "GET",
-                                   .name = name,
-                                   .headers = {{"range", std::move(range)}},
-                                   .expected_failures = {kNotFound, kRangeNotSatisfiable},
-                                   .reply_bytes_max = asked}));
-        if (reply.status == kNotFound) {
-            co_return unexpected(client_.error(Fault::kNotFound, "read", name, "not found"));
-        }
-        if (reply.status == kRangeNotSatisfiable) co_return Buffer();
-        std::string_view bytes = reply.body;
-        if (reply.status != kPartialContent) {
-            // A server may ignore Range and return the whole object (RFC 9110 §14.2).
-            bytes.remove_prefix(std::min<std::uint64_t>(position, bytes.size()));
-        } else if (!is_range(reply, position, asked)) {
-            co_return unexpected(bucket_->nonsense("read", name));
-        }
-        co_return Buffer::copy_of(as_bytes(bytes.substr(0, length)));
+        co_return co_await read_range(std::move(name), position, length, nullptr);
     }
 
     Task<Result<WriterPtr>> create(std::string name, WriteOptions options) override {
@@ -333,11 +305,7 @@ class BucketStore final : public Store {
 
     Task<Result<void>> remove(std::string name) override {
         DLOG_CO_TRY(check_name(name));
-        DLOG_CO_TRY(co_await client_.send({.action = "remove",
-                                           .method = "DELETE",
-                                           .name = std::move(name),
-                                           .expected_failures = {kNotFound}}));
-        co_return {};
+        co_return co_await erase(std::move(name));
     }
 
     Task<Result<void>> remove_unfinished(std::string prefix) override {
@@ -363,7 +331,116 @@ class BucketStore final : public Store {
         co_return unexpected(bucket_->nonsense(kAction, prefix));
     }
 
+    Task<Result<void>> select(Selection* selection) override {
+        // A key sorts before all others that begin with it.
+        Listing listing{.prefix = selection->prefix, .is_single = selection->is_single};
+        while (!listing.has_ended && !selection->is_full()) {
+            DLOG_CO_TRY_ASSIGN(ObjectPage page, co_await next_page(&listing));
+            Result<void> offered;
+            co_await client_.ports().spawn.offload([&] {
+                for (std::size_t i = 0; offered && i < page.entries.size(); ++i) {
+                    offered = selection->offer({std::move(page.entries[i].name),
+                                                page.entries[i].size_bytes,
+                                                version_in_tag(page.tags[i])});
+                }
+            });
+            DLOG_CO_TRY(offered);
+            if (listing.is_single && !page.entries.empty()) break;
+        }
+        co_return {};
+    }
+
+    Task<Result<Buffer>> read_version(ForeignObject* object, std::uint64_t position,
+                                      std::size_t length) override {
+        ForeignObject found;
+        DLOG_CO_TRY_ASSIGN(Buffer bytes,
+                           co_await read_range(object->key, position, length, &found));
+        if (object->version.empty()) object->version = found.version;
+        if (bytes.size() != length || found.size_bytes != object->size_bytes ||
+            found.version != object->version) {
+            co_return unexpected(changed_object(location() + '/' + object->key));
+        }
+        if (found.version.empty()) co_return unexpected(bucket_->nonsense("read", object->key));
+        co_return bytes;
+    }
+
+    Task<Result<WriterPtr>> upload(std::string key) override {
+        co_return std::make_unique<BucketWriter>(bucket_, std::move(key), false);
+    }
+
+    Task<Result<void>> erase(std::string key) override {
+        DLOG_CO_TRY(co_await client_.send({.action = "remove",
+                                           .method = "DELETE",
+                                           .name = std::move(key),
+                                           .expected_failures = {kNotFound}}));
+        co_return {};
+    }
+
+    void cancel_requests() override { cancel(); }
+
   private:
+    struct Listing {
+        std::string prefix;
+        bool is_single = false;
+        std::string token = {};
+        std::size_t page_count = 0;
+        bool has_ended = false;
+    };
+
+    Task<Result<ObjectPage>> next_page(Listing* listing) {
+        S3Request request{.action = "list",
+                          .method = "GET",
+                          .query = {{"list-type", "2"}, {"prefix", prefix_ + listing->prefix}}};
+        if (listing->is_single) request.query["max-keys"] = "1";
+        if (!listing->token.empty()) request.query["continuation-token"] = listing->token;
+        DLOG_CO_TRY_ASSIGN(const http::Reply reply, co_await client_.send(std::move(request)));
+        std::optional<ObjectPage> page = read_object_page(reply.body);
+        listing->has_ended = page && page->next_token.empty();
+        if (!listing->has_ended &&
+            (!page || listing->token == page->next_token || ++listing->page_count == kPagesMax)) {
+            co_return unexpected(bucket_->nonsense("list", listing->prefix));
+        }
+        listing->token = page->next_token;
+        co_return *std::move(page);
+    }
+
+    /// Sets the size and the version in `found`, unless it is null or the range is beyond the end.
+    Task<Result<Buffer>> read_range(std::string name, std::uint64_t position, std::size_t length,
+                                    ForeignObject* found) {
+        // Servers parse range bounds as signed integers.
+        constexpr std::uint64_t kEndMax = std::numeric_limits<std::int64_t>::max();
+        position = std::min(position, kEndMax - 1);
+        const std::size_t asked = std::clamp<std::uint64_t>(length, 1, kEndMax - position);
+        std::string range =
+            "bytes=" + std::to_string(position) + '-' + std::to_string(position + asked - 1);
+        DLOG_CO_TRY_ASSIGN(
+            const http::Reply reply,
+            co_await client_.send({.action = "read",
+                                   .method = "GET",
+                                   .name = name,
+                                   .headers = {{"range", std::move(range)}},
+                                   .expected_failures = {kNotFound, kRangeNotSatisfiable},
+                                   .reply_bytes_max = asked}));
+        if (reply.status == kNotFound) {
+            co_return unexpected(client_.error(Fault::kNotFound, "read", name, "not found"));
+        }
+        if (reply.status == kRangeNotSatisfiable) co_return Buffer();
+        std::string_view bytes = reply.body;
+        if (found != nullptr) {
+            const std::string_view total = reply.header("content-range");
+            found->size_bytes =
+                parse_as<std::uint64_t>(total.substr(total.find('/') + 1)).value_or(bytes.size());
+            found->version = version_in_tag(reply.header("etag"));
+        }
+        if (reply.status != kPartialContent) {
+            // A server may ignore Range and return the whole object (RFC 9110 §14.2).
+            bytes.remove_prefix(std::min<std::uint64_t>(position, bytes.size()));
+        } else if (!is_range(reply, position, asked)) {
+            co_return unexpected(bucket_->nonsense("read", name));
+        }
+        co_return Buffer::copy_of(as_bytes(bytes.substr(0, length)));
+    }
+
     /// Converts an S3 key to an object name. Returns nullopt if it is invalid or outside `prefix`.
     [[nodiscard]] std::optional<std::string> name_of(const std::string& key,
                                                      const std::string& prefix) const {

@@ -49,6 +49,7 @@ std::optional<ObjectPage> read_object_page(std::string_view xml) {
     for (const pugi::xml_node object : root.children("Contents")) {
         Entry& entry = page.entries.emplace_back(object.child_value("Key"));
         if (!parse_into(object.child_value("Size"), entry.size_bytes)) return std::nullopt;
+        page.tags.emplace_back(object.child_value("ETag"));
     }
     if (!is_truncated(root)) return page;
     page.next_token = root.child_value("NextContinuationToken");

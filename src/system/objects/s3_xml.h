@@ -21,7 +21,8 @@ struct Rejection {
 /// A ListObjectsV2 response. The entry names are full keys.
 struct ObjectPage {
     std::vector<Entry> entries;
-    std::string next_token;  ///< Empty on the last page.
+    std::vector<std::string> tags;  ///< The ETag of each entry.
+    std::string next_token;         ///< Empty on the last page.
 };
 [[nodiscard]] std::optional<ObjectPage> read_object_page(std::string_view xml);
 

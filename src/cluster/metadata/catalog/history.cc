@@ -11,6 +11,7 @@
 #include "schema/columns.h"
 #include "schema/comments.h"
 #include "schema/constraints.h"
+#include "schema/external.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
@@ -62,6 +63,7 @@ bool is_definition_setting(std::string_view name) {
                                                   schema::kCommentsSetting,
                                                   schema::kSequenceSetting,
                                                   schema::kAuthorsSetting,
+                                                  schema::kExternalSetting,
                                                   schema::kLiveQuerySetting,
                                                   schema::kLiveInputsSetting,
                                                   schema::kLiveOwnerSetting,

@@ -108,6 +108,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "Whether share groups may use this topic as a dead-letter queue.", kNoMinimum,
                     kNoMaximum, "", "true=share groups are not supported"},
      .synonyms = {}},
+    {.definition = {"external.definition", kString, "",
+                    "The URL and format of an external table or location, which has no records. "
+                    "Set by CREATE EXTERNAL TABLE and CREATE EXTERNAL LOCATION."},
+     .synonyms = {}},
     {.definition =
          {"file.delete.delay.ms", kLong, "60000",
           "How long a deleted segment's file stays on disk, so that ongoing reads can finish.", 0},

@@ -13,6 +13,7 @@
 #include "grants/roles.h"
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
+#include "schema/external.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
 #include "supervisor/commits/context.h"
@@ -21,6 +22,7 @@
 #include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
+#include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
 
@@ -233,6 +235,11 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
         topic->topic->configs.contains(schema::kPipelineSetting)) {
         return contract::fail(sqlstate::kFeatureNotSupported,
                               "a function or trigger cannot be renamed");
+    }
+    if (!next.name.empty() && next.name != current.name) {
+        const auto external = schema::parse_external(setting_of(*topic, schema::kExternalSetting));
+        if (external && external->kind == schema::External::Kind::kLocation)
+            return contract::fail(sqlstate::kFeatureNotSupported, "a location cannot be renamed");
     }
     if (!next.name.empty()) DLOG_TRY(check_subjects_follow(core, *topic, next.name));
     if (change.owner) {

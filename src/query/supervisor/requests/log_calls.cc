@@ -15,6 +15,7 @@
 #include "ipc/log_messages.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
+#include "schema/external.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/commit_times.h"
 #include "supervisor/requests/find_ranges.h"
@@ -107,9 +108,29 @@ port::Task<void> LogCalls::serve_request(LogCalls* self, FromEngine question) {
 }
 
 template <class Message>
-port::Task<void> LogCalls::answer(std::int64_t call, Message /*no question*/) {
-    fail(call, nonsense());
-    co_return;
+port::Task<void> LogCalls::answer(std::int64_t call, Message message) {
+    if constexpr (requires { objects_->serve(std::move(message)); }) {
+        if (objects_) {
+            auto response = co_await objects_->serve(std::move(message));
+            if (!response) co_return fail(call, response.error());
+            co_return tell(call, response->message, std::move(response->payload));
+        }
+    }
+    co_return fail(call, nonsense());
+}
+
+void LogCalls::use_objects(gateway::CoreGateway& gateway,
+                           std::shared_ptr<gateway::EngineUsage> usage) {
+    gateway::SessionContext context{
+        .user = {log_.privileges().caller(), std::bind_front(&NodeLog::may, &log_)},
+        .is_interrupted = [this] { return log_.is_interrupted(); }};
+    if (access_.charge) context.charge = std::bind_front(&NodeLog::charge, &log_);
+    if (access_.audit) {
+        context.audit = [this](node::AuditedChange change) {
+            return access_.audit(core_.id(), log_.privileges().caller(), std::move(change));
+        };
+    }
+    objects_.emplace(gateway, std::move(usage), std::move(context));
 }
 
 void LogCalls::tell(std::int64_t call, const ipc::ToEngine& message, std::vector<Buffer> payload) {
@@ -289,7 +310,13 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
         DLOG_TRY(log_.check_write(topic.name));
         // If the topic was recreated, the offsets that conditional writes expect would refer to
         // different rows.
-        DLOG_TRY(find_expected(core_, topic.name, topic.id, topic.version));
+        DLOG_TRY_ASSIGN(const node::TopicView* const found,
+                        find_expected(core_, topic.name, topic.id, topic.version));
+        if (found->topic->configs.contains(schema::kExternalSetting)) {
+            return contract::fail(sqlstate::kWrongObjectType,
+                                  "cannot write to \"" + topic.name + "\": it is external",
+                                  "Write objects with COPY ... TO 'URL'.");
+        }
     }
     if (!question.changes.empty() && !(question.is_commit && has_catalog(core_))) {
         return std::unexpected(nonsense());
@@ -357,6 +384,10 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::EndWrite question) {
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CreateTopic question) {
+    if (objects_) {
+        const auto allowed = co_await objects_->check_new_topic(&question);
+        if (!allowed) co_return fail(call, allowed.error());
+    }
     if (!question.is_hidden) co_return tell_done(call, co_await log_.create(question));
     const auto loaded = co_await await_registry(&log_);
     if (!loaded) co_return fail(call, loaded.error());
@@ -442,6 +473,7 @@ port::Task<void> LogCalls::close() {
     for (const auto& [number, writer] : writers_) co_await writer->object->close();
     writers_.clear();
     copies_.clear();
+    abort_uploads();
     co_await ddl_.close();
     co_await log_.close();
 }

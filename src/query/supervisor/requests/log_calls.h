@@ -5,12 +5,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/buffer.h"
 #include "contract/error.h"
+#include "gateway/session.h"
 #include "ipc/frame.h"
 #include "node/core.h"
 #include "port/sync.h"
@@ -45,6 +47,12 @@ class LogCalls {
 
     /// `listener` is called for each topic whose ranges the shared page could have provided.
     void on_ranges(RangeListener listener) { on_ranges_ = std::move(listener); }
+
+    /// Enables the requests for object stores. `gateway` must outlive this object.
+    void use_objects(gateway::CoreGateway& gateway, std::shared_ptr<gateway::EngineUsage> usage);
+    void abort_uploads() {
+        if (objects_) objects_->abort_uploads();
+    }
 
     [[nodiscard]] NodeLog& log() { return log_; }
     [[nodiscard]] std::int64_t topics_version() const { return log_.version(); }
@@ -92,7 +100,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, ipc::ReadCopy question);
     port::Task<void> answer(std::int64_t call, ipc::EndCopy question);
     port::Task<void> answer(std::int64_t call, ipc::Charge question);
-    /// Rejects message types that are not log requests.
+    /// Serves the requests for object stores, and rejects all other message types.
     template <class Message>
     port::Task<void> answer(std::int64_t call, Message message);
 
@@ -115,6 +123,7 @@ class LogCalls {
     const std::int64_t session_;
     NodeLog log_;
     DdlCalls ddl_{log_, access_};
+    std::optional<gateway::Session> objects_;
     RangeListener on_ranges_ = [](const std::string&, std::int32_t) {};
     std::map<std::int64_t, std::shared_ptr<RangeReader>> readers_;
     ByNumber<TopicWriter> writers_;

@@ -42,6 +42,7 @@
 #include "schema/columns.h"
 #include "schema/comments.h"
 #include "schema/constraints.h"
+#include "schema/external.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
@@ -222,7 +223,10 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.strategy_source = as_bytes(view.config.compaction_strategy.source);
     topic.view = as_bytes(setting_of(view, kViewSetting));
     topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
-    topic.columns = static_cast<std::int8_t>(column_policy_of(view));
+    // With kAlways, the engine would convert every record again, and publish a second table.
+    topic.columns = static_cast<std::int8_t>(is_remote_iceberg_table(*core_.view, view)
+                                                 ? contract::ColumnPolicy::kAuto
+                                                 : column_policy_of(view));
     topic.cleanup_generation = view.topic->cleanup_generation;
     topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
@@ -234,6 +238,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         if (pipeline && !pipeline->signature.empty() && may(Operation::kRead, view.topic->name))
             topic.pipeline = as_bytes(text);
     }
+    topic.external = as_bytes(setting_of(view, schema::kExternalSetting));
     topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =

@@ -40,6 +40,7 @@
 #include "record/batch.h"
 #include "record/builder.h"
 #include "replicas/partition_owner.h"
+#include "schema/external.h"
 #include "tiermanager/status.h"
 
 namespace dlog::kafka {
@@ -491,6 +492,10 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     if (!work.may_write_live && is_live(*topic)) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               std::string(kLiveTopicText));
+    }
+    if (topic->topic->configs.contains(schema::kExternalSetting)) {
+        return reject_produce(answer, ErrorCode::kInvalidTopicException,
+                              "The topic is an external table or location, and has no records.");
     }
     if (!accepts_writer(*topic, work.transactional_id)) {
         return reject_produce(answer, ErrorCode::kPolicyViolation,
