@@ -50,6 +50,8 @@ nav:
       - Query with SQL:
           - sql.md
           - import.md
+          - external-tables.md
+          - copy.md
           - registry.md
           - postgres.md
           - transactions.md
@@ -62,6 +64,7 @@ nav:
           - flink-and-streams.md
           - columns.md
           - iceberg.md
+          - spark.md
           - migration.md
       - Use other data models:
           - keyvalue.md
@@ -113,6 +116,7 @@ nav:
           - formats/table-file.md
           - formats/dataset.md
           - formats/tiered-storage.md
+          - formats/iceberg.md
           - formats/backup.md
           - formats/mirror-journal.md
           - formats/tree.md
@@ -187,4 +191,6 @@ nav:
           - decisions/0059-wireguard-tunnel.md
           - decisions/0060-capabilities.md
           - decisions/0061-tiered-storage.md
+          - decisions/0062-iceberg-in-the-object-store.md
+          - decisions/0063-external-tables.md
   - FAQ: faq.md

@@ -36,7 +36,17 @@ export interface ClusterNode {
 
 export interface Topic {
   name: string;
-  model: 'log' | 'table' | 'document' | 'graph' | 'facts' | 'view' | 'live view' | 'live query';
+  model:
+    | 'log'
+    | 'table'
+    | 'document'
+    | 'graph'
+    | 'facts'
+    | 'view'
+    | 'live view'
+    | 'live query'
+    | 'external'
+    | 'location';
   partitions: number;
   records: number;
   records_in_per_second: number;

@@ -80,6 +80,7 @@ def reader(tmp_path_factory):
         "listen": f"127.0.0.1:{ports[0]},tls://127.0.0.1:{ports[1]}",
         "ssl-keystore-location": str(authority.issue("given")),
         "otlp-http": f"127.0.0.1:{ports[2]}",
+        "external-dir": str(folder),
     }
     with Node(tmp_path_factory.mktemp("node"), settings, port=ports[0]) as node:
         yield Reader(folder, {

@@ -42,6 +42,9 @@ interface Attempt extends Answer<Loaded> {
   pauseMs: number;
 }
 
+/// Whether the topic only holds a definition: of a stored view, an external table or an external location.
+export const hasNoRecords = (topic?: Topic) => /^(view|external|location)$/.test(topic?.model ?? '');
+
 /// Each order is stable, so that a changed row stays in its place.
 function orderOf({ topic, sort }: Request, columns: Column[]): { keys: string[]; kept: string } {
   const first = [...columns.keys()].slice(0, 4).map((i) => `${i + 1}`);
@@ -50,7 +53,7 @@ function orderOf({ topic, sort }: Request, columns: Column[]): { keys: string[];
   const plan = topic?.model === 'live view' ? planOfColumns(columns) : undefined;
   if (plan?.kind === 'time') return { keys: [`${plan.axis + 1} DESC NULLS LAST`, ...first], kept: 'newest' };
   if (plan?.kind === 'bars') return { keys: [`${plan.amounts[0]! + 1} DESC NULLS LAST`, ...first], kept: 'top' };
-  if (!topic || topic.model === 'view' || topic.records > sortedRecordsMax) return { keys: [], kept: 'first' };
+  if (!topic || hasNoRecords(topic) || topic.records > sortedRecordsMax) return { keys: [], kept: 'first' };
   if (topic.model === 'log') return { keys: ['_timestamp DESC', '_offset DESC'], kept: 'newest' };
   return { keys: first, kept: 'first' };
 }
@@ -138,7 +141,7 @@ export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
           command={find || !/^(log|table)$/.test(topic?.model ?? '') ? '' : `dlog topic import ${lastWord(name)} FILE`}
         >
           Columns: {answer.columns.map((column) => column.name).join(', ')}.{' '}
-          {topic?.model !== 'view' && <a href={to('topics', name, { tab: 'records' })}>Show the records.</a>}
+          {!hasNoRecords(topic) && <a href={to('topics', name, { tab: 'records' })}>Show the records.</a>}
         </Empty>
       )}
       {!!answer?.rows.length && (

@@ -8,7 +8,7 @@ import { named, quoted } from '../statements';
 import { plural, rough } from '../text';
 import { Consumers } from './consumers';
 import { Records } from './records';
-import { CurrentRows } from './rows';
+import { CurrentRows, hasNoRecords } from './rows';
 import { Settings } from './settings';
 
 /// Returns a SELECT that finds the records that the search box finds for `find`.
@@ -25,16 +25,16 @@ function statement(name: string, topic: Topic | undefined, find: string): string
 export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topic; isKnown: boolean }) {
   const sought = useSought();
   const given = usePlace().query.get('tab');
-  const isStored = topic?.model === 'view';
-  const isView = isStored || !!topic?.model.startsWith('live');
+  const isStored = hasNoRecords(topic);
+  const isView = topic?.model === 'view' || !!topic?.model.startsWith('live');
   // A new table is not in the list of topics yet, nor in a sample of the cluster's history that precedes it.
-  const hasRows = !topic || isStored || (topic.has_columns && topic.model !== 'live query');
+  const hasRows = !topic || topic.model === 'view' || (topic.has_columns && topic.model !== 'live query');
   const tabs = {
     ...(hasRows && { rows: 'Rows' }),
     ...(!isStored && { records: 'Records', consumers: 'Consumers' }),
     settings: 'Settings',
   };
-  const first = topic && hasRows ? 'rows' : 'records';
+  const first = topic && hasRows ? 'rows' : isStored ? 'settings' : 'records';
   const tab = given && Object.hasOwn(tabs, given) ? given : first;
   // Beside the rows, a count of records would look wrong: it includes old versions and transaction markers.
   const unit = tab === 'rows' ? 'offset' : 'record';
@@ -44,7 +44,8 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
       <div class="line">
         <h1 class="wraps">{name}</h1>
         <Tabs name="tab" now={tab} all={tabs} />
-        {topic && isKnown && (
+        {topic && isStored && <span class="soft">{topic.model}</span>}
+        {topic && !isStored && isKnown && (
           <span class="soft">
             {topic.model}, {topic.records < 10_000 ? plural(topic.records, unit) : `${rough(topic.records)} ${unit}s`}{' '}
             in {plural(topic.partitions, 'partition')}

@@ -20,9 +20,9 @@ export interface Relation {
 const statement = `SELECT relname, quote_ident(relname) AS rel, relkind, attname, quote_ident(attname) AS att,
   format_type(atttypid, NULL) AS type
 FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid
-WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v', 'm') AND attnum > 0 AND NOT attisdropped
+WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v', 'm', 'f') AND attnum > 0 AND NOT attisdropped
 ORDER BY relname, attnum LIMIT ${columnsMax}`;
-const kinds: Record<string, string> = { v: 'view', m: 'live view' };
+const kinds: Record<string, string> = { v: 'view', m: 'live view', f: 'external' };
 const shortTypes: Record<string, string> = {
   'timestamp with time zone': 'timestamptz',
   'timestamp without time zone': 'timestamp',

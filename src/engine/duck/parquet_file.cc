@@ -83,7 +83,12 @@ void ParquetFile::filter(idx_t column, duckdb::unique_ptr<duckdb::TableFilter> f
 }
 
 void ParquetFile::start(duckdb::ClientContext& context) {
-    DLOG_ASSERT(!state_ && !selected_.empty());
+    DLOG_ASSERT(!state_);
+    if (selected_.empty()) {
+        // The scan then only counts rows, which the footer tells.
+        std::ignore = scan_function().get_virtual_columns(context, bound_.get());
+        selected_.push_back(duckdb::COLUMN_IDENTIFIER_EMPTY);
+    }
     duckdb::TableFunctionInitInput input(bound_.get(), selected_, {}, &filters_);
     state_ = scan_function().init_global(context, input);
 }
@@ -95,7 +100,9 @@ ParquetFile::Reader::Reader(duckdb::ClientContext& context, ParquetFile& file)
     duckdb::TableFunctionInitInput input(file.bound_.get(), file.selected_, {}, &file.filters_);
     state_ = scan_function().init_local(execution, input, file.state_.get());
     duckdb::vector<duckdb::LogicalType> types;
-    for (const idx_t column : file.selected_) types.push_back(file.types_[column]);
+    for (const idx_t column : file.selected_)
+        types.push_back(duckdb::IsVirtualColumn(column) ? duckdb::LogicalType::BOOLEAN
+                                                        : file.types_[column]);
     rows_.Initialize(context, types);
 }
 

@@ -30,7 +30,7 @@ class ParquetFile {
     duckdb::idx_t select(duckdb::idx_t column);
     /// Selects the column, and skips the rows that fail the filter.
     void filter(duckdb::idx_t column, duckdb::unique_ptr<duckdb::TableFilter> filter);
-    /// Call after `select` and `filter`, and before the first reader. Needs a selected column.
+    /// Call after `select` and `filter`, and before the first reader.
     void start(duckdb::ClientContext& context);
 
     /// Reads one thread's share of the file, one row group at a time, in order.

@@ -137,7 +137,7 @@ ArrowMessages check_arrow_framing(const UploadedFile& file) {
     }
     // Without its end marker, a stream that was cut between two batches would look complete.
     for (messages.end = messages.begin; !has_footer || messages.end != limit;) {
-        file.upload->check_cancel();
+        file.source->check_cancel();
         // Arrow before 0.15 has no continuation marker.
         std::size_t at =
             messages.end + (arrow_word_at(file, messages.end) == kContinuation ? 8 : 4);

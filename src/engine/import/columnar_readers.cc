@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <mutex>
 #include <span>
 
 #include <duckdb/function/table/arrow.hpp>
@@ -31,7 +32,7 @@ thread_local std::size_t arrow_allowance = 0;
 class ColumnarReader : public FileReader {
   public:
     FileColumns describe(TypeInference& inference) override {
-        const auto names = distinct_column_names({names_.begin(), names_.end()});
+        const auto names = column_names();
         for (std::size_t i = 0; i < names.size(); ++i) {
             if (!is_utf8(names[i]) || !is_utf8(types_[i].ToString()))
                 file_.fail("the file is corrupt: a column name is not in UTF-8");
@@ -57,16 +58,16 @@ class ColumnarReader : public FileReader {
     void read(FileBatch& batch) override {
         guarded([&] {
             scan(batch.values);
-            for (std::size_t i = 0; i < columns_->size() && batch.values.size() > 0; ++i)
-                if (!are_in_range(batch.values.data[i], batch.values.size()))
-                    fail_column((*columns_)[i], "a value outside the range of its type",
-                                "The file is corrupt. Write it again.");
+            expect_in_range(batch.values);
         });
         for (std::size_t i = 0; i < batch.values.size(); ++i) batch.lines.push_back(++row_count_);
         batch.faults.resize(batch.values.size());
     }
 
     bool has_lines() const override { return false; }
+    std::vector<std::string> column_names() const override {
+        return distinct_column_names({names_.begin(), names_.end()});
+    }
 
   protected:
     ColumnarReader(const UploadedFile& file, const char* format)
@@ -95,6 +96,13 @@ class ColumnarReader : public FileReader {
                        "Check that the file is complete, and that its format is the one named.",
                        printable(error_from(cause, {}).message));
         }
+    }
+
+    void expect_in_range(duckdb::DataChunk& rows) const {
+        for (std::size_t i = 0; i < columns_->size() && rows.size() > 0; ++i)
+            if (!are_in_range(rows.data[i], rows.size()))
+                fail_column((*columns_)[i], "a value outside the range of its type",
+                            "The file is corrupt. Write it again.");
     }
 
     [[noreturn]] void fail_column(const ColumnPlan& column, const std::string& fault,
@@ -132,7 +140,62 @@ class ParquetFileReader final : public ColumnarReader {
         types_ = parquet_->types();
     }
 
+    bool push_down(std::size_t column, const duckdb::TableFilter& filter) override {
+        select_columns();
+        parquet_->filter(selected_.at(column), filter.Copy());
+        return true;
+    }
+
+    std::unique_ptr<RowGroupCursor> share() override {
+        std::unique_ptr<RowGroupCursor> cursor;
+        guarded([&] {
+            start_scan();
+            cursor = std::make_unique<Cursor>(*this);
+        });
+        return cursor;
+    }
+
   private:
+    class Cursor final : public RowGroupCursor {
+      public:
+        explicit Cursor(ParquetFileReader& file)
+            : file_(file), reader_(file.connection_.context(), *file.parquet_) {}
+
+        std::size_t read(duckdb::DataChunk& to) override {
+            std::size_t group = 0;
+            file_.guarded([&] {
+                while (to.size() == 0 && !reader_.has_ended()) {
+                    file_.file_.source->check_cancel();
+                    group = reader_.group();
+                    duckdb::DataChunk& rows = reader_.read();
+                    if (file_.selected_.empty())
+                        to.SetCardinality(rows);
+                    else
+                        to.Reference(rows);
+                }
+                file_.expect_in_range(to);
+            });
+            return group;
+        }
+
+      private:
+        ParquetFileReader& file_;
+        ParquetFile::Reader reader_;
+    };
+
+    void select_columns() {
+        for (const duckdb::column_t column : selected_) parquet_->select(column);
+    }
+
+    void start_scan() {
+        const std::lock_guard lock(start_mutex_);
+        if (has_started_) return;
+        if (!raw_footer_.empty()) expect_no_lost_nanoseconds();
+        select_columns();
+        parquet_->start(connection_.context());
+        has_started_ = true;
+    }
+
     void read_schema() {
         constexpr std::size_t kFooterBytesMax = std::size_t{128} << 20;
         const std::size_t trailer = file_.size - iceberg::kTrailerBytes;
@@ -161,7 +224,7 @@ class ParquetFileReader final : public ColumnarReader {
 
     /// DuckDB has no option to report rounding, so the columns are read again with another footer.
     void expect_no_lost_nanoseconds() {
-        const FileConnection connection(file_, std::move(raw_footer_));
+        const FileConnection connection(file_, raw_footer_);
         ParquetFile raw(connection.context(), connection.path());
         std::vector<const ColumnPlan*> checked;
         for (const ColumnPlan& column : *columns_) {
@@ -175,7 +238,7 @@ class ParquetFileReader final : public ColumnarReader {
         if (checked.empty()) return;
         raw.start(connection.context());
         for (ParquetFile::Reader reader(connection.context(), raw); !reader.has_ended();) {
-            file_.upload->check_cancel();
+            file_.source->check_cancel();
             duckdb::DataChunk& rows = reader.read();
             for (std::size_t i = 0; i < checked.size() && rows.size() > 0; ++i)
                 if (loses_nanoseconds(rows.data[i], rows.size(), types_[checked[i]->position]))
@@ -184,19 +247,16 @@ class ParquetFileReader final : public ColumnarReader {
     }
 
     void scan(duckdb::DataChunk& to) override {
-        if (!reader_) {
-            if (!raw_footer_.empty()) expect_no_lost_nanoseconds();
-            for (const duckdb::column_t column : selected_) parquet_->select(column);
-            parquet_->start(connection_.context());
-            reader_.emplace(connection_.context(), *parquet_);
-        }
-        while (to.size() == 0 && !reader_->has_ended()) to.Reference(reader_->read());
+        if (!cursor_) cursor_ = share();
+        cursor_->read(to);
     }
 
     /// Empty unless some column has nanoseconds.
     std::string raw_footer_;
     std::optional<ParquetFile> parquet_;
-    std::optional<ParquetFile::Reader> reader_;
+    std::mutex start_mutex_;
+    bool has_started_ = false;
+    std::unique_ptr<RowGroupCursor> cursor_;
 };
 
 std::span<ArrowSchema* const> arrow_children(const ArrowSchema& schema) {
@@ -298,7 +358,7 @@ class ArrowFileReader final : public ColumnarReader {
     }
 
     void call(const std::function<int()>& use_nanoarrow) {
-        file_.upload->check_cancel();
+        file_.source->check_cancel();
         arrow_allowance = kArrowBatchBytesMax;
         const int status = use_nanoarrow();
         if (input_error_) std::rethrow_exception(input_error_);

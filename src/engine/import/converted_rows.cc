@@ -22,15 +22,16 @@ ConvertedRows::ConvertedRows(duckdb::ClientContext& context, const contract::Imp
       command_(command),
       plan_(plan),
       earlier_reject_bytes_(earlier_reject_bytes),
+      stored_(plan.columns.begin(), plan.columns.end() - std::ssize(plan.path_values)),
       reader_(open_file_reader(*plan.file, command)),
       rejects_(*context.db, ImportReport::Kind::kRejects),
       examples_(plan.columns.size()) {
-    batch_.values.Initialize(context, reader_->start(plan.columns));
+    batch_.values.Initialize(context, reader_->start(stored_));
 }
 
 void ConvertedRows::read(duckdb::DataChunk& out) {
     while (out.size() == 0) {
-        plan_.file->upload->check_cancel();
+        plan_.file->source->check_cancel();
         batch_.values.Reset();
         batch_.lines.clear();
         batch_.faults.clear();
@@ -38,9 +39,14 @@ void ConvertedRows::read(duckdb::DataChunk& out) {
         reader_->read(batch_);
         const std::size_t count = batch_.values.size();
         if (count == 0) return;
-        for (std::size_t i = 0; i < plan_.columns.size(); ++i)
-            out.data[i].Reference(convert_exactly(context_, batch_.values.data[i], plan_.columns[i],
+        for (std::size_t i = 0; i < plan_.columns.size(); ++i) {
+            std::optional<duckdb::Vector> constant;
+            duckdb::Vector& source = i < stored_.size()
+                                         ? batch_.values.data[i]
+                                         : constant.emplace(plan_.path_values[i - stored_.size()]);
+            out.data[i].Reference(convert_exactly(context_, source, plan_.columns[i],
                                                   command_.date_order, batch_.faults));
+        }
         duckdb::SelectionVector good(count);
         std::size_t good_count = 0;
         for (std::size_t row = 0; row < count; ++row) {
@@ -83,7 +89,7 @@ std::string ConvertedRows::record_of(std::size_t row) {
     }
     // The values are JSON strings, so that they keep their digits.
     std::string object;
-    for (std::size_t i = 0; i < plan_.columns.size(); ++i) {
+    for (std::size_t i = 0; i < stored_.size(); ++i) {
         const duckdb::Value value = batch_.values.GetValue(i, row);
         object += (i == 0 ? "{" : ",") + json_string(plan_.columns[i].name_in_file) + ":" +
                   (value.IsNull() ? "null" : json_string(value.ToString()));

@@ -16,6 +16,8 @@ namespace dlog::duck {
 struct FilePlan {
     const UploadedFile* file = nullptr;
     std::vector<ColumnPlan> columns;
+    /// The text of the last columns, which come from the file's path.
+    std::vector<duckdb::Value> path_values = {};
 
     [[nodiscard]] duckdb::vector<duckdb::LogicalType> types() const;
 };
@@ -46,6 +48,7 @@ class ConvertedRows {
     const contract::ImportCommand& command_;
     const FilePlan& plan_;
     const std::size_t earlier_reject_bytes_;
+    const std::vector<ColumnPlan> stored_;
     std::unique_ptr<FileReader> reader_;
     FileBatch batch_;
     ImportReport rejects_;

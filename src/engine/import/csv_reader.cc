@@ -19,13 +19,6 @@ namespace {
 
 constexpr const char* kUnclosedQuoteHint = "Check that each opening quote has a closing one.";
 
-struct CsvDialect {
-    char delimiter = ',';
-    char escape = '"';
-    bool has_header = true;
-    std::size_t column_count = 0;
-};
-
 /// Excel names the delimiter in a first line such as `sep=;`.
 bool is_delimiter_line(std::string_view line) {
     return line.size() == 5 && line.starts_with("sep=") && line[4] != '"';
@@ -111,8 +104,9 @@ CsvDialect sniff_csv(const UploadedFile& file, const contract::ImportCommand& co
 
 class CsvFileReader final : public FileReader {
   public:
-    CsvFileReader(const UploadedFile& file, const contract::ImportCommand& command)
-        : command_(command), dialect_(sniff_csv(file, command)), window_(file) {
+    CsvFileReader(const UploadedFile& file, const contract::ImportCommand& command,
+                  const CsvDialect& dialect)
+        : command_(command), dialect_(dialect), window_(file) {
         const std::string_view line =
             window_.rest().substr(0, window_.rest().find_first_of("\r\n"));
         if (is_delimiter_line(line)) {
@@ -150,6 +144,7 @@ class CsvFileReader final : public FileReader {
                     TypeInference::observe_field(fields_[i].text, *shapes[i]);
         }
         FileColumns columns{.names = names_, .allows_positions = !dialect_.has_header};
+        columns.dialect = dialect_;
         if (!command_.has_header && rows > 0) {
             columns.doubt = header_doubt(shapes);
             if (!dialect_.has_header) columns.first_row = first_row_;
@@ -184,6 +179,8 @@ class CsvFileReader final : public FileReader {
         }
         batch.values.SetCardinality(batch.lines.size());
     }
+
+    std::vector<std::string> column_names() const override { return names_; }
 
   private:
     struct Field {
@@ -329,8 +326,10 @@ class CsvFileReader final : public FileReader {
 }  // namespace
 
 std::unique_ptr<FileReader> open_csv(const UploadedFile& file,
-                                     const contract::ImportCommand& command) {
-    return std::make_unique<CsvFileReader>(file, command);
+                                     const contract::ImportCommand& command,
+                                     const std::optional<CsvDialect>& dialect) {
+    return std::make_unique<CsvFileReader>(file, command,
+                                           dialect ? *dialect : sniff_csv(file, command));
 }
 
 }  // namespace dlog::duck

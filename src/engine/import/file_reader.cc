@@ -97,7 +97,7 @@ TextWindow::TextWindow(const UploadedFile& file) : file_(file) {
 
 std::string_view TextWindow::consume(std::size_t count) {
     DLOG_ASSERT(count <= rest().size(), count);
-    file_.upload->check_cancel();
+    file_.source->check_cancel();
     const std::string_view bytes = rest().substr(0, count);
     line_ += static_cast<std::uint64_t>(std::ranges::count(bytes, line_end_));
     at_ += count;

@@ -50,6 +50,13 @@ struct FileBatch {
     std::vector<std::string> records;
 };
 
+struct CsvDialect {
+    char delimiter = ',';
+    char escape = '"';
+    bool has_header = true;
+    std::size_t column_count = 0;
+};
+
 struct FileColumns {
     /// Distinct. Empty for an empty file.
     std::vector<std::string> names;
@@ -64,6 +71,15 @@ struct FileColumns {
     std::vector<std::string> sparse_names = {};
     /// Warns that the file's layout may have been misread, if no table's columns can confirm it.
     std::optional<contract::Error> doubt = {};
+    CsvDialect dialect = {};
+};
+
+/// One thread's share of the row groups of a Parquet file, in ascending order.
+class RowGroupCursor {
+  public:
+    virtual ~RowGroupCursor() = default;
+    /// Fills an empty chunk, which stays empty at the end. Returns the index of its row group.
+    virtual std::size_t read(duckdb::DataChunk& to) = 0;
 };
 
 /// Reads a file once: call either `describe`, or `start` and then `read`. Throws 22P04 if the file
@@ -79,16 +95,31 @@ class FileReader {
     /// Fills an empty batch, which stays empty at the end of the file.
     virtual void read(FileBatch& batch) = 0;
     [[nodiscard]] virtual bool has_lines() const { return true; }
+
+    /// Returns the names that `describe` would, without reading a row. Empty for JSON.
+    [[nodiscard]] virtual std::vector<std::string> column_names() const { return {}; }
+    /// After `start`: omits the rows in which this column of the plan fails the filter. Returns
+    /// false if the format cannot do that.
+    virtual bool push_down(std::size_t /*column*/, const duckdb::TableFilter& /*filter*/) {
+        return false;
+    }
+    /// An alternative to `read`, which several threads may call. Null except for Parquet.
+    [[nodiscard]] virtual std::unique_ptr<RowGroupCursor> share() { return nullptr; }
 };
 
 /// Detects the format, unless the command names it.
 [[nodiscard]] std::unique_ptr<FileReader> open_file_reader(const UploadedFile& file,
                                                            const contract::ImportCommand& command);
 
+/// Detects the dialect, unless it is given.
 [[nodiscard]] std::unique_ptr<FileReader> open_csv(const UploadedFile& file,
-                                                   const contract::ImportCommand& command);
+                                                   const contract::ImportCommand& command,
+                                                   const std::optional<CsvDialect>& dialect = {});
+/// With `is_sampled`, `describe` reads only the sample. A plan's names need then not be those of
+/// the file, so they are matched ignoring case.
 [[nodiscard]] std::unique_ptr<FileReader> open_json(const UploadedFile& file,
-                                                    const contract::ImportCommand& command);
+                                                    const contract::ImportCommand& command,
+                                                    bool is_sampled = false);
 [[nodiscard]] std::unique_ptr<FileReader> open_parquet(const UploadedFile& file);
 [[nodiscard]] std::unique_ptr<FileReader> open_arrow(const UploadedFile& file);
 

@@ -123,8 +123,9 @@ std::optional<contract::Error> path_doubt(const std::vector<std::string>& names,
 
 class JsonFileReader final : public FileReader {
   public:
-    JsonFileReader(const UploadedFile& file, const contract::ImportCommand& command)
-        : command_(command), records_(file, command.path) {}
+    JsonFileReader(const UploadedFile& file, const contract::ImportCommand& command,
+                   bool is_sampled)
+        : command_(command), is_sampled_(is_sampled), records_(file, command.path) {}
 
     /// Reads past the sample, because any row may have a new member.
     FileColumns describe(TypeInference& inference) override {
@@ -143,11 +144,12 @@ class JsonFileReader final : public FileReader {
         };
         std::uint64_t object_count = 0;
         for (std::uint64_t rows = 0; const auto text = records_.next(); ++rows) {
+            const bool is_in_sample = command_.sample_rows == 0 || rows < command_.sample_rows;
+            if (is_sampled_ && !is_in_sample) break;
             std::optional<RowFault> fault;
             const JsonDocument document = parse(*text, fault);
             if (fault) continue;
             ++object_count;
-            const bool is_in_sample = command_.sample_rows == 0 || rows < command_.sample_rows;
             std::size_t at = 0;
             for_each_child(document->root, [&](yyjson_val* value) {
                 const std::string_view name = text_of(value - 1);
@@ -169,6 +171,7 @@ class JsonFileReader final : public FileReader {
         duckdb::vector<LogicalType> types;
         for (const ColumnPlan& column : columns) {
             positions_.emplace(column.name_in_file, types.size());
+            if (is_sampled_) positions_.emplace(lower_ascii(column.name_in_file), types.size());
             types.push_back(text_form(column.type));
         }
         return types;
@@ -217,7 +220,9 @@ class JsonFileReader final : public FileReader {
             const std::string_view name = text_of(value - 1);
             if (at >= columns.size() || columns[at].name_in_file != name) {
                 // The statement's column list may leave out a member.
-                const auto found = positions_.find(name);
+                auto found = positions_.find(name);
+                if (found == positions_.end() && is_sampled_)
+                    found = positions_.find(lower_ascii(name));
                 if (found == positions_.end()) return true;
                 at = found->second;
             }
@@ -235,6 +240,7 @@ class JsonFileReader final : public FileReader {
     }
 
     const contract::ImportCommand& command_;
+    const bool is_sampled_;
     JsonRecords records_;
     JsonReader reader_;
     const std::vector<ColumnPlan>* columns_ = nullptr;
@@ -245,8 +251,8 @@ class JsonFileReader final : public FileReader {
 }  // namespace
 
 std::unique_ptr<FileReader> open_json(const UploadedFile& file,
-                                      const contract::ImportCommand& command) {
-    return std::make_unique<JsonFileReader>(file, command);
+                                      const contract::ImportCommand& command, bool is_sampled) {
+    return std::make_unique<JsonFileReader>(file, command, is_sampled);
 }
 
 }  // namespace dlog::duck

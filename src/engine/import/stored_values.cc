@@ -146,7 +146,11 @@ std::optional<std::string> unsupported_part(const LogicalType& type) {
 }
 
 bool are_in_range(Vector& values, std::size_t count) {
-    return !any_scalars(values, count, values.GetType(), any_out_of_range);
+    const bool has_range = duckdb::TypeVisitor::Contains(values.GetType(), [](const auto& part) {
+        return part.id() == LogicalTypeId::DECIMAL || part.id() == LogicalTypeId::TIME_NS ||
+               part.IsTemporal();
+    });
+    return !has_range || !any_scalars(values, count, values.GetType(), any_out_of_range);
 }
 
 bool loses_nanoseconds(Vector& raw, std::size_t count, const LogicalType& type) {

@@ -18,7 +18,7 @@ namespace dlog::duck {
 /// Returns a description of the part of the type that cannot be imported.
 [[nodiscard]] std::optional<std::string> unsupported_part(const duckdb::LogicalType& type);
 
-/// Whether each value, at any depth, is in the range of its type. Flattens the vector.
+/// Whether each value, at any depth, is in the range of its type. May flatten the vector.
 [[nodiscard]] bool are_in_range(duckdb::Vector& values, std::size_t count);
 
 /// Whether DuckDB drops nanoseconds when it reads a Parquet column as `type`. `raw` is the same

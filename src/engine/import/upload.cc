@@ -80,7 +80,7 @@ class OneFile final : public duckdb::FileSystem {
         return duckdb::timestamp_t(0);
     }
     bool CanSeek() override { return true; }
-    bool OnDiskFile(FileHandle& /*handle*/) override { return true; }
+    bool OnDiskFile(FileHandle& /*handle*/) override { return !file_.source->is_remote(); }
     std::string GetName() const override { return "OneFile"; }
 
   protected:
@@ -109,7 +109,7 @@ class OneFile final : public duckdb::FileSystem {
 
 void UploadedFile::read(std::size_t at, std::size_t count, void* to) const {
     DLOG_ASSERT(at <= size && count <= size - at, at, count, size);
-    upload->read(offset + at, count, static_cast<char*>(to));
+    source->read(offset + at, count, static_cast<char*>(to));
 }
 
 std::string UploadedFile::bytes_at(std::size_t at, std::size_t count) const {
@@ -132,7 +132,7 @@ Upload::Upload(duckdb::DatabaseInstance& database, std::function<void()> check_c
 
 void Upload::begin_file(std::string name) {
     DLOG_ASSERT(!head_ && !decompressor_);
-    files_.push_back({.upload = this, .name = std::move(name), .offset = size_});
+    files_.push_back({.source = this, .name = std::move(name), .offset = size_});
     head_.emplace();
 }
 
@@ -226,7 +226,7 @@ void Upload::spill_oldest() {
 }
 
 FileConnection::FileConnection(const UploadedFile& file, std::string suffix)
-    : path_(new_upload_path()), connection_(file.upload->database()) {
+    : path_(new_upload_path()), connection_(file.source->database()) {
     duckdb::ClientData::Get(context()).client_file_system =
         duckdb::make_uniq<OneFile>(file, std::move(suffix), path_);
     connection_.BeginTransaction();

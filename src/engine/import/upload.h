@@ -14,11 +14,22 @@
 
 namespace dlog::duck {
 
-class Upload;
+/// The bytes that the readers parse. Throws DuckDB exceptions.
+class FileSource {
+  public:
+    virtual ~FileSource() = default;
 
-/// A range of an upload's decompressed bytes.
+    virtual void read(std::size_t at, std::size_t count, char* to) = 0;
+    /// Throws if the statement was cancelled.
+    virtual void check_cancel() const = 0;
+    [[nodiscard]] virtual duckdb::DatabaseInstance& database() const = 0;
+    /// If true, each read is a network request, so DuckDB coalesces the ranges of a Parquet file.
+    [[nodiscard]] virtual bool is_remote() const { return false; }
+};
+
+/// A range of a source's decompressed bytes.
 struct UploadedFile {
-    Upload* upload = nullptr;
+    FileSource* source = nullptr;
     /// For messages. Empty if the client gave none.
     std::string name;
     std::size_t offset = 0;
@@ -35,7 +46,7 @@ struct UploadedFile {
 /// Decompresses files into blocks of DuckDB's buffer manager. Only the last few blocks that were
 /// used stay in memory. The others spill, encrypted, and the spill limit bounds their size. Throws
 /// DuckDB exceptions. Not thread-safe. Must not outlive `database`.
-class Upload {
+class Upload final : public FileSource {
   public:
     /// `check_cancel` throws if the statement was cancelled.
     Upload(duckdb::DatabaseInstance& database, std::function<void()> check_cancel);
@@ -47,9 +58,9 @@ class Upload {
     void end_file();
 
     [[nodiscard]] const std::vector<UploadedFile>& files() const { return files_; }
-    [[nodiscard]] duckdb::DatabaseInstance& database() const { return database_; }
-    void check_cancel() const { check_cancel_(); }
-    void read(std::size_t at, std::size_t count, char* to);
+    [[nodiscard]] duckdb::DatabaseInstance& database() const override { return database_; }
+    void check_cancel() const override { check_cancel_(); }
+    void read(std::size_t at, std::size_t count, char* to) override;
 
   private:
     /// Detects the compression from the file's first bytes.

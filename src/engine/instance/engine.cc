@@ -17,6 +17,9 @@
 #include "duck/memory_limit.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
+#include "external/copy_statement.h"
+#include "external/external_scan.h"
+#include "external/external_statement.h"
 #include "functions/builtin.h"
 #include "functions/document_functions.h"
 #include "functions/numeric_aggregates.h"
@@ -72,10 +75,12 @@ const StatementHandlers& statement_handlers() {
         .for_text =
             {
                 prepare_ddl,             // CREATE, ALTER, DROP and the like
+                prepare_external,        // external tables and locations
                 prepare_live_statement,  // materialized views and continuous queries
                 prepare_subscription,    // SUBSCRIBE
                 prepare_copied_rows,     // COPY FROM STDIN in PostgreSQL's formats
                 prepare_import,          // COPY FROM STDIN of a file
+                prepare_url_copy,        // COPY to and from an object store
             },
         .for_call =
             {
@@ -270,6 +275,7 @@ class DuckEngine : public contract::Engine {
         add_tail_function(database);
         add_index_scan_function(database);
         add_import_functions(database);
+        add_external_scan(database);
         add_offered_function(database);
         add_sequence_functions(database);
         add_row_function(database);

@@ -4,7 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include <duckdb/catalog/catalog_entry/table_function_catalog_entry.hpp>
+
+#include "ddl/views.h"
+#include "duck/errors.h"
 #include "operators/scan_parts.h"
+#include "tables/external_table.h"
 #include "tables/plan_copies.h"
 #include "tables/scan_plan.h"
 #include "tables/time_travel.h"
@@ -144,6 +149,18 @@ duckdb::TableFunction make_scan_function() {
     return function;
 }
 
+/// The function is looked up by name, because a higher module implements it.
+duckdb::TableFunction bind_external_scan(ClientContext& context, LogTable& table,
+                                         duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
+    if (table.sources().front() < Source::kField)
+        value_or_raise(ddl::check_not_external(*table.topic(), "read the records of"));
+    if (as_of(context)) value_or_raise(ddl::check_not_external(*table.topic(), "read the past of"));
+    bind_data = duckdb::make_uniq<ExternalScanData>(table);
+    return duckdb::Catalog::GetSystemCatalog(context)
+        .GetEntry<duckdb::TableFunctionCatalogEntry>(context, DEFAULT_SCHEMA, kExternalScanName)
+        .functions.GetFunctionByOffset(0);
+}
+
 }  // namespace
 
 void add_scan_function(duckdb::DatabaseInstance& database) {
@@ -152,6 +169,7 @@ void add_scan_function(duckdb::DatabaseInstance& database) {
 
 duckdb::TableFunction LogTable::GetScanFunction(
     ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
+    if (!topic_->external.empty()) return bind_external_scan(context, *this, bind_data);
     LogTransaction::of(context, catalog).will_read(topic_);
     bind_data = duckdb::make_uniq<ScanData>(*this);
     if (const auto& at = bind_data->Cast<ScanData>().at = as_of(context))
@@ -162,6 +180,7 @@ duckdb::TableFunction LogTable::GetScanFunction(
 duckdb::TableFunction LogTable::GetScanFunction(ClientContext& context,
                                                 duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
                                                 const duckdb::EntryLookupInfo& lookup) {
+    if (lookup.GetAtClause()) value_or_raise(ddl::check_not_external(*topic_, "read the past of"));
     auto function = GetScanFunction(context, bind_data);
     if (const auto at = lookup.GetAtClause())
         LogTransaction::of(context, catalog)

@@ -403,7 +403,10 @@ std::vector<contract::TopicPtr> tables_to_lock(duckdb::ClientContext& context,
     for (const auto& [schema, name] : command.tables) {
         const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
         const auto& entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup);
-        if (const auto* const table = dynamic_cast<const LogTable*>(&entry))
+        const auto* const table = dynamic_cast<const LogTable*>(&entry);
+        if (table != nullptr && !table->topic()->external.empty())
+            reject("an external table cannot be locked");
+        if (table != nullptr)
             topics.push_back(table->topic());
         else if (command.excludes_writers() && entry.type == duckdb::CatalogType::VIEW_ENTRY)
             reject("a view cannot be locked in this mode", "Lock the tables that it reads.");

@@ -13,6 +13,7 @@
 #include "base/sqlstate.h"
 #include "changefeed/changefeed.h"
 #include "ddl/syntax.h"
+#include "ddl/views.h"
 #include "digest/hash.h"
 #include "duck/errors.h"
 #include "live/progress.h"
@@ -477,6 +478,7 @@ class LivePlanner {
             for (const contract::TopicPtr& other : plan_.inputs)
                 if (other->id != topic->id && other->first_id() == topic->first_id())
                     reject("two inputs of the query have the same mirror.origin");
+            value_or_raise(ddl::check_not_external(*topic, "run a live query on"));
             plan_.named.push_back({.topic = topic->name});
             if (topic->view.empty())
                 plan_.inputs.push_back(topic);

@@ -42,7 +42,8 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         if (type != CatalogType::TABLE_ENTRY || !SessionState::of(context)) return;
         auto& transaction = LogTransaction::of(context, catalog);
         for (const auto& topic : value_or_raise(transaction.log().topics()))
-            if (!topic->is_internal) each(transaction.keep(make_table(context, topic)));
+            if (!topic->is_internal && !ddl::is_external_location(*topic))
+                each(transaction.keep(make_table(context, topic)));
     }
     void Scan(CatalogType /*type*/, const std::function<void(CatalogEntry&)>& /*each*/) override {}
 
@@ -219,6 +220,7 @@ duckdb::unique_ptr<duckdb::LogicalOperator> LogCatalog::BindCreateIndex(
 
 void check_writable(duckdb::TableCatalogEntry& table) {
     value_or_raise(ddl::check_not_live(*table.Cast<LogTable>().topic()));
+    value_or_raise(ddl::check_not_external(*table.Cast<LogTable>().topic(), "write to"));
 }
 
 void reserve_server_names(duckdb::DatabaseInstance& database) {

@@ -46,6 +46,8 @@ const std::vector<Fixed>& fixed_columns() {
 /// The first DuckDB column ids of the virtual columns and of their aliases.
 constexpr duckdb::column_t kFirstHidden = (duckdb::column_t{1} << 63) + 1000;
 constexpr duckdb::column_t kFirstPlain = kFirstHidden + 100;
+/// The URL of the file from which a row of an external table comes.
+constexpr duckdb::column_t kFileColumn = kFirstPlain + 100;
 
 std::optional<LogicalType> find_declared_type(duckdb::ClientContext& context,
                                               const contract::Field& field) {
@@ -104,7 +106,8 @@ std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb:
             info.constraints.push_back(duckdb::make_uniq<duckdb::NotNullConstraint>(column));
     }
 
-    const bool is_keyed = columns == Columns::kDeclared && topic->is_keyed();
+    const bool is_keyed =
+        columns == Columns::kDeclared && topic->is_keyed() && topic->external.empty();
     auto table = is_keyed ? make_keyed_table(catalog, schema, info, topic, std::move(sources))
                           : std::make_unique<LogTable>(catalog, schema, info, std::move(topic),
                                                        std::move(sources));
@@ -141,6 +144,10 @@ duckdb::virtual_column_map_t LogTable::GetVirtualColumns() const {
     columns.emplace(duckdb::COLUMN_IDENTIFIER_ROW_ID,
                     duckdb::TableColumn("rowid", LogicalType::ROW_TYPE));
     columns.emplace(duckdb::COLUMN_IDENTIFIER_EMPTY, duckdb::TableColumn("", LogicalType::BOOLEAN));
+    if (!topic_->external.empty()) {
+        columns.emplace(kFileColumn, duckdb::TableColumn("_file", LogicalType::VARCHAR));
+        return columns;
+    }
     for (const Fixed& fixed : fixed_columns()) {
         const auto number = static_cast<duckdb::column_t>(fixed.source);
         columns.emplace(kFirstHidden + number, duckdb::TableColumn(fixed.name, fixed.type));

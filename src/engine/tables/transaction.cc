@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "contract/staged_log.h"
 #include "contract/transaction_snapshot.h"
+#include "ddl/views.h"
 #include "duck/errors.h"
 #include "tables/catalog.h"
 #include "tables/read_validation.h"
@@ -295,6 +296,7 @@ void LogTransaction::forget(const std::string& name) {
 }
 
 void LogTransaction::will_read(const TopicPtr& topic) {
+    value_or_raise(ddl::check_not_external(*topic, "read the log of"));
     if (staged().has_snapshot(*topic)) return;
     const std::lock_guard lock(state_->mutex);
     if (!lists_topic(state_->unread, *topic)) state_->unread.push_back(topic);

@@ -11,6 +11,7 @@
 #include "node/metrics.h"
 #include "port/net.h"
 #include "schema/columns.h"
+#include "schema/external.h"
 #include "schema/live.h"
 
 namespace dlog::console {
@@ -23,6 +24,10 @@ using monitor::PartitionSnapshot;
 std::string model_of(const metadata::ConfigMap& settings) {
     if (settings.contains(schema::kLiveQuerySetting)) {
         return metadata::model_of(settings) == "table" ? "live view" : "live query";
+    }
+    if (const auto text = settings.find(schema::kExternalSetting); text != settings.end()) {
+        const auto external = schema::parse_external(text->second);
+        return external && external->format.empty() ? "location" : "external";
     }
     const auto view = settings.find("view");
     return view != settings.end() && !view->second.empty()

@@ -41,6 +41,8 @@ class Alteration {
         // pg_dump writes ALTER TABLE for the owner of a materialized view too.
         if (reader_.take({"owner", "to"})) return change_owner();
         DLOG_TRY(check_not_live(*table_.topic));
+        if (SqlReader ahead = reader_; !ahead.take({"rename", "to"}))
+            DLOG_TRY(check_not_external(*table_.topic, "alter"));
         if (reader_.take({"add"})) return is_at_constraint(reader_) ? add_rule() : add_field();
         if (reader_.take({"drop", "constraint"})) return drop_rule();
         if (reader_.take({"drop"})) return drop_field();

@@ -8,6 +8,7 @@
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
 #include "ddl/syntax.h"
+#include "ddl/views.h"
 
 namespace dlog::ddl {
 
@@ -35,6 +36,7 @@ std::optional<schema::Index> served_index(const Constraint& read) {
 }
 
 Done add_read_index(Database& database, Table& table, Constraint read, std::string label) {
+    DLOG_TRY(check_not_external(*table.topic, "create an index on"));
     auto served = served_index(read);
     if (served && !read.is_unique) {
         served->label = std::move(label);

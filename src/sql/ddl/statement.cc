@@ -49,6 +49,7 @@ Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comm
         DLOG_TRY_ASSIGN(comment.name, read_name(reader));
         if (!reader.take({"on"})) return syntax_error(reader);
     } else if (reader.take({"table"}) || reader.take({"view"}) ||
+               reader.take({"external", "table"}) || reader.take({"foreign", "table"}) ||
                reader.take({"materialized", "view"}) || reader.take({"sequence"})) {
         comment.kind = "table";
     } else {

@@ -12,6 +12,7 @@
 #include "ddl/syntax.h"
 #include "ddl/table.h"
 #include "ddl/view_columns.h"
+#include "schema/external.h"
 #include "schema/live.h"
 #include "schema/sql_parts.h"
 
@@ -248,6 +249,7 @@ Done check_no_materialized_view(Database& database, const std::string& table,
 
 Done check_is_table(const contract::Topic& topic) {
     DLOG_TRY(check_not_live(topic));
+    if (is_external_location(topic)) return check_not_external(topic, "drop");
     if (topic.view.empty() || !topic.fields.empty()) return {};
     return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is not a table",
                 "DROP VIEW removes it.");
@@ -287,6 +289,22 @@ Done check_not_live(const contract::Topic& topic) {
                 "cannot change " + name_of(kind) + ' ' + quoted(topic.name),
                 "The node keeps it up to date. " +
                     std::string(kDrops.at(std::to_underlying(kind))) + " removes it.");
+}
+
+Done check_not_external(const contract::Topic& topic, std::string_view action) {
+    if (topic.external.empty()) return {};
+    if (is_external_location(topic))
+        return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is an external location",
+                    "CREATE EXTERNAL TABLE reads its files. DROP EXTERNAL LOCATION removes it.");
+    return fail(sqlstate::kWrongObjectType,
+                "cannot " + std::string(action) + " external table " + quoted(topic.name),
+                "Its rows are in files. CREATE TABLE ... AS SELECT copies them to a topic.");
+}
+
+bool is_external_location(const contract::Topic& topic) {
+    if (topic.external.empty()) return false;
+    const auto definition = schema::parse_external(topic.external);
+    return definition && definition->kind == schema::External::Kind::kLocation;
 }
 
 }  // namespace dlog::ddl

@@ -44,4 +44,8 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 /// Returns the rest of the statement from the reader's next token, without a trailing semicolon.
 [[nodiscard]] std::string_view rest_of(SqlReader reader);
 
+/// Fails with 42809 for an external table or location. `action` completes "cannot ... the table".
+[[nodiscard]] Done check_not_external(const contract::Topic& topic, std::string_view action);
+[[nodiscard]] bool is_external_location(const contract::Topic& topic);
+
 }  // namespace dlog::ddl

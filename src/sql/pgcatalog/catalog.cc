@@ -11,6 +11,7 @@
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "schema/comments.h"
+#include "schema/external.h"
 #include "schema/foreign_sql.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
@@ -152,6 +153,7 @@ class CatalogMaker {
 
     static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
+        if (!topic.external.empty() && topic.fields.empty()) return true;  // a location
         // A continuous query's topic holds only its progress.
         return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
                (name.ends_with(schema::kConflictTableEnding) &&
@@ -188,7 +190,7 @@ class CatalogMaker {
         if (!topic.owner.empty()) relation.owner = topic.owner;
         for (const std::string* text :
              {&topic.name, &topic.owner, &topic.view, &topic.live.query, &topic.indexes,
-              &topic.constraints, &topic.comments, &topic.sequence})
+              &topic.constraints, &topic.comments, &topic.sequence, &topic.external})
             version_ = hash_of(*text, version_);
         if (!topic.sequence.empty())
             if (const auto sequence = schema::parse_sequence(topic.sequence)) {
@@ -204,6 +206,12 @@ class CatalogMaker {
             relation.rule = owned_oid(relation, "rule");
             relation.query = schema::self_contained(topic.view).value_or(source.qualified_view);
             relation.qualified_query = source.qualified_view;
+        } else if (!topic.external.empty()) {
+            relation.kind = Kind::kForeignTable;
+            const auto files = schema::parse_external(topic.external).value_or(schema::External());
+            relation.options = {"location=" + files.url, "format=" + files.format};
+            for (const auto& [name, value] : files.options)
+                relation.options.push_back(name + '=' + value);
         } else if (topic.is_materialized()) {
             relation.kind = Kind::kMaterializedView;
             relation.rule = owned_oid(relation, "rule");

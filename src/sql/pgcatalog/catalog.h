@@ -33,6 +33,8 @@ inline constexpr std::string_view kPublicComment = "standard public schema";
 inline constexpr Oid kTemporarySchema = 16001;
 /// The access method of graph property indexes.
 inline constexpr Oid kPropertyMethod = 16000;
+/// The foreign server of all external tables, and its wrapper.
+inline constexpr std::string_view kExternalServer = "dlog_external";
 
 /// Empty if there is no such schema.
 [[nodiscard]] std::string_view schema_name(Oid schema);
@@ -108,6 +110,7 @@ enum class Kind : char {
     kTable = 'r',
     kView = 'v',
     kMaterializedView = 'm',
+    kForeignTable = 'f',  ///< an external table
     kSequence = 'S',
     kIndex = 'i',
 };
@@ -133,7 +136,7 @@ struct Relation {
     std::string query = {};
     std::string qualified_query = {};
     Oid rule = 0;
-    /// The options of a materialized view, each as `name=value`.
+    /// The options of a materialized view or a foreign table, each as `name=value`.
     Texts options = {};
     Numbers reads = {};
     std::optional<schema::Sequence> sequence = {};

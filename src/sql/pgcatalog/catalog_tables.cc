@@ -57,7 +57,9 @@ Rows classes(const Catalog& catalog) {
                   each->columns.size(), each->check_count, each->rule != 0, each->has_triggers,
                   stores_rows(*each) && !each->is_system() ? 'd' : 'n',
                   Oid{contract::role_oid(each->owner)},
-                  each->options.empty() ? Cell() : Cell(each->options)});
+                  each->options.empty() || each->kind == Kind::kForeignTable
+                      ? Cell()
+                      : Cell(each->options)});
     rows.fill("relispopulated", true);
     // PostgreSQL's value for a table that has never been analyzed.
     rows.fill("reltuples", -1);
@@ -377,7 +379,32 @@ Rows database_statistics(const Catalog& /*catalog*/) {
     return rows;
 }
 
-constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 20> kTables = {{
+// ---- External tables
+
+constexpr Oid kExternalServerOid = 16002;
+
+Rows foreign_tables(const Catalog& catalog) {
+    Rows rows("ftrelid ftserver ftoptions");
+    for (const Relation* each : catalog.relations())
+        if (each->kind == Kind::kForeignTable)
+            rows.add({each->oid, kExternalServerOid, each->options});
+    return rows;
+}
+
+/// Serves the server and its wrapper. They exist only with a table, so that other dumps lack them.
+Rows foreign_servers(const Catalog& catalog) {
+    Rows rows("oid");
+    if (foreign_tables(catalog).size() > 0) rows.add({Cell(kExternalServerOid)});
+    rows.fill("srvname fdwname", kExternalServer);
+    rows.fill("srvowner fdwowner", Oid{contract::role_oid(kOwner)});
+    rows.fill("srvfdw", kExternalServerOid);
+    return rows;
+}
+
+constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 23> kTables = {{
+    {"pg_foreign_table", foreign_tables},
+    {"pg_foreign_server", foreign_servers},
+    {"pg_foreign_data_wrapper", foreign_servers},
     {"pg_class", classes},
     {"pg_attribute", attributes},
     {"pg_attrdef", defaults},

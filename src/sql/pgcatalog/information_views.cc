@@ -18,7 +18,8 @@ const char* yes_or_no(bool is_so) {
 }
 
 bool has_rows(const Relation& relation) {
-    return relation.kind == Kind::kTable || relation.kind == Kind::kView;
+    return relation.kind == Kind::kTable || relation.kind == Kind::kView ||
+           relation.kind == Kind::kForeignTable;
 }
 
 // ---- Tables and columns
@@ -38,10 +39,11 @@ Rows tables(const Catalog& catalog) {
         if (!has_rows(*each)) continue;
         const bool is_view = each->kind == Kind::kView;
         rows.add({schema_name(each->schema), each->name,
-                  each->schema == kTemporarySchema ? "LOCAL TEMPORARY"
-                  : is_view                        ? "VIEW"
-                                                   : "BASE TABLE",
-                  yes_or_no(!is_view && !each->is_system())});
+                  each->schema == kTemporarySchema    ? "LOCAL TEMPORARY"
+                  : is_view                           ? "VIEW"
+                  : each->kind == Kind::kForeignTable ? "FOREIGN"
+                                                      : "BASE TABLE",
+                  yes_or_no(each->kind == Kind::kTable && !each->is_system())});
     }
     rows.fill("is_typed", "NO");
     return rows;
