@@ -260,6 +260,7 @@ std::string TierHistory::find_store_difference() const {
         wanted.insert(topic->first);
     }
     for (const auto& [name, bytes] : store_.objects) {
+        if (name.contains("/nodes/") && !name.ends_with("/conflict")) continue;
         if (wanted.erase(name) == 0) return "an unlisted object remains: " + name;
     }
     if (!wanted.empty()) return "a listed object is missing: " + *wanted.begin();

@@ -11,7 +11,7 @@ import wire
 from dlog_command import dlog
 from node import BINARY, Node, files_below
 from sql_clients import connect
-from tiering import create_tiered, remote_segments, tier_settings, wait_until_remote_only
+from tiering import create_tiered, remote_segments, tier_settings, tier_status, wait_until_remote_only
 from waiting import PATIENCE_S, eventually
 
 KAFKA_STORAGE_ERROR = 56
@@ -203,16 +203,19 @@ def test_a_damaged_object_gives_a_storage_error_until_it_is_restored(node, store
         assert eventually(lambda: fetch(1), until=lambda got: got != (wire.NO_ERROR, [])) == (KAFKA_STORAGE_ERROR, [])
         eventually(lambda: any(path.name in node.log for path in paths), "the log names the object")
         assert node.metric("dlog_tier_download_errors_total") > 0
-        if (suffix, damage) == (".log", "deleted"):  # The query retries for 30 seconds.
+        assert any(path.name in tier_status(node, "events")["error"] for path in paths)
+        if (suffix, damage) == (".log", "deleted"):  # Both retry for 5 seconds.
             command = [BINARY, "consume", "events", "--timeout-ms", "5000", "--bootstrap", node.bootstrap]
             ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
             assert (ended.stdout, ended.returncode != 0) == ("first\n", True)
             assert "events partition 0" in ended.stderr
-            with connect(node) as sql, pytest.raises(psycopg.errors.IoError, match="KAFKA_STORAGE_ERROR"):
+            with connect(node) as sql, pytest.raises(psycopg.errors.IoError, match="KAFKA_STORAGE_ERROR") as failed:
                 sql.execute("SELECT max(_offset), count(DISTINCT _timestamp) FROM events")
+            assert any(path.name in failed.value.diag.message_detail for path in paths)
         for path, contents in intact.items():
             path.write_bytes(contents)
         eventually(lambda: fetch(1), equals=(wire.NO_ERROR, [b"second"]))
+        assert "a read of" not in (tier_status(node, "events")["error"] or "")
     assert consume(node, "events") == values
 
 

@@ -10,22 +10,27 @@ from tiering import create_tiered, wait_until_remote_only
 from waiting import PATIENCE_S, eventually
 
 EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -2, -4, -5, -6
+REQUEST_TIMED_OUT = 7
+
+
+def list_offset(client: wire.Connection, topic: str, timestamp: int, timeout_ms: int = 0) -> tuple[int, int]:
+    """Returns the error code and the offset for partition 0, by ListOffsets version 11."""
+    # A flexible version has compact arrays and strings, and ends each structure with its tagged fields.
+    partitions = b"\2" + struct.pack(">iiq", 0, -1, timestamp) + b"\0"
+    topics = b"\2" + bytes([len(topic) + 1]) + topic.encode() + partitions + b"\0"
+    body = b"\0" + struct.pack(">ib", -1, 0) + topics + struct.pack(">i", timeout_ms) + b"\0"
+    reader = client.call(wire.LIST_OFFSETS, 11, body)
+    reader.take(1 + 4 + 1 + 1 + len(topic) + 1)
+    _, error, _, offset = (reader.number(kind) for kind in "ihqq")
+    return error, offset
 
 
 def boundaries(client: wire.Connection, topic: str) -> list[int]:
-    """Returns the four offsets above for partition 0, by ListOffsets version 11."""
-    offsets = []
-    for timestamp in (EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD):
-        # A flexible version has compact arrays and strings, and ends each structure with its tagged fields.
-        partitions = b"\2" + struct.pack(">iiq", 0, -1, timestamp) + b"\0"
-        topics = b"\2" + bytes([len(topic) + 1]) + topic.encode() + partitions + b"\0"
-        body = b"\0" + struct.pack(">ib", -1, 0) + topics + struct.pack(">i", 0) + b"\0"
-        reader = client.call(wire.LIST_OFFSETS, 11, body)
-        reader.take(1 + 4 + 1 + 1 + len(topic) + 1)
-        _, error, _, offset = (reader.number(kind) for kind in "ihqq")
-        assert error == wire.NO_ERROR
-        offsets.append(offset)
-    return offsets
+    """Returns the four offsets above."""
+    timestamps = (EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD)
+    errors, offsets = zip(*(list_offset(client, topic, timestamp) for timestamp in timestamps))
+    assert set(errors) == {wire.NO_ERROR}
+    return list(offsets)
 
 
 def fetch_starts(client: wire.Connection, topics: list[str], wait_ms: int) -> list[tuple[int, list[bytes]]]:
@@ -82,4 +87,5 @@ def test_a_hanging_store_delays_neither_the_response_nor_other_partitions(node, 
             eventually(lambda: fetch_starts(client, ["cold", "hot"], int(PATIENCE_S * 2000)),
                        equals=[(wire.NO_ERROR, []), (wire.NO_ERROR, [b"new"])])
             assert boundaries(client, "cold") == [0, 1, 0, 1]
+            assert list_offset(client, "cold", 0, timeout_ms=1) == (REQUEST_TIMED_OUT, -1)
         assert node.stop(wait_s=50) == 0

@@ -53,7 +53,9 @@ def segment_starts(store) -> list[int]:
 
 
 def objects(store) -> list[str]:
-    return [path.name for path in files_below(store) if "~" not in path.name and path.is_file()]
+    """Returns the objects of topics."""
+    return [path.name for path in files_below(store)
+            if "~" not in path.name and path.is_file() and store / "clusters" not in path.parents]
 
 
 def on_disk(node) -> bytes:
@@ -93,6 +95,18 @@ def test_records_are_uploaded_read_back_and_deleted(node, store):
 
     dlog(node, "topic", "delete", "t")
     eventually(lambda: objects(store), "all objects are deleted", equals=[])
+
+
+def test_a_cluster_serves_remote_records_after_it_loses_their_leader(cluster):
+    admin = kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
+    create_tiered(cluster, "t")
+    produce_remote(cluster, 0, 100)
+    leader = admin.list_topics("t", PATIENCE_S).topics["t"].partitions[0].leader
+    for node in cluster.nodes.values():
+        eventually(lambda: on_disk(node), "the records leave each disk", equals=b"")
+    assert cluster.nodes[leader].stop() == 0
+    produce_remote(cluster, 100, 200)
+    assert consume(cluster, 200) == values(0, 200)
 
 
 def test_tiering_is_rejected_without_an_object_store():
@@ -195,6 +209,43 @@ def test_tiering_is_turned_off_and_on_again(node, store):
     dlog(node, "topic", "alter", "t", "-c", "remote.storage.enable=true", "-c", "local.retention.ms=1")
     produce_remote(node, 200, 300)
     assert consume(node, 200) == values(100, 300)
+
+
+@pytest.mark.full
+def test_turning_tiering_off_keeps_the_local_records_after_a_replica_was_replaced(cluster, store):
+    create_tiered(cluster, "t", config={"local.retention.ms": "-2", "segment.bytes": "1048576"})
+    produce(cluster, 0, 30_000)
+    wait_until_uploaded(cluster, "t", 30_000)
+    replaced = cluster.nodes[3]
+    replaced.kill()
+    produce(cluster, 30_000, 30_001)
+    wait_until_uploaded(cluster, "t", 30_001)
+    shutil.rmtree(replaced.data)
+    replaced.start()
+    eventually(lambda: b"record-030000" in on_disk(replaced), "the new replica has caught up")
+    assert b"record-000000" in on_disk(replaced)
+    dlog(cluster, "topic", "alter", "t", *OFF)
+    eventually(lambda: objects(store), "all objects are deleted", equals=[])
+    assert consume(cluster, 1) == values(0, 1)
+
+
+@pytest.mark.full
+def test_an_upload_that_arrives_after_the_deletion_of_its_topic_is_deleted(tmp_path, store):
+    settings = tier_settings(store)
+    with Node(tmp_path / "node", settings) as node:
+        create_tiered(node, "t")
+        produce_remote(node, 0, 100)
+        late = remote_segments(store)[0]
+        dlog(node, "topic", "delete", "t")
+        eventually(lambda: [path for path in files_below(store) if "purged" in path.parts and "~" not in path.name],
+                   "the list is purged")
+        assert node.stop() == 0
+        late.parent.mkdir(parents=True, exist_ok=True)
+        late.write_bytes(b"late")
+        node.settings = settings | {"tier-orphan-age-ms": "100"}
+        node.start()
+        eventually(lambda: [path for path in files_below(store) if "nodes" not in path.parts],
+                   equals=[store / ".store~"])
 
 
 @pytest.mark.full

@@ -1,8 +1,11 @@
 """Verified and encrypted topics, and copies of topics, whose records are only in the object store."""
 
+import concurrent.futures
 import contextlib
 import datetime
+import fcntl
 import json
+import signal
 import time
 import urllib.error
 import urllib.request
@@ -224,6 +227,27 @@ def test_a_mirror_copies_and_compares_remote_records(node, tmp_path, is_tiered):
         assert dlog(target, "consume", "deeds") == lines(0, COUNT + 5)
         assert checkpoint(target, "deeds", COUNT + 5) == checkpoint(node, "deeds", COUNT + 5)
         assert "delete.on.disable" not in dlog(target, "topic", "describe", "deeds")
+
+
+@full
+def test_a_record_that_is_being_downloaded_does_not_count_as_absent(node, store, tmp_path):
+    fill(node, "deeds", {})
+    with Node(tmp_path / "target") as target, concurrent.futures.ThreadPoolExecutor() as pool:
+        mirror = ("mirror", "--from", owner(node), "--to", owner(target), "--once")
+        dlog_at(None, *mirror)
+        assert node.stop() == 0
+        node.start()
+        with contextlib.ExitStack() as leases:
+            for path in remote_segments(store):
+                # A write lease blocks the node's next open. SIGURG, unlike SIGIO, does not end this process.
+                held = leases.enter_context(path.open("rb"))
+                fcntl.fcntl(held, fcntl.F_SETSIG, signal.SIGURG)
+                eventually(lambda: fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK), equals=0, ignoring=OSError)
+            # The second run compares the last records of both clusters.
+            resumed = pool.submit(dlog_at, None, *mirror)
+            assert "not readable yet" in dlog(node, "topic", "erase", "deeds", "--record", 0, code=1)
+        resumed.result()
+        assert dlog(target, "consume", "deeds") == lines(0, COUNT)
 
 
 @full

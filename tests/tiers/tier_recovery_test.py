@@ -225,7 +225,7 @@ def test_a_read_only_topic_follows_its_source_until_it_is_promoted(node, second,
     eventually(lambda: tier_status(second, "events"), until=lambda status: status and [
         (one["log_start_offset"], one["uploaded_end_offset"]) for one in status["partitions"]] == [(5, 30)])
     assert rows(second, "SELECT count(*), min(_offset) FROM events") == [(25, 5)]
-    assert all(source in path.parents for path in files_below(store) if "~" not in path.name), "it writes nothing"
+    assert {path.name for path in store.iterdir()} == {source.name, "clusters", ".store~"}, "it writes no segment"
 
     dlog(node, "topic", "alter", "events", "--partitions", 2)
     dlog(node, "produce", "events", "--partition", 1, text="other\n")
@@ -372,6 +372,11 @@ def test_recover_says_why_it_cannot(tmp_path, node, second, store):
     with Node(tmp_path / "untiered") as untiered:
         assert "--tier" in recover(untiered, store, "plain", code=1)[1]
         assert "plain" not in dlog(untiered, "topic", "list")
+    upload(node, "plain", 0, 1)
+    wait_for_manifests(store, "plain", 1)
+    with Node(tmp_path / "misdirected", tier_settings(tmp_path / "other")) as misdirected:
+        assert "the same --tier" in recover(misdirected, store, "plain", "proved", code=1)[1]
+        eventually(lambda: {"plain", "proved"} & set(dlog(misdirected, "topic", "list").split()), equals=set())
     assert "super user" in dlog(second, "tier", "recover", store, code=1)
 
     states, notes = recover(second, store, code=1)
@@ -442,6 +447,22 @@ def test_the_old_cluster_keeps_the_objects_that_were_recovered(node, second, sto
 
 
 @full
+@pytest.mark.parametrize("ending", [("erase", "events", "--before", 10), ("delete", "events")], ids=lambda one: one[0])
+def test_a_pin_and_its_objects_go_once_neither_cluster_needs_them(tmp_path, store, ending):
+    settings = tier_settings(store, {"tier-orphan-age-ms": "100"})
+    with Node(tmp_path / "node", settings) as node, Node(tmp_path / "second", settings) as second:
+        create_tiered(node, "events")
+        upload(node, "events", 0, 10)
+        wait_for_manifests(store, "events", 10)
+        recover(second, store)
+        dlog(node, "topic", "delete", "events")
+        eventually(lambda: node.log.count("has pinned") > 5, "the old cluster has tried several times")
+        assert dlog(second, "consume", "events") == lines(0, 10)
+        dlog(second, "topic", *ending)
+        eventually(lambda: [*remote_segments(store), *files_below(store / "pins")], equals=[])
+
+
+@full
 def test_a_promoted_topic_that_loses_its_list_does_not_adopt_later_records_of_the_source(node, second, store):
     create_tiered(node, "events")
     upload(node, "events", 0, 10)
@@ -461,16 +482,18 @@ def test_a_promoted_topic_that_loses_its_list_does_not_adopt_later_records_of_th
 
 
 @full
-def test_a_sequence_is_recovered_only_by_its_name(node, second, store):
+def test_a_sequence_is_not_recovered_for_writing(node, second, store):
     with connect(node) as sql:
         sql.execute("CREATE SEQUENCE ids")
         sql.execute("SELECT nextval('ids')")
     dlog(node, "topic", "alter", "ids", "-c", "remote.storage.enable=true")
     eventually(lambda: tier("recover", store, "ids", "--dry-run", code=None)[0],
                until=lambda found: found and found[0]["offsets"] > 0)
-    states, notes = recover(second, store, code=1)
-    assert states == {} and "setval" in notes
-    assert recover(second, store, "ids")[0] == {"ids": "recovered"}
+    for words in ([], ["ids"]):
+        states, notes = recover(second, store, *words, code=1)
+        assert states == {} and "CREATE SEQUENCE" in notes
+    assert recover(second, store, "ids", "--read-only")[0] == {"ids": "read-only"}
+    assert recover(second, store, "ids", code=1)[0] == {}
 
 
 @full

@@ -49,6 +49,10 @@ def names_in(store, folder: str) -> set[str]:
 
 def wait_for_error(node, text: str) -> None:
     eventually(lambda: tier_status(node, "t").get("error") or "", "the error appears", until=lambda got: text in got)
+    wait_for_failures(node)
+
+
+def wait_for_failures(node) -> None:
     before = node.metric("dlog_tier_errors_total")
     eventually(lambda: node.metric("dlog_tier_errors_total") >= before + 2, "two more attempts fail")
 
@@ -77,6 +81,39 @@ def test_a_damaged_segment_is_uploaded_again_before_the_local_drop(tmp_path, sto
         dlog(node, "topic", "alter", "t", "-c", "local.retention.ms=1")
         wait_until_remote_only(node, "t", 300)
         assert dlog(node, "consume", "t", "--count", 300) == lines(0, 300)
+
+
+@pytest.mark.parametrize("replicas", ["all", "leader"])
+def test_a_follower_checks_the_records_only_if_all_replicas_verify(tmp_path, store, replicas):
+    with NodeCluster(tmp_path / "cluster", 3, tier_settings(store, {"tier-verify-replicas": replicas})) as cluster:
+        first, _, follower = cluster.nodes.values()
+        admin = kafka.admin.AdminClient({"bootstrap.servers": first.bootstrap})
+        config = {"remote.storage.enable": "true", "segment.ms": "100"}
+        topic = kafka.admin.NewTopic("t", 1, replica_assignment=[[1, 2, 3]], config=config)
+        admin.create_topics([topic])["t"].result(PATIENCE_S)
+
+        def has_first_record() -> bool:
+            return any(b"record-000000" in log.read_bytes() for log in files_below(follower.data / "topics/t", "*.log"))
+
+        upload(first, 0, 100, 200, 300)
+        eventually(has_first_record, "the follower has the records", ignoring=FileNotFoundError)
+        # The follower gets its own copy of the objects, so that the leader cannot repair the damage.
+        assert follower.stop() == 0
+        copy = tmp_path / "copy"
+        for path in files_below(store):
+            if path.suffix in (".log", ".meta"):
+                (copy / path.relative_to(store)).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(path, copy / path.relative_to(store))
+        changed = segment_at(copy, 0)
+        DAMAGES["changed"](changed)
+        follower.settings = follower.settings | {"tier": copy.as_uri()}
+        follower.start()
+        dlog(first, "topic", "alter", "t", "-c", "local.retention.ms=1")
+        if replicas == "all":
+            eventually(lambda: changed.name in follower.log, "the follower names the object")
+            assert has_first_record()
+        else:
+            eventually(has_first_record, "the follower drops the records", equals=False, ignoring=FileNotFoundError)
 
 
 @pytest.mark.parametrize("policy", ["delete", "compact"])
@@ -148,32 +185,58 @@ def test_objects_are_deleted_although_the_settings_no_longer_show_the_disabling(
     assert dlog(node, "consume", "t", "--count", 100) == lines(0, 100)
 
 
-def test_neither_of_two_equally_advanced_clones_deletes_the_segments_of_the_other(tmp_path, store):
-    settings = tier_settings(store, {"tier-orphan-age-ms": "100"})
-    with Node(tmp_path / "node", settings) as node:
-        create_tiered(node, "t", config=STAYS_LOCAL)
-        # A topic manifest is written after the list is checked and its own manifest is recorded.
-        wait_for_new_object(store, "topic", set())
+def test_a_clone_that_is_ahead_deletes_nothing_while_the_original_runs(tmp_path, store):
+    with Node(tmp_path / "node", tier_settings(store)) as node:
+        create_tiered(node, "t")
+        upload(node, 0, 100)
+        wait_until_remote_only(node, "t", 100)
         assert node.stop() == 0
         shutil.copytree(node.data, tmp_path / "clone" / node.data.name, ignore=shutil.ignore_patterns("*.sock"))
-        topics, manifests = names_in(store, "topic"), names_in(store, "manifests")
-        with Node(tmp_path / "clone", settings) as clone:
-            wait_for_new_object(store, "topic", topics)
-            node.start()
-            upload(node, 0, 1)
-            wait_for_new_object(store, "manifests", manifests)
-            write(clone, 0, 1, "cloned")
-            wait_for_error(clone, "copy of this cluster")
-        segments = remote_segments(store)
-        assert len(segments) == 2
-        restart(node, settings)
-        wait_for_error(node, "/conflict")
-        assert remote_segments(store) == segments
-        upload(node, 1, 2)
+        registrations = names_in(store, "1")
+        node.start()
+        wait_for_new_object(store, "1", registrations)
+        with Node(tmp_path / "clone", node.settings) as clone:
+            for one in (node, clone):
+                eventually(lambda: "copy of this cluster" in (tier_status(one, "t").get("error") or ""), "it notices")
+            dlog(clone, "topic", "erase", "t", "--before", 100)
+            clone.wait_for_log("cannot delete objects")
+            dlog(clone, "topic", "delete", "t")
+            wait_for_failures(clone)
+        assert dlog(node, "consume", "t", "--count", 100) == lines(0, 100)
 
-        (conflict,) = [path for path in files_below(store) if path.name == "conflict"]
-        conflict.unlink()
-        eventually(lambda: len(remote_segments(store)), "the clone's segment is deleted", equals=2)
+
+def test_deletions_resume_once_the_conflict_is_deleted(node, store):
+    create_tiered(node, "t")
+    upload(node, 0, 100)
+    (registration,) = eventually(lambda: [path for path in store.glob("clusters/*/nodes/1/*") if "~" not in path.name])
+    registration.with_name(f"0.{2**62}.{'0' * 16}").touch()
+    eventually(lambda: "/conflict" in (tier_status(node, "t")["error"] or ""), "the status names the conflict")
+    dlog(node, "topic", "erase", "t", "--before", 100)
+    node.wait_for_log("cannot delete objects")
+    assert remote_segments(store)
+    (registration.parent.parent / "conflict").unlink()
+    eventually(lambda: remote_segments(store), "the expired segments are deleted", equals=[])
+    eventually(lambda: tier_status(node, "t")["error"], "the error ends", until=lambda error: error is None)
+
+
+def test_a_running_leader_lists_nothing_in_a_store_that_has_replaced_its_own(tmp_path, node, store):
+    create_tiered(node, "t")
+    upload(node, 0, 100)
+    wait_until_remote_only(node, "t", 100)
+    # Without the marker of a store, the directory would count as unmounted.
+    other = tmp_path / "other"
+    other.mkdir()
+    (other / ".store~").touch()
+    right = store.rename(tmp_path / "right")
+    other.rename(store)
+    write(node, 100, 200)
+    wait_for_error(node, "lacks the partition's manifest")
+    (status,) = tier_status(node, "t")["partitions"]
+    assert (status["local_start_offset"], status["uploaded_end_offset"]) == (100, 100)
+    store.rename(other)
+    right.rename(store)
+    wait_until_remote_only(node, "t", 200)
+    assert dlog(node, "consume", "t", "--count", 200) == lines(0, 200)
 
 
 def test_an_object_of_a_later_claim_stops_the_search_for_orphans(tmp_path, store):
@@ -203,6 +266,38 @@ def test_an_upload_waits_for_bandwidth_but_does_not_delay_the_shutdown(tmp_path,
         restart(node, tier_settings(store, {"tier-upload-bytes-per-second": "100000"}))
         assert "shutdown timed out" not in node.log
         wait_until_remote_only(node, "t", 1)
+
+
+def test_a_stale_segment_that_begins_before_the_log_start_is_replaced(tmp_path, store):
+    """Without an object store, the survivor reuses the lost offsets, and moves its start into their segment."""
+    settings = tier_settings(store, {"offsets-topic-replication-factor": "5"})
+    with NodeCluster(tmp_path / "cluster", 5, settings) as cluster:
+        first, _, survivor, *others = cluster.nodes.values()
+        config = {"remote.storage.enable": "true", "unclean.leader.election.enable": "true",
+                  "remote.log.copy.disable": "true"}
+        admin = kafka.admin.AdminClient({"bootstrap.servers": first.bootstrap})
+        topic = kafka.admin.NewTopic("t", 1, replica_assignment=[[3, 4, 5]], config=config)
+        admin.create_topics([topic])["t"].result(PATIENCE_S)
+        wait_until_uploaded(first, "t", 0)
+        write(first, 0, 10, "kept")
+        eventually(lambda: any(b"kept-000009" in path.read_bytes()
+                               for path in files_below(survivor.data / "topics" / "t", "*.log")))
+        survivor.kill()
+        write(first, 10, 20, "lost")
+        dlog(first, "topic", "alter", "t", "-c", "remote.log.copy.disable=false")
+        wait_until_uploaded(first, "t", 20)
+        for node in others:
+            node.kill()
+        tiered = survivor.settings
+        survivor.settings = {name: value for name, value in tiered.items() if not name.startswith("tier")}
+        survivor.start()
+        write(first, 10, 30, "next")
+        dlog(first, "topic", "erase", "t", "--before", 5)
+        restart(survivor, tiered)
+        wait_until_uploaded(first, "t", 30)
+        dlog(first, "topic", "alter", "t", "-c", "local.retention.ms=1")
+        wait_until_remote_only(first, "t", 30)
+        assert dlog(first, "consume", "t", "--count", 25) == lines(5, 10, "kept") + lines(10, 30, "next")
 
 
 def test_records_written_between_two_unclean_recoveries_win_over_listed_ones(tmp_path, store):

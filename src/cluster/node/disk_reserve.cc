@@ -62,7 +62,8 @@ bool Reserve::is_for(std::string_view path) const {
     const std::string_view topic = path.substr(topics_.size());
     const std::string_view name = path.substr(path.rfind('/') + 1);
     return topic.substr(0, topic.find('/')) == metadata::kMetadataTopicName ||
-           name.starts_with(storage::kCheckpointFileName) || name == storage::kTieredFileName;
+           name.starts_with(storage::kCheckpointFileName) ||
+           name.starts_with(storage::kTieredFileName);
 }
 
 Task<bool> Reserve::use_up(port::Ports ports) {

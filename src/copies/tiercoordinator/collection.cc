@@ -10,6 +10,7 @@
 #include "node/core.h"
 #include "port/entropy.h"
 #include "port/run_all.h"
+#include "tiercoordinator/cluster_objects.h"
 #include "tiercoordinator/coordinators.h"
 #include "tiercoordinator/list_objects.h"
 #include "tiercoordinator/segment_lists.h"
@@ -72,17 +73,8 @@ bool may_await_deletion(const tier::SegmentList& list, const tier::SegmentId& id
     });
 }
 
-/// A copy of the cluster that gives way leaves this object, so that the other copy learns of it.
-std::string conflict_name(const tier::Owner& owner) {
-    return tier::object_prefix(owner) + "conflict";
-}
-
 Error clone_error(const objects::Store& store, const std::string& name) {
-    return {ListFault::kConflict,
-            name + " in " + store.location() +
-                " shows that a copy of this cluster has used the same store, or that __tiers has "
-                "lost records; objects that may be needed are not deleted; stop the copy, and then "
-                "delete that object"};
+    return {ListFault::kConflict, conflict_text(store, name)};
 }
 
 /// Fails if the store has a manifest that no earlier state of `list` can have had. Segments that
@@ -126,8 +118,8 @@ Task<Result<void>> SegmentLists::remove(std::vector<std::string> names) {
         });
         if (kept > 0) {
             core_.ports.log.warn(
-                "kept expired objects that dlog tier recover has pinned; delete them and the pin "
-                "once the recovered topic no longer needs them",
+                "kept expired objects that dlog tier recover has pinned; delete the pin if the "
+                "recovered cluster no longer exists",
                 {{"pin", std::string(kPinsPrefix) + tier::object_prefix(segment->owner)},
                  {"objects", kept}});
         }
@@ -158,15 +150,51 @@ Task<Result<void>> SegmentLists::supersede(std::string prefix, tier::ManifestVer
     co_return co_await remove(std::move(older));
 }
 
-Task<Result<void>> SegmentLists::check_not_behind(ListPtr list, Versions versions) {
+Task<Result<bool>> SegmentLists::check_history(ListPtr list, Offset start) {
+    DLOG_CO_TRY(check_store());
+    const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
+    DLOG_CO_TRY_ASSIGN(Versions versions, from_store(co_await list_versions(store_, prefix)));
+    co_return co_await check_history(std::move(list), start, std::move(versions));
+}
+
+Task<Result<bool>> SegmentLists::check_history(ListPtr list, Offset start, Versions versions) {
     const tier::Owner owner = owner_of(list->key);
-    if (newer_manifest_error(*store_, owner, *list, versions).empty()) co_return {};
-    // The list may have changed since it was read.
-    DLOG_CO_TRY_ASSIGN(list, co_await get(list->key));
-    std::string error = newer_manifest_error(*store_, owner, *list, versions);
-    if (error.empty()) co_return {};
+    if (!newer_manifest_error(*store_, owner, *list, versions).empty()) {
+        // The list may have changed since it was read.
+        DLOG_CO_TRY_ASSIGN(list, co_await get(list->key));
+    }
     // A conflict makes the leader stop changing the list, which would otherwise catch up.
-    co_return unexpected(Error{ListFault::kConflict, std::move(error)});
+    Result<void> checked;
+    if (auto error = newer_manifest_error(*store_, owner, *list, versions); !error.empty()) {
+        checked = unexpected(Error{ListFault::kConflict, std::move(error)});
+    } else if (!versions.empty() && versions.front().sequence > list->manifest_sequence) {
+        checked = co_await check_same_history(this, store_, owner, list);
+    }
+    if (!checked && checked.error().fault == ListFault::kConflict &&
+        list->state == tier::ListState::kActive) {
+        // The conflict is reported anyway, and the next attempt repeats this write.
+        (void)co_await write_conflict(store_, owner.cluster_id, checked.error().text);
+    }
+    DLOG_CO_TRY(checked);
+    if (std::ranges::any_of(versions, [&](const tier::ManifestVersion& version) {
+            return version.sequence >= list->manifest_sequence;
+        })) {
+        co_return true;
+    }
+    if (list->is_empty() || list->end <= start) co_return false;
+    DLOG_CO_TRY_ASSIGN(const Entries last, co_await entries_of(list, list->end - 1, list->end));
+    const auto index = co_await store_->read(tier::index_object_name(last.at(0).id), 0, 1);
+    if (index) co_return false;
+    co_return unexpected(Error{
+        ListFault::kStore,
+        index.error().text + "; " + store_->location() +
+            " lacks the partition's manifest too, so nothing is uploaded or deleted; correct "
+            "--tier, restore the store, or give up the uploaded records with dlog topic erase"});
+}
+
+Task<Result<void>> SegmentLists::check_may_delete(ListPtr list) {
+    DLOG_CO_TRY(co_await check_history(list, list->start));
+    co_return from_store(co_await check_no_conflict(store_, owner_of(list->key).cluster_id));
 }
 
 Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
@@ -174,17 +202,10 @@ Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
     DLOG_CO_TRY(check_store());
     const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
     DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
-    auto checked = co_await check_not_behind(list, listed);
-    if (checked && !listed.empty() && listed.front().sequence > list->manifest_sequence)
-        checked = co_await check_same_history(this, store_, owner_of(list->key), list);
-    if (!checked && checked.error().fault == ListFault::kConflict) {
-        // The conflict is reported anyway, and the next attempt repeats this write.
-        (void)co_await store_->put(conflict_name(owner_of(list->key)),
-                                   Buffer::copy_of(as_bytes(checked.error().text + '\n')));
-    }
-    DLOG_CO_TRY(checked);
+    DLOG_CO_TRY(co_await check_history(list, list->start, listed));
     tier::PartitionManifest manifest{.written = core_.ports.clock.wall_now(), .list = *list};
     manifest.list.unlisted.clear();
+    manifest.list.table = {};
     const tier::ManifestVersion version{list->claim, list->sequence, core_.ports.entropy.next()};
     std::string contents = tier::encode_manifest(tier::manifest_name(prefix, version), manifest);
     DLOG_CO_TRY(co_await supersede(prefix, version, std::move(contents), listed));
@@ -209,9 +230,9 @@ Task<Result<void>> SegmentLists::write_topic_manifest(TopicId topic, tier::Claim
     DLOG_CO_TRY(check_store());
     const std::string cluster_id = core_.view->state().cluster_id();
     const std::string prefix = tier::topic_manifest_prefix(cluster_id, topic);
-    DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
     DLOG_CO_TRY_ASSIGN(const auto newest,
                        from_store(co_await read_topic_manifest(store_, cluster_id, topic)));
+    const Versions& listed = newest.listed;
     if (!manifest) {
         if (!newest.manifest) co_return {};
         manifest = newest.manifest;
@@ -276,6 +297,9 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     std::vector<std::string> prefixes{tier::object_prefix(owner)};
     if (owner.partition == PartitionId(0)) {
         prefixes.push_back(tier::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
+        // The publisher changes the pointer before it writes its first object.
+        if (list->table.version > 0)
+            prefixes.push_back(tier::table_prefix(owner.cluster_id, owner.topic_id));
     }
     std::vector<std::string> names;
     for (const std::string& prefix : prefixes) {
@@ -287,6 +311,8 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     DLOG_CO_TRY_ASSIGN(const ListPtr current, co_await get(list->key));
     if (!current->is_retired() || current->sequence != list->sequence) co_return {};
     DLOG_CO_TRY(co_await remove(std::move(names)));
+    DLOG_CO_TRY(
+        from_store(co_await note_purge(store_, owner, list->claim, core_.ports.clock.wall_now())));
     if (list->state == tier::ListState::kDeleted) {
         for (const std::string& prefix : prefixes) {
             DLOG_CO_TRY(from_store(co_await store_->remove_unfinished(prefix)));
@@ -310,6 +336,8 @@ Task<Result<Deleted>> SegmentLists::collect_list(tier::PartitionKey key, bool is
             "restore it with dlog tier recover, or delete them",
             {{"prefix", tier::object_prefix(owner_of(key))}});
     }
+    if (list->sequence == 0) co_return Deleted();
+    DLOG_CO_TRY(co_await check_may_delete(list));
     if (list->is_retired() && list->needs_manifest()) {
         if (list->state == tier::ListState::kDeleted && key.partition == PartitionId(0)) {
             DLOG_CO_TRY(co_await write_topic_manifest(key.topic, list->claim + 1, std::nullopt));
@@ -369,11 +397,11 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
     DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(prefix)));
     const std::int64_t newest_ms = core_.ports.clock.wall_now().ms - settings().orphan_age.ms();
     const std::set<std::string> pages = pages_in_use(owner, *list);
-    Versions manifests;
     std::vector<std::string> orphans;
     std::optional<tier::SegmentId> of_later_claim;
     for (objects::Entry& entry : entries) {
-        if (entry.name == conflict_name(owner))
+        // Nodes of feature level 18 record a conflict for each partition.
+        if (entry.name == prefix + "conflict")
             co_return unexpected(clone_error(*store_, entry.name));
         bool is_orphan = false;
         if (const auto id = tier::parse_object_name(entry.name)) {
@@ -385,20 +413,17 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
                 continue;
             }
             // Names sort by offset, so each page is read once.
-            const tier::Extent range{.start = id->start, .end = id->start + 1};
-            DLOG_CO_TRY_ASSIGN(const Entries listed, co_await entries_of(list, range));
+            DLOG_CO_TRY_ASSIGN(const Entries listed,
+                               co_await entries_of(list, id->start, id->start + 1));
             is_orphan = listed.empty() || listed.front().id != *id;
             co_await port::yield(core_.ports.spawn);
         } else if (const auto page = tier::parse_manifest_name(prefix + "pages/", entry.name)) {
             is_orphan = page->claim < list->claim && page->sequence <= newest_ms &&
                         !pages.contains(entry.name);
-        } else if (const auto version =
-                       tier::parse_manifest_name(prefix + "manifests/", entry.name)) {
-            manifests.push_back(*version);
         }
         if (is_orphan) orphans.push_back(std::move(entry.name));
     }
-    DLOG_CO_TRY(co_await check_not_behind(list, std::move(manifests)));
+    DLOG_CO_TRY(co_await check_may_delete(list));
     if (of_later_claim) {
         // A new leader may have claimed the list during the listing.
         DLOG_CO_TRY_ASSIGN(const ListPtr current, co_await get(key));

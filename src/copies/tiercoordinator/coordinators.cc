@@ -114,8 +114,14 @@ std::expected<void, std::string> ListCoordinator::replay(const record::BatchHead
         return {};
     }
     const auto list = decoded_list(*one.value);
-    if (!list) return unexpected(std::string(storage::error_text(list.error())));
-    if (list->key != key) return unexpected("its list belongs to another partition");
+    if (!list || list->key != key) {
+        // Each record has a whole list, so the other lists are intact, and a later record heals it.
+        core_.ports.log.error("a record of __tiers is unreadable, so its list is unavailable",
+                              {{"prefix", tier::object_prefix({"", key.topic, key.partition})},
+                               {"offset", one.offset}});
+        lists_[key] = {.list = {}, .next_collection = {}, .is_deleted = true};
+        return {};
+    }
     store(*list, Buffer::copy_of(*one.value));
     return {};
 }
@@ -123,6 +129,9 @@ std::expected<void, std::string> ListCoordinator::replay(const record::BatchHead
 ListCoordinator::Effects ListCoordinator::step(const Input& input) {
     const auto& [ticket, request] = std::get<Call>(input);
     const auto found = lists_.find(request->key);
+    if (found != lists_.end() && found->second.list.empty()) {
+        return {.replies = {{ticket, unexpected(tier::ListFault::kUnavailable)}}};
+    }
     const Buffer before =
         found == lists_.end() ? encoded_list({.key = request->key}) : found->second.list;
     if (request->operation == tier::ListOperation::kGet) return {.replies = {{ticket, before}}};

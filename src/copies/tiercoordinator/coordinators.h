@@ -38,9 +38,9 @@ class ListCoordinator {
     };
     struct Counts {};
     struct Stored {
-        Buffer list;  ///< Encoded, which takes about half the memory.
+        Buffer list;  ///< Encoded, which takes about half the memory. Empty if it is unreadable.
         std::optional<Timestamp> next_collection;
-        bool is_deleted = false;
+        bool is_deleted = false;  ///< Also set for an unreadable list, which is never collected.
     };
     static constexpr std::string_view kTopicName = "__tiers";
     /// Without one of its records, a list could lack entries whose objects would then be deleted.

@@ -28,14 +28,14 @@ struct Error {
 };
 template <class T>
 using Result = std::expected<T, Error>;
+/// Joins an error's text and hint.
+[[nodiscard]] inline std::string text_of(const objects::Error& error) {
+    return error.hint.empty() ? error.text : error.text + "; " + error.hint;
+}
 /// Converts the failure of a call to the store.
 template <class T>
 [[nodiscard]] Result<T> from_store(objects::Result<T> result) {
-    if (!result) {
-        const objects::Error& error = result.error();
-        return std::unexpected(Error{tier::ListFault::kStore,
-                                     error.text + (error.hint.empty() ? "" : "; " + error.hint)});
-    }
+    if (!result) return std::unexpected(Error{tier::ListFault::kStore, text_of(result.error())});
     if constexpr (std::is_void_v<T>) {
         return {};
     } else {
@@ -65,6 +65,9 @@ enum class Visit : std::uint8_t { kNext, kOpen, kStop };
 /// `segment` is null for a page, whose entries are read and visited only after kOpen.
 using Visitor =
     std::function<Visit(const tier::Extent& extent, const tier::RemoteSegment* segment)>;
+/// Must hold for a page if it holds for one of its entries, as `max_timestamp >= t` and
+/// `latest_commit > t` do. Null matches all.
+using Matcher = std::function<bool(const tier::Extent&)>;
 
 class Coordinators;
 
@@ -82,6 +85,8 @@ class SegmentLists final : public node::Part {
     /// Makes calls in progress end soon, and later ones fail. For a caller's own shutdown.
     void interrupt() { stopping_.raise(); }
 
+    [[nodiscard]] tier::Owner owner_of(tier::PartitionKey key) const;
+
     /// Returns the current list, with one request to its coordinator. A list that was never claimed
     /// is empty. Use this, not `cached`, to decide on dropping or deleting anything.
     [[nodiscard]] port::Task<Result<ListPtr>> get(tier::PartitionKey key);
@@ -94,18 +99,20 @@ class SegmentLists final : public node::Part {
     /// extent may include entries below `from`. Opened pages are cached. If one cannot be read, the
     /// call fails after the earlier visits.
     [[nodiscard]] port::Task<Result<void>> visit(ListPtr list, Offset from, Visitor visitor);
-    /// Returns the first `limit` segments that overlap [from, until) and match. `matches` must hold
-    /// for a page if it holds for one of its entries, as `max_timestamp >= t` and `latest_commit >
-    /// t` do; null matches all. It uses the cached list, and reads the current one before it
-    /// reports too few segments for offsets beyond that list's end.
+    /// Returns the first `limit` segments of `list` that overlap [from, until) and match.
+    [[nodiscard]] port::Task<Result<std::vector<tier::RemoteSegment>>> entries_of(
+        ListPtr list, Offset from, Offset until, std::size_t limit = SIZE_MAX,
+        Matcher matches = nullptr);
+    /// Calls `entries_of` with the cached list, and reads the current one before it reports too few
+    /// segments for offsets beyond that list's end.
     [[nodiscard]] port::Task<Result<std::vector<tier::RemoteSegment>>> search(
         tier::PartitionKey key, Offset from, Offset until, std::size_t limit,
-        std::function<bool(const tier::Extent&)> matches = nullptr);
+        Matcher matches = nullptr);
     /// Returns the segment that holds `offset`, or nullopt if the current list has none.
     [[nodiscard]] port::Task<Result<std::optional<tier::RemoteSegment>>> find(
         tier::PartitionKey key, Offset offset);
 
-    /// The same leader gets the same `claim` again. It needs no store.
+    /// Fences earlier leaders. A repeated call returns the existing claim. It needs no store.
     [[nodiscard]] port::Task<Result<ListPtr>> claim(tier::PartitionKey key,
                                                     tier::LeaderTerm leader);
     /// Appends 1 to kPageEntriesMax consecutive segments. The first begins at the list's end; in an
@@ -125,6 +132,8 @@ class SegmentLists final : public node::Part {
     /// Unlists everything, after tiering was turned off and the log start has moved. `collect` does
     /// the rest. Until then `claim` fails with kRetired.
     [[nodiscard]] port::Task<Result<ListPtr>> disable(Claim claim);
+    /// Fails with kConflict unless `table` directly follows the list's current table pointer.
+    [[nodiscard]] port::Task<Result<ListPtr>> set_table(Claim claim, tier::TablePointer table);
 
     /// Moves recent entries to a page if there are many, writes the manifest, and removes older
     /// ones. Call it whenever `needs_manifest()`: unlisted objects are not deleted before.
@@ -141,6 +150,15 @@ class SegmentLists final : public node::Part {
     /// `tier.orphan.age.ms`. It lists all of the partition's objects, so call it rarely. Returns
     /// the number of deleted objects.
     [[nodiscard]] port::Task<Result<std::uint64_t>> remove_orphans(tier::PartitionKey key);
+    /// Deletes the late uploads and formerly pinned objects of purged lists, and the pins that this
+    /// cluster no longer needs. Call it rarely, on one core.
+    [[nodiscard]] port::Task<Result<void>> sweep();
+
+    /// Checks that the store belongs to the list. Fails with kConflict if it has a manifest that is
+    /// newer or of another history, and with kStore if it has neither the list's manifest nor its
+    /// last segment, unless that ends at or before `start`. Returns true if it has the manifest,
+    /// which proves that a missing object is damage, and not the sign of a wrong store.
+    [[nodiscard]] port::Task<Result<bool>> check_history(ListPtr list, Offset start);
 
     [[nodiscard]] port::Task<void> stop() override;
     void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
@@ -153,21 +171,24 @@ class SegmentLists final : public node::Part {
     using EntriesPtr = std::shared_ptr<const Entries>;
     using Versions = std::vector<tier::ManifestVersion>;
 
-    [[nodiscard]] tier::Owner owner_of(tier::PartitionKey key) const;
     [[nodiscard]] Result<void> check_store() const;
     [[nodiscard]] const node::TierSettings& settings() const;
     [[nodiscard]] port::Task<Result<ListPtr>> send(tier::ListRequest request);
     [[nodiscard]] port::Task<Result<ListPtr>> cached_or_current(tier::PartitionKey key);
     [[nodiscard]] port::Task<Result<EntriesPtr>> load_page(tier::PartitionKey key,
                                                            tier::ListPage page);
-    [[nodiscard]] port::Task<Result<Entries>> entries_of(ListPtr list, tier::Extent range);
     /// Writes the entries to new pages, and sends the request with them.
     [[nodiscard]] port::Task<Result<ListPtr>> write_pages(tier::ListRequest request,
                                                           Entries entries);
+    /// Moves the recent entries, followed by `added`, to pages. Fails if `list` has changed.
+    [[nodiscard]] port::Task<Result<ListPtr>> page_recent(Claim claim, ListPtr list, Entries added);
     [[nodiscard]] port::Task<Result<ListPtr>> move_to_page(Claim claim, ListPtr list);
     [[nodiscard]] port::Task<Result<bool>> is_listed(ListPtr list, tier::RemoteSegment segment);
-    /// Fails if the store has a manifest that is newer than the committed list.
-    [[nodiscard]] port::Task<Result<void>> check_not_behind(ListPtr list, Versions versions);
+    /// `versions` are the partition's manifests, which were listed after `list` was read.
+    [[nodiscard]] port::Task<Result<bool>> check_history(ListPtr list, Offset start,
+                                                         Versions versions);
+    /// Like `check_history`, but also fails while a copy of the cluster may need the objects.
+    [[nodiscard]] port::Task<Result<void>> check_may_delete(ListPtr list);
     /// Writes a manifest, and then removes the `listed` ones that are not newer.
     [[nodiscard]] port::Task<Result<void>> supersede(std::string prefix,
                                                      tier::ManifestVersion version,

@@ -10,6 +10,7 @@
 #include "broker/testing_tiers.h"
 #include "node/core.h"
 #include "protocol/messages/delete_topics.h"
+#include "record/builder.h"
 #include "tiercoordinator/coordinators.h"
 #include "tiercoordinator/list_objects.h"
 
@@ -119,7 +120,8 @@ TEST_CASE_FIXTURE(ListNodes, "entries move to pages, and the store follows the l
     Segments all;
     for (std::int64_t start = 0; start < 21'000; start += 7'000) {
         const Segments added = upload(start, start + 7'000);
-        succeed(lists().add(claim, added));
+        CHECK_MESSAGE(succeed(lists().add(claim, added))->recent.empty(),
+                      "it would stay in memory");
         succeed(lists().add(claim, added));
         std::ranges::copy(added, back_inserter(all));
     }
@@ -184,6 +186,9 @@ TEST_CASE_FIXTURE(ListNodes,
     objects[ahead] = "";
     CHECK(await(lists().remove_orphans(key)).error().text.starts_with(ahead));
     objects.erase(ahead);
+    const std::string conflict = "clusters/" + owner.cluster_id + "/nodes/conflict";
+    CHECK(await(lists().remove_orphans(key)).error().text.starts_with(conflict));
+    objects.erase(conflict);
     CHECK(succeed(lists().remove_orphans(key)) == 2);
     CHECK(count(".log") == 22);
     for (const auto& one : added) CHECK(objects.contains(tier::log_object_name(one.id)));
@@ -209,11 +214,43 @@ TEST_CASE_FIXTURE(ListNodes, "all objects of a deleted topic are deleted, also a
     CHECK(topic().manifest.value().visibility == tier::TopicManifest::kDeleted);
     CHECK(count(".log") == 20);
     collect_after_delay();
-    CHECK(objects.empty());
+    CHECK(count("/purged/") == std::ssize(objects));
     CHECK(succeed(lists().get(key))->sequence == 0);
 }
 
-TEST_CASE_FIXTURE(ListNodes, "an unreadable record of __tiers stops its coordinator") {
+TEST_CASE_FIXTURE(ListNodes, "nothing is deleted once the store has a foreign manifest") {
+    succeed(lists().add(claim, upload(0, 20)));
+    succeed(lists().trim(claim, Offset(10)));
+    const ListPtr list = succeed(lists().publish(claim));
+    const std::string prefix = tier::partition_manifest_prefix(owner);
+    objects[tier::manifest_name(prefix, {claim.id, list->sequence + 1, 0})] = "";
+    world.run_for(node::TierSettings().delete_delay);
+    CHECK((!await(lists().collect()) || !await(lists(1).collect(), 1)));
+    CHECK(count(".log") == 2);
+}
+
+TEST_CASE_FIXTURE(ListNodes, "an unreadable list does not stop the others of its coordinator") {
+    const tier::PartitionKey other{key.topic, PartitionId(1)};
+    std::string record_key(20, '\0');
+    auto* const bytes = reinterpret_cast<std::uint8_t*>(record_key.data());
+    store_big_endian(bytes, key.topic.high);
+    store_big_endian(bytes + 8, key.topic.low);
+    store_big_endian(bytes + 16, other.partition.value);
+    const node::TopicView* const tiers = core().view->find(ListCoordinator::kTopicName);
+    for (std::int32_t i = 0; i < tiers->partition_count(); ++i) {
+        node::Core& there = core(tiers->owner(i).value);
+        record::BatchBuilder builder({});
+        builder.append(there.ports.clock.wall_now(), as_bytes(record_key), as_bytes("garbage"));
+        REQUIRE(there.shard.find(tiers->topic->id, PartitionId(i))
+                    ->append(builder.build().value(), there.ports.clock.wall_now(), nullptr, {}));
+    }
+    world.run_for(seconds(1));
+    kill_and_restart(1);
+    CHECK(succeed(lists().get(key))->claim == claim.id);
+    CHECK(await(lists().get(other)).error().fault == ListFault::kUnavailable);
+}
+
+TEST_CASE_FIXTURE(ListNodes, "a record of __tiers without a valid key stops its coordinator") {
     succeed(lists().add(claim, upload(0, 20)));
     run(1, [](Wire& wire) {
         return expect_deletion(wire, "__tiers", ErrorCode::kInvalidTopicException);

@@ -38,6 +38,8 @@ struct Context {
     partition::ByteRate& upload_rate;  ///< Shared by all cores.
     port::StopSignal stopping = {};
     Counters counters = {};
+    /// The error while the store shows that a copy of the cluster has used it, or empty.
+    std::string conflict = {};
 
     [[nodiscard]] Instant now() const { return core.ports.clock.now(); }
 };

@@ -8,7 +8,6 @@
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
-#include "tiercoordinator/list_objects.h"
 #include "tiermanager/reused_offsets.h"
 #include "tiermanager/segment_upload.h"
 #include "tiermanager/tiered_partition.h"
@@ -27,33 +26,6 @@ constexpr std::size_t kAbandonedMax = 2 * tier::kPageEntriesMax;
 constexpr Duration kConflictPauseMax = seconds(600);
 /// One job verifies about this much before a local drop, so that it does not delay uploads.
 constexpr std::uint64_t kVerifiedBytesMax = 256 << 20;
-
-tier::Owner owner_in(const node::Core& core, tier::PartitionKey key) {
-    return {core.view->state().cluster_id(), key.topic, key.partition};
-}
-
-/// Fails if the list is behind the store, or if the store is not the one that has its segments. A
-/// leader that went on would overwrite the newer manifest, or split the history over two stores.
-Task<Result<void>> check_store_of(Context* context, tiercoordinator::ListPtr list, Offset start) {
-    const tier::Owner owner = owner_in(context->core, list->key);
-    const auto versions = co_await tiercoordinator::list_versions(
-        &context->store, tier::partition_manifest_prefix(owner));
-    if (!versions) co_return failure(versions.error());
-    std::string error =
-        tiercoordinator::newer_manifest_error(context->store, owner, *list, *versions);
-    if (!error.empty()) co_return unexpected(std::move(error));
-    if (!versions->empty() || list->end <= start) co_return Result<void>();
-    const auto last = co_await context->lists.find(list->key, list->end - 1);
-    if (!last) co_return unexpected(last.error().text);
-    if (!*last) co_return Result<void>();
-    const tierreader::Downloader downloader{&context->store, &context->core.ports.spawn};
-    const auto index = co_await downloader.index(**last);
-    if (index) co_return Result<void>();
-    co_return unexpected(
-        index.error().text +
-        "; the store has no manifest of the partition either, so nothing is uploaded; correct "
-        "--tier, or give up the uploaded records with dlog topic erase");
-}
 
 /// Checks the hashes of the parts of both objects that have offsets in [from, to).
 Task<objects::Result<void>> verify_range(tierreader::Downloader downloader,
@@ -79,12 +51,8 @@ Task<Result<void>> check_replaceable(Context* context, partition::PartitionPtr l
                                      std::string reason) {
     if (!log->leadership().is_here || log->config().tier.is_copy_disabled)
         co_return unexpected(std::move(reason));
-    // Only the list's own manifest proves that this is the right store, and not an old copy of it.
-    const auto versions = co_await tiercoordinator::list_versions(
-        &context->store, tier::partition_manifest_prefix(owner_in(context->core, list->key)));
-    if (!versions || versions->empty() || versions->front().sequence < list->manifest_sequence ||
-        versions->front().sequence > list->sequence)
-        co_return unexpected(std::move(reason));
+    const auto has_manifest = co_await context->lists.check_history(list, log->log_start_offset());
+    if (!has_manifest.value_or(false)) co_return unexpected(std::move(reason));
     const tierreader::Downloader downloader{&context->store, &context->core.ports.spawn};
     const auto verified = co_await downloader.verify(segment);
     if (verified || (verified.error().fault != objects::Fault::kNotFound &&
@@ -207,16 +175,9 @@ TieredPartition::Step TieredPartition::lead() {
 }
 
 Task<Result<TieredPartition::Segments>> TieredPartition::entries(Offset from, Offset to) {
-    using tiercoordinator::Visit;
-    Segments found;
-    const auto visited = co_await context_.lists.visit(
-        list_, from, [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
-            if (extent.start >= to || found.size() == tier::kPageEntriesMax) return Visit::kStop;
-            if (segment != nullptr) found.push_back(*segment);
-            return Visit::kOpen;
-        });
-    if (!visited) co_return unexpected(visited.error().text);
-    co_return found;
+    auto found = co_await context_.lists.entries_of(list_, from, to, tier::kPageEntriesMax);
+    if (!found) co_return unexpected(std::move(found.error().text));
+    co_return *std::move(found);
 }
 
 Task<Result<bool>> TieredPartition::matches_log(tier::RemoteSegment segment, Offset end) {
@@ -224,16 +185,12 @@ Task<Result<bool>> TieredPartition::matches_log(tier::RemoteSegment segment, Off
     const auto index = co_await downloader.index(segment);
     if (!index) co_return failure(index.error());
     if (segment.log_bytes > 0) {
-        const std::string name = tier::log_object_name(segment.id);
-        const auto last = co_await context_.store.read(name, segment.log_bytes - 1, 2);
-        if (!last) co_return failure(last.error());
-        if (last->size() != 1) {
-            co_return unexpected("the object " + name + " in " + context_.store.location() +
-                                 " has the wrong size; run dlog tier verify");
-        }
+        const auto sized =
+            co_await downloader.check_end(tier::log_object_name(segment.id), segment.log_bytes);
+        if (!sized) co_return failure(sized.error());
     }
     // The segments of a source cluster have its epochs, and are never local.
-    if (segment.id.owner != owner_in(context_.core, key())) co_return true;
+    if (segment.id.owner != context_.lists.owner_of(key())) co_return true;
     co_return end <= log_->high_watermark() &&
         tier::epoch_at(index->epochs, end - 1) == log_->epoch_of(end - 1);
 }
@@ -254,9 +211,18 @@ Result<void> TieredPartition::check_may_cut(const std::string& what) const {
                       "uploaded records with dlog tier recover, then turn tiering off and on");
 }
 
+/// A leader that went on after a failure would overwrite a newer manifest, or split the history
+/// over two stores.
+TieredPartition::Step TieredPartition::check_store() {
+    const auto checked = co_await context_.lists.check_history(list_, log_->log_start_offset());
+    if (checked) co_return Result<void>();
+    is_checked_ = false;
+    co_return unexpected(checked.error().text);
+}
+
 /// After an unclean recovery, the log may have lost listed records and reused their offsets.
 TieredPartition::Step TieredPartition::check_list() {
-    DLOG_CO_TRY(co_await check_store_of(&context_, list_, log_->log_start_offset()));
+    DLOG_CO_TRY(co_await check_store());
     // The log may have lost a move of its start. Only offsets that it has reused must stay.
     const Offset reused = rescued_end().value_or(log_->high_watermark());
     const Offset deleted = std::max(log_->local_log_start_offset(), reused);
@@ -290,7 +256,7 @@ TieredPartition::Step TieredPartition::check_list() {
                 if (is_stale) DLOG_CO_TRY(check_may_cut("the end of the remote segment list"));
                 DLOG_CO_TRY(
                     co_await check_replaceable(&context_, log_, list_, segment, matches.error()));
-                co_return co_await rewrite();
+                co_return co_await rewrite(segment.start());
             }
             from = segment.end;
             if (*matches) continue;
@@ -365,8 +331,8 @@ TieredPartition::Step TieredPartition::upload() {
 
 /// Uploads listed records again, and replaces their entries at once, because other replicas may
 /// have dropped them. A compacted log is replaced as a whole: a mix of two versions could have a
-/// record without the tombstone that cancels it. Any other log is replaced from its damage on.
-TieredPartition::Step TieredPartition::rewrite() {
+/// record without the tombstone that cancels it. Any other log is replaced from `damaged` on.
+TieredPartition::Step TieredPartition::rewrite(Offset damaged) {
     if (list_->start < log_->log_start_offset()) DLOG_CO_TRY(co_await trim());
     Offset start = list_->start;
     if (start != log_->log_start_offset()) co_return Result<void>();
@@ -375,18 +341,8 @@ TieredPartition::Step TieredPartition::rewrite() {
     drop_limit_ = {};
     log_->keep_from(partition::Holder::kTier, drop_limit_);
     if (!log_->config().compacts) {
-        const Offset local_start = log_->local_log_start_offset();
-        DLOG_CO_TRY_ASSIGN(Segments listed, co_await entries(local_start, list_->end));
-        std::erase_if(listed,
-                      [&](const auto& one) { return std::max(one.start(), start) < local_start; });
-        if (listed.empty()) co_return Result<void>();
-        auto first = listed.begin();
-        for (; first != listed.end(); ++first) {
-            const auto matches = co_await matches_log(*first, first->end);
-            if (!matches.value_or(false)) break;
-        }
-        // That check misses changed bytes, which are found only before the oldest records leave.
-        start = std::max(start, (first == listed.end() ? listed.front() : *first).start());
+        start = std::max(start, damaged);
+        if (start < log_->local_log_start_offset() || start >= list_->end) co_return Result<void>();
     }
     const std::uint64_t size_bytes = std::max(
         context_.settings.segment_bytes, 2 * log_->status().size_bytes / tier::kPageEntriesMax + 1);
@@ -420,7 +376,7 @@ TieredPartition::Step TieredPartition::upload_range(
     Offset from, Offset limit, std::uint64_t size_bytes,
     std::vector<storage::AbortedTransaction> aborted, Segments* segments) {
     const port::Ports& ports = context_.core.ports;
-    const tier::SegmentId id{.owner = owner_in(context_.core, key()),
+    const tier::SegmentId id{.owner = context_.lists.owner_of(key()),
                              .start = from,
                              .claim = claim().id,
                              .created = ports.clock.wall_now(),
@@ -428,6 +384,11 @@ TieredPartition::Step TieredPartition::upload_range(
     auto segment = co_await upload_segment(
         &context_, log_,
         {.id = id, .limit = limit, .size_bytes = size_bytes, .aborted = std::move(aborted)});
+    if (segment) {
+        // This follows the upload, because the store may be replaced at any time.
+        auto checked = co_await check_store();
+        if (!checked) segment = unexpected(std::move(checked.error()));
+    }
     if (!segment) {
         if (abandoned_.size() < kAbandonedMax) abandoned_.push_back(id);
         co_return unexpected(std::move(segment.error()));
@@ -473,7 +434,7 @@ TieredPartition::Step TieredPartition::tidy() {
     if (!orphans) co_return unexpected(orphans.error().text);
     // A deposed leader that is still working must not abort its successor's upload.
     if (log_->may_serve_reads() && is_current()) {
-        const tier::Owner owner = owner_in(context_.core, key());
+        const tier::Owner owner = context_.lists.owner_of(key());
         auto removed = co_await context_.store.remove_unfinished(tier::object_prefix(owner));
         if (removed && owner.partition == PartitionId(0)) {
             removed = co_await context_.store.remove_unfinished(
@@ -507,6 +468,7 @@ TieredPartition::Step TieredPartition::allow_drop() {
         // Reading every upload back at once would double its cost, and find little.
         const std::int64_t age_ms = local().now.ms - segment.id.created.ms;
         if (matches.value_or(false) && !compacts && end > drop_limit_ &&
+            (is_leader_ || context_.settings.followers_verify) &&
             age_ms > context_.settings.segment_age.ms()) {
             const tierreader::Downloader downloader{&context_.store, &context_.core.ports.spawn};
             const auto verified =
@@ -518,7 +480,7 @@ TieredPartition::Step TieredPartition::allow_drop() {
             if (!claim_ || change_) co_return unexpected(std::move(matches.error()));
             DLOG_CO_TRY(
                 co_await check_replaceable(&context_, log_, list_, segment, matches.error()));
-            co_return co_await rewrite();
+            co_return co_await rewrite(segment.start());
         }
         // A follower waits until its leader has cut the list.
         if (!*matches && is_leader_) {

@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "base/log.h"
+#include "node/cross_core.h"
 #include "node/metric_sums.h"
 #include "partition/tiered_log.h"
 #include "port/turn.h"
+#include "tiercoordinator/cluster_objects.h"
 #include "tiermanager/tier_store.h"
 
 namespace dlog::tiermanager {
@@ -19,13 +21,18 @@ namespace {
 constexpr std::size_t kRetentionWorkersMax = 32;
 constexpr std::size_t kStoreWorkersMax = 4;
 constexpr std::int64_t kLeftoverSearchIntervals = 32;
+constexpr Duration kSweepPauseMax = seconds(3600);
+
+bool has_lists(const node::Core& core) {
+    return core.view->find(std::string_view("__tiers")) != nullptr;
+}
 
 /// Adds the topics that still have a list although their settings no longer show that they were
 /// tiered. `probed` has the partitions that need no further request.
 Task<void> find_leftovers(Context* context, std::set<TopicId>* topics,
                           std::set<tier::PartitionKey>* probed) {
     node::Core& core = context->core;
-    if (core.view->find(std::string_view("__tiers")) == nullptr) co_return;
+    if (!has_lists(core)) co_return;
     std::erase_if(*probed, [&](const auto& key) { return core.view->find(key.topic) == nullptr; });
     std::vector<tier::PartitionKey> unknown;
     for (const partition::PartitionPtr& log : core.shard.partitions()) {
@@ -70,6 +77,7 @@ Task<std::expected<void, std::string>> TierManager::start() {
     view_changed({});
     core_.ports.spawn.spawn(run_checks(this));
     core_.ports.spawn.spawn(run_collector(this));
+    if (core_.id() == node::kControllerCore) core_.ports.spawn.spawn(run_registration(this));
     co_return {};
 }
 
@@ -174,9 +182,19 @@ Task<void> TierManager::run_collector(TierManager* self) {
     Backoff backoff;
     std::set<tier::PartitionKey> probed;
     std::int64_t intervals = 0;
+    const Duration sweep_pause = std::min(context.settings.orphan_age, kSweepPauseMax);
+    Instant sweep_at = core.id() == node::kControllerCore ? context.now() + sweep_pause : kNever;
     while (co_await context.stopping.pause_for(core.ports.clock, context.settings.interval)) {
         if (++intervals % kLeftoverSearchIntervals == 0)
             co_await find_leftovers(&context, &self->topics_, &probed);
+        if (context.now() >= sweep_at && has_lists(core)) {
+            const auto swept = co_await context.lists.sweep();
+            if (!swept && !context.stopping.is_raised()) {
+                core.ports.log.warn("cannot delete leftovers of tiered storage; it will be retried",
+                                    {{"reason", swept.error().text}});
+            }
+            sweep_at = context.now() + sweep_pause;
+        }
         if (!backoff.is_over(context)) continue;
         const auto deleted = co_await context.lists.collect();
         if (deleted) {
@@ -188,6 +206,36 @@ Task<void> TierManager::run_collector(TierManager* self) {
             ++context.counters.errors;
             core.ports.log.warn("cannot delete objects of tiered storage; it will be retried",
                                 {{"reason", deleted.error().text}});
+        }
+    }
+}
+
+/// A copy of the cluster deletes an object only `tier.delete.delay.ms` after unlisting it, so this
+/// loop has several chances to record the conflict first.
+Task<void> TierManager::run_registration(TierManager* self) {
+    node::Core& core = self->core_;
+    Context& context = *self->context_;
+    const port::Gate::Hold hold = core.work.enter();
+    const node::TierSettings& settings = context.settings;
+    std::optional<tier::ManifestVersion> own;
+    std::string logged;
+    for (Duration pause = settings.interval;
+         co_await context.stopping.pause_for(core.ports.clock, pause);) {
+        if (!has_lists(core)) continue;
+        pause = std::max(settings.interval, Duration{settings.delete_delay.ns / 4});
+        const auto conflict = co_await tiercoordinator::register_node(&core, &context.store, &own);
+        if (context.stopping.is_raised()) break;
+        const std::string error = conflict ? *conflict : conflict.error().text;
+        if (std::exchange(logged, error) != error && !error.empty()) {
+            core.ports.log.warn("cannot confirm that only this cluster uses its objects",
+                                {{"reason", error}});
+        }
+        if (!conflict || *conflict == context.conflict) continue;
+        for (CoreId id{0}; id.value < core.ports.spawn.core_count(); ++id.value) {
+            co_await node::on(&core, &core.other(id), [&](node::Core& there) {
+                auto& theirs = there.part<TierManager>().context_;
+                if (theirs) theirs->conflict = *conflict;
+            });
         }
     }
 }
@@ -247,6 +295,12 @@ void report_source_error(const node::Core& core, const partition::Partition& par
                          std::string text) {
     if (TieredPartition* const tiered = core.part<TierManager>().find(partition))
         tiered->set_source_error(std::move(text));
+}
+
+void report_table_error(const node::Core& core, const partition::Partition& partition,
+                        std::string text) {
+    if (TieredPartition* const tiered = core.part<TierManager>().find(partition))
+        tiered->set_table_error(std::move(text));
 }
 
 void report_source_list(const node::Core& core, const partition::Partition& partition,

@@ -48,6 +48,7 @@ class TierManager final : public node::Part {
 
     static port::Task<void> run_checks(TierManager* self);
     static port::Task<void> run_collector(TierManager* self);
+    static port::Task<void> run_registration(TierManager* self);
     static port::Task<void> run_worker(TierManager* self, Queue* queue);
     void track(const node::TopicView& topic);
     void offer(Queue& queue, tier::PartitionKey key, const PartitionPtr& partition);

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "partition/tiered_log.h"
+#include "tierreader/tier_reader.h"
 
 namespace dlog::tiermanager {
 
@@ -67,6 +68,11 @@ Status TieredPartition::status() const {
         status.lag_age = log.upload_lag(
             from, from == aged_offset_ ? aged_time_ : log.segment_with(from).last_append);
     }
+    status.last_error = context_.core.part<tierreader::TierReader>().last_error(
+        log_->key(), log_->log_start_offset());
+    if (!status.last_error.empty()) return status;
+    status.last_error = table_error_;
+    status.last_error = context_.conflict;
     for (const std::string* error : {&source_error_, &retention_job_.error, &store_job_.error}) {
         if (!error->empty()) status.last_error = *error;
     }
@@ -83,11 +89,6 @@ tier::LocalLog TieredPartition::local() const {
 
 tier::PartitionKey TieredPartition::key() const {
     return {log_->key().topic_id, log_->key().partition};
-}
-
-bool TieredPartition::is_writable() const {
-    const storage::LogConfig& config = log_->config();
-    return config.tier.is_enabled && !(config.is_copy && config.tier.has_source);
 }
 
 Offset TieredPartition::unlisted_from() const {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "partition/partition.h"
+#include "partition/tiered_log.h"
 #include "port/task.h"
 #include "tier/policy.h"
 #include "tiermanager/context.h"
@@ -43,6 +44,7 @@ class TieredPartition {
     [[nodiscard]] bool awaits_list() const { return !claim_ && context_.now() < awaited_until_; }
     void topic_changed();
     void set_source_error(std::string text) { source_error_ = std::move(text); }
+    void set_table_error(std::string text) { table_error_ = std::move(text); }
     void set_source_list(tiercoordinator::ListPtr list) {
         if (!is_writable()) list_ = std::move(list);
     }
@@ -73,8 +75,7 @@ class TieredPartition {
     [[nodiscard]] tiercoordinator::Claim claim() const {
         return {key(), claim_.value_or(tier::ClaimId())};
     }
-    /// False for a topic that is not tiered, and for one that follows another cluster's objects.
-    [[nodiscard]] bool is_writable() const;
+    [[nodiscard]] bool is_writable() const { return log_->tier().is_writable(); }
     /// The first offset that is neither listed nor deleted.
     [[nodiscard]] Offset unlisted_from() const;
     void end_job(Job& job, Result<void> outcome);
@@ -102,11 +103,12 @@ class TieredPartition {
     [[nodiscard]] std::optional<Offset> rescued_end() const;
     [[nodiscard]] Result<void> check_may_cut(const std::string& what) const;
     [[nodiscard]] Step lead();
+    [[nodiscard]] Step check_store();
     [[nodiscard]] Step check_list();
     [[nodiscard]] Step cut_list(tier::RemoteSegment first_stale);
     [[nodiscard]] Step trim();
     [[nodiscard]] Step upload();
-    [[nodiscard]] Step rewrite();
+    [[nodiscard]] Step rewrite(Offset damaged = {});
     [[nodiscard]] Step upload_range(Offset from, Offset limit, std::uint64_t size_bytes,
                                     std::vector<storage::AbortedTransaction> aborted,
                                     Segments* segments);
@@ -126,6 +128,7 @@ class TieredPartition {
     Job retention_job_;
     Job store_job_;
     std::string source_error_;
+    std::string table_error_;
     tiercoordinator::ListPtr list_;  ///< The newest list that this replica has seen, or null.
 
     Offset drop_limit_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hex.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "node/core.h"
@@ -35,8 +34,7 @@ tier::PartitionKey list_key(const partition::PartitionKey& key) {
 std::string partition_name(const node::Core& core, const partition::PartitionKey& key) {
     const node::TopicView* const topic = core.view->find(key.topic_id);
     const bool is_known = topic != nullptr && key.partition.value < topic->partition_count();
-    return hex(key.topic_id.high, 16) + hex(key.topic_id.low, 16) + '.' +
-           std::to_string(key.partition.value) + '.' +
+    return tier::object_prefix({"", key.topic_id, key.partition}) +
            std::to_string(is_known ? topic->partition(key.partition.value).rescue.id.value : 0);
 }
 
@@ -103,7 +101,12 @@ TierReader::Outcome<T> TierReader::attempt(Key key, Offset from, std::function<S
         const auto current = co_await lists_.get(list_key(key));
         if (current && (*current)->sequence != known->sequence) result = co_await step();
     }
-    if (result) co_return *std::move(result);
+    if (result) {
+        const auto failed = last_failures_.find(list_key(key));
+        if (failed != last_failures_.end() && failed->second.from == from)
+            last_failures_.erase(failed);
+        co_return *std::move(result);
+    }
     if (work_.is_closed() || core_.stopping.is_raised()) {
         co_return unexpected(partition::Error::kClosed);
     }
@@ -116,18 +119,32 @@ void TierReader::report(const Key& key, Offset from, const objects::Error& error
     const auto partition = core_.shard.find(key.topic_id, key.partition);
     if (partition == nullptr || partition->log_start_offset() > from) return;
     ++failed_reads_;
-    if (const Instant now = core_.ports.clock.now(); now >= reported_since_ + kReportPeriod) {
+    const Instant now = core_.ports.clock.now();
+    if (now >= reported_since_ + kReportPeriod) {
         reported_.clear();
         reported_since_ = now;
+        std::erase_if(last_failures_,
+                      [now](const auto& one) { return now >= one.second.time + kReportPeriod; });
     }
+    const std::string hint =
+        error.hint.empty() ? "Run `dlog tier verify` for the topic." : error.hint;
+    last_failures_[list_key(key)] = {
+        from, now,
+        "a read of offset " + std::to_string(from.value) + " failed: " + error.text + "; " + hint};
     if (reported_.size() >= kReportsPerPeriodMax || !reported_.insert(error.text).second) return;
-    core_.ports.log.error(
-        "cannot read from tiered storage",
-        {{"topic", key.topic},
-         {"partition", key.partition},
-         {"offset", from},
-         {"error", error.text},
-         {"hint", error.hint.empty() ? "Run `dlog tier verify` for the topic." : error.hint}});
+    core_.ports.log.error("cannot read from tiered storage", {{"topic", key.topic},
+                                                              {"partition", key.partition},
+                                                              {"offset", from},
+                                                              {"error", error.text},
+                                                              {"hint", hint}});
+}
+
+std::string TierReader::last_error(const Key& key, Offset log_start) const {
+    const auto found = last_failures_.find(list_key(key));
+    if (found == last_failures_.end()) return {};
+    const FailedRead& failed = found->second;
+    const bool is_recent = core_.ports.clock.now() < failed.time + kReportPeriod;
+    return is_recent && failed.from >= log_start ? failed.text : std::string();
 }
 
 // The functions below find remote segments.
@@ -159,17 +176,10 @@ TierReader::Step<std::optional<tier::RemoteSegment>> TierReader::first_match(Key
                                                                              Matcher matches) {
     if (from >= to) co_return std::nullopt;
     DLOG_CO_TRY_ASSIGN(const auto list, co_await list_covering(key, from, to));
-    std::optional<tier::RemoteSegment> found;
-    const auto visited = co_await lists_.visit(
-        list, from, [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
-            if (extent.start >= to) return tiercoordinator::Visit::kStop;
-            if (matches && !matches(extent)) return tiercoordinator::Visit::kNext;
-            if (segment == nullptr) return tiercoordinator::Visit::kOpen;
-            found = *segment;
-            return tiercoordinator::Visit::kStop;
-        });
-    if (!visited) co_return list_failure(visited.error());
-    co_return found;
+    auto found = co_await lists_.entries_of(list, from, to, 1, std::move(matches));
+    if (!found) co_return list_failure(found.error());
+    if (found->empty()) co_return std::nullopt;
+    co_return std::move(found->front());
 }
 
 TierReader::Step<tier::RemoteSegment> TierReader::segment_at(Key key, Offset offset) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -42,13 +43,17 @@ class TierReader final : public node::Part,
     /// An unknown count is computed in the background, for later calls.
     std::optional<std::int64_t> count_committed(const Key& key, Offset from, Offset to) override;
 
+    /// Returns why a read of the partition has failed within the last minute, unless that read has
+    /// succeeded since, or its records were deleted. Returns an empty string otherwise.
+    [[nodiscard]] std::string last_error(const Key& key, Offset log_start) const;
+
     [[nodiscard]] port::Task<void> stop() override;
     void measure(node::MetricSums& sums) const override;
 
   private:
     template <class T>
     using Step = port::Task<objects::Result<T>>;
-    using Matcher = std::function<bool(const tier::Extent&)>;
+    using Matcher = tiercoordinator::Matcher;
 
     /// The entries that overlap a range of offsets.
     struct Overlap {
@@ -58,6 +63,12 @@ class TierReader final : public node::Part,
     struct Count {
         std::optional<std::int64_t> records;
         Instant retry_at = kNever;
+    };
+
+    struct FailedRead {
+        Offset from;
+        Instant time;
+        std::string text;
     };
 
     void notified() override { segments_.interrupt(); }
@@ -93,6 +104,7 @@ class TierReader final : public node::Part,
     Lru<Count> counts_;
     std::size_t counting_ = 0;
     std::uint64_t failed_reads_ = 0;
+    std::map<tier::PartitionKey, FailedRead> last_failures_;
     /// The errors that were logged since `reported_since_`.
     std::set<std::string> reported_;
     Instant reported_since_;

@@ -33,8 +33,7 @@ constexpr std::string_view kRecoverAgain = "; delete the topic, and run `dlog ti
 /// The errors of the components convert implicitly, so that DLOG_CO_TRY can propagate them.
 struct Failure {
     Failure(std::string what) : text(std::move(what)) {}
-    Failure(const objects::Error& error)
-        : text(error.hint.empty() ? error.text : error.text + "; " + error.hint) {}
+    Failure(const objects::Error& error) : text(tiercoordinator::text_of(error)) {}
     Failure(const tiercoordinator::Error& error) : text(error.text) {}
     Failure(partition::Error error)
         : text("cannot extend the log: " + std::string(partition::error_name(error))) {}
@@ -121,8 +120,7 @@ class Round {
     /// A promoted topic uploads only after its list is complete. From then on, remote offsets may
     /// be its own, and the source may have other records there.
     Task<Outcome<void>> check_nothing_uploaded() {
-        const std::string prefix =
-            tier::object_prefix({view_->state().cluster_id(), key_.topic, key_.partition});
+        const std::string prefix = tier::object_prefix(lists_.owner_of(key_));
         DLOG_CO_TRY_ASSIGN(const auto entries, co_await store_->list(prefix));
         for (const objects::Entry& entry : entries) {
             if (!tier::parse_object_name(entry.name)) continue;
@@ -137,7 +135,7 @@ class Round {
         DLOG_CO_TRY_ASSIGN(auto newest,
                            co_await tiercoordinator::read_partition_manifest(store_, owner()));
         if (!newest.manifest) {
-            co_return fail(store_->location() + " has no valid manifest in " +
+            co_return fail(store_->location() + std::string(kNoSourceText) +
                            tier::partition_manifest_prefix(owner()) +
                            "; check the node's --tier, and that the source topic still exists");
         }
@@ -204,7 +202,7 @@ class Round {
         DLOG_CO_TRY(co_await extend_log(start_));
         DLOG_CO_TRY(co_await move_start());
         if (log_.leader_epoch() != epoch_) co_return {};
-        const tier::LeaderTerm term{topic_->partition(key_.partition.value).rescue.term, epoch_};
+        const tier::LeaderTerm term = tiermanager::leader_term(core_, log_);
         DLOG_CO_TRY_ASSIGN(auto list, co_await lists_.claim(key_, term));
         const tiercoordinator::Claim claim{key_, list->claim};
         if (const Offset start = log_.log_start_offset(); list->start < start) {

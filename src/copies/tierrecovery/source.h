@@ -36,6 +36,9 @@ struct Source {
     auto operator<=>(const Source&) const = default;
 };
 
+/// A leader's error has this text if its store lacks the source. The command line looks for it.
+inline constexpr std::string_view kNoSourceText = " has no valid manifest in ";
+
 /// The limit guards against a forged manifest, because every 2^31 offsets cost each replica a log
 /// segment.
 inline constexpr Offset kSourceEndMax{std::int64_t{1} << 46};

@@ -24,6 +24,8 @@ using port::Task;
 
 namespace {
 
+constexpr std::uint64_t kTieredFileBytesMax = std::uint64_t{1} << 30;
+
 Error cannot_open(ShardServices& services, const PartitionDirectory& dir, DiskError error) {
     services.ports.log.error("a partition cannot be opened",
                              {{"folder", dir.path()}, {"error", port::disk_error_name(error)}});
@@ -43,7 +45,8 @@ void report(ShardServices& services, const PartitionDirectory& dir,
             const storage::RecoveredLog& recovered) {
     for (const storage::RecoveryNote& note : recovered.notes) {
         const bool is_grave = note.kind == storage::RecoveryNote::Kind::kCorruption ||
-                              note.kind == storage::RecoveryNote::Kind::kMissingSegment;
+                              note.kind == storage::RecoveryNote::Kind::kMissingSegment ||
+                              note.kind == storage::RecoveryNote::Kind::kRemoteStateLost;
         services.ports.log.write(
             is_grave ? LogLevel::kError : LogLevel::kWarn, storage::recovery_note_text(note.kind),
             std::vector<LogField>{{"folder", dir.path()},
@@ -150,6 +153,12 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
     storage::RecoveryInput input{.config = config, .now = services.ports.clock.wall_now()};
     if (checkpoint->has_value()) input.checkpoint = (*checkpoint)->view();
     input.names = **std::move(names);
+    port::DiskResult<Buffer> tiered;
+    if (std::ranges::count(input.names, storage::kTieredFileName) > 0) {
+        const std::string path = dir.path() + '/' + std::string(storage::kTieredFileName);
+        tiered = co_await port::read_file(services.ports.disk, path, kTieredFileBytesMax);
+        if (tiered) input.tiered = tiered->view();
+    }
     storage::Recovery machine(input);
     DLOG_CO_TRY_ASSIGN(storage::RecoveredLog recovered, co_await recover(services, dir, machine));
     report(services, dir, recovered);

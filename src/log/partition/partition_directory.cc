@@ -290,20 +290,25 @@ Task<DiskResult<void>> PartitionDirectory::write_checkpoint(Buffer contents,
     port::Disk& disk = services_.ports.disk;
     const std::string tiered = path_of(storage::kTieredFileName);
     std::vector<FilePtr> files;
-    if (has_remote_range && !has_tiered_file_) {
-        DLOG_CO_TRY_ASSIGN(FilePtr empty, co_await disk.open(tiered, port::OpenMode::kCreate));
-        files.push_back(std::move(empty));
+    // The segments cannot restore the producers of remote-only records, so this file has a copy.
+    if (has_remote_range) {
+        DLOG_CO_TRY_ASSIGN(FilePtr copy,
+                           co_await port::write_file(disk, tiered + ".tmp", contents));
+        files.push_back(std::move(copy));
     }
     DLOG_CO_TRY_ASSIGN(FilePtr file,
                        co_await port::write_file(disk, temporary, std::move(contents)));
     files.push_back(std::move(file));
     DLOG_CO_TRY(co_await services_.flusher.sync(std::move(files), {}));
+    if (has_remote_range) {
+        DLOG_CO_TRY(co_await disk.rename(tiered + ".tmp", tiered));
+        has_tiered_file_ = true;
+    }
     DLOG_CO_TRY(co_await services_.ports.disk.rename(temporary, path));
     ++name_changes_;
     const auto synced = co_await sync({});
     if (!synced) co_return synced;
     has_checkpoint_ = true;
-    if (has_remote_range) has_tiered_file_ = true;
     if (!has_remote_range && std::exchange(has_tiered_file_, false)) {
         (void)co_await disk.remove(tiered);
     }

@@ -26,6 +26,9 @@ namespace {
 /// The bounds of one background read. The lower one also limits their number.
 constexpr std::size_t kDownloadBytesMin = 64 << 10;
 constexpr std::size_t kDownloadBytesMax = 4 << 20;
+/// An Install must fit in the send queue of a link, beside other messages. A producer takes 44 to
+/// 176 bytes.
+constexpr std::size_t kInstallStateBytesMax = 24 << 20;
 
 /// True if `bytes` are whole, contiguous batches, the first of which contains `from`.
 bool continue_log_at(ByteView bytes, Offset from) {
@@ -68,6 +71,11 @@ bool TieredLog::is_managed() const {
     return log_.config().tier.is_enabled || log_.config().tier.has_source;
 }
 
+bool TieredLog::is_writable() const {
+    const storage::LogConfig& config = log_.config();
+    return config.tier.is_enabled && !(config.is_copy && config.tier.has_source);
+}
+
 bool TieredLog::has_remote_range() const {
     return log_.has_remote_range();
 }
@@ -99,15 +107,14 @@ Offset TieredLog::cleaned_to() const {
     return log_.cleaned_to();
 }
 
-std::uint64_t TieredLog::rewrites() const {
-    return log_.replacements();
-}
-
 // The functions below prepare the Install of a follower.
 
 Offset TieredLog::install_start() const {
     if (!log_.config().tier.is_enabled || log_.config().compacts) return {};
-    const Offset end = std::min({uploaded_end(), state_.kept_for_ledger, state_.high_watermark});
+    // Records within local retention are not skipped: turning tiering off would delete them on all
+    // replicas, which adopt the highest log start offset.
+    const Offset droppable = std::max(state_.kept_for_tier, log_.local_log_start_offset());
+    const Offset end = std::min({droppable, state_.kept_for_ledger, state_.high_watermark});
     const auto after =
         std::ranges::upper_bound(log_.segments(), end, {}, &storage::Segment::base_offset);
     return after == log_.segments().begin() ? Offset{} : std::prev(after)->base_offset;
@@ -137,15 +144,16 @@ Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
         if (is_done) break;
     }
     if (start < partition->first_offset()) co_return std::nullopt;
-    const storage::InstallImage install =
+    const storage::LogImage image =
         storage::install_image(log_, start, is_tiered, std::move(last), spanning);
-    if (install.omitted_producers > 0) {
-        state_.services.ports.log.warn(
-            "a new replica does not receive the state of the longest idle producers, and will not "
-            "detect their duplicates; lower producer.id.expiration.ms or reuse producers",
-            {{"folder", state_.dir.path()}, {"omitted_producers", install.omitted_producers}});
-    }
-    co_return storage::encode_checkpoint(install.image);
+    const Buffer encoded = storage::encode_checkpoint(image);
+    if (encoded.size() <= kInstallStateBytesMax) co_return encoded;
+    // A replica without some of the producers would accept their duplicates once it leads.
+    state_.services.ports.log.error(
+        "a replica cannot catch up, because the partition has too many producers; lower "
+        "producer.id.expiration.ms, and reuse producers",
+        {{"folder", state_.dir.path()}, {"producers", image.producers.size()}});
+    co_return std::nullopt;
 }
 
 // The functions below read from the tier. They do not hold `PartitionState::work`, so that a slow

@@ -37,6 +37,9 @@ class TieredLog {
 
     /// True if the tier manager applies retention: remote.storage.enable or remote.source is set.
     [[nodiscard]] bool is_managed() const;
+    /// False for a topic that is not tiered, and for a read-only one, which follows another
+    /// cluster's objects and uploads nothing before its promotion.
+    [[nodiscard]] bool is_writable() const;
     /// True if some offsets are remote-only. This does not depend on the settings.
     [[nodiscard]] bool has_remote_range() const;
     /// The records before this offset may be uploaded: they are below the last stable offset, and
@@ -58,21 +61,18 @@ class TieredLog {
     [[nodiscard]] std::vector<storage::AbortedTransaction> aborted_in(Offset from, Offset to) const;
     /// The end of this replica's last completed compaction round. It survives a restart.
     [[nodiscard]] Offset cleaned_to() const;
-    /// Increases when compaction or a truncation changes stored batches. Reads between two equal
-    /// values saw one version of the log. It restarts at 0 with the partition.
-    [[nodiscard]] std::uint64_t rewrites() const;
 
     /// Increases when a background read ends, which also signals `Partition::progress`.
     [[nodiscard]] std::uint64_t downloads() const { return downloads_; }
 
     // The partition's Raft replica and its components call the functions below.
 
-    /// The base offset of the last local segment before which everything is in the tier, or 0. A
-    /// new replica need not copy earlier segments.
+    /// The base offset of the last local segment before which local retention may drop everything,
+    /// or 0. A new replica need not copy earlier segments.
     [[nodiscard]] Offset install_start() const;
     /// Encodes the state of the log at `start`, a segment's base offset, for a follower that
     /// restarts there (`Partition::reset_to`). It is empty below feature level 18. Returns nullopt
-    /// if the log no longer has `start`.
+    /// if the log no longer has `start`, or, with an error in the node's log, if it is too large.
     [[nodiscard]] port::Task<std::optional<Buffer>> install_state(Offset start);
 
     /// Reads from the tier. `request.from` must be below `uploaded_end()`.

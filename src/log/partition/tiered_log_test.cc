@@ -318,6 +318,29 @@ TEST_CASE("neither a lost checkpoint nor stale settings move the log start past 
     CHECK(harness.log->log_start_offset() == Offset{2});
 }
 
+TEST_CASE("a lost checkpoint does not lose the producers and epochs of remote-only records") {
+    FakeTier tier;
+    TierHarness harness(tier);
+    const record::BatchSpec idempotent{
+        .producer_id = ProducerId{7}, .producer_epoch = ProducerEpoch{0}, .base_sequence = 0};
+    harness.append(10, idempotent);
+    for (int i = 0; i < 2; ++i) harness.append(10);
+    harness.upload_and_drop(2);
+    harness.restart("log.checkpoint");
+    harness.append(10, idempotent);
+    CHECK(harness.log->log_end_offset() == Offset{3});
+    CHECK(harness.log->epoch_of(Offset{0}) == LeaderEpoch(0));
+}
+
+TEST_CASE("a new replica skips no uploaded records that are within local retention") {
+    FakeTier tier;
+    TierHarness harness(tier);
+    for (int i = 0; i < 4; ++i) harness.append(10);
+    harness.upload_and_drop(1);
+    harness.log->tier().set_listed_end(Offset{4});
+    CHECK(harness.log->tier().install_start() == Offset{1});
+}
+
 TEST_CASE("time travel into the remote range gives the same cuts, also after an Install") {
     FakeTier tier;
     TierHarness leader(tier);

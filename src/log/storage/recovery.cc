@@ -37,6 +37,9 @@ std::string_view recovery_note_text(RecoveryNote::Kind kind) {
             return "the checkpoint is missing: scanning all segments";
         case RecoveryNote::Kind::kCheckpointCorrupt:
             return "the checkpoint is corrupt: scanning all segments";
+        case RecoveryNote::Kind::kRemoteStateLost:
+            return "both copies of the checkpoint are lost: this replica cannot detect duplicates "
+                   "of records that are only in tiered storage";
     }
     DLOG_UNREACHABLE();
 }
@@ -72,6 +75,27 @@ Recovery::Recovery(const RecoveryInput& input) : config_(input.config), now_(inp
     // records. The other replicas and the remote segment list correct one that is too low.
     if (std::ranges::count(input.names, kTieredFileName) > 0) {
         out_.image.remote_end = std::exchange(out_.image.log_start_offset, Offset{0});
+        restore_remote_state(input.tiered);
+    }
+}
+
+/// Restores the producers and leader epochs that precede the first segment. The scan adds the rest.
+void Recovery::restore_remote_state(ByteView tiered) {
+    const Offset first = out_.image.remote_end;
+    if (first == Offset{0}) return;
+    const auto copy = decode_checkpoint(tiered);
+    // An older copy could have an open transaction whose marker is no longer local.
+    if (!copy || copy->recovery_point().offset < first) {
+        out_.notes.push_back({.kind = RecoveryNote::Kind::kRemoteStateLost,
+                              .file = std::string(kTieredFileName),
+                              .size_bytes = tiered.size()});
+        return;
+    }
+    for (const auto& [id, state] : producers_before(copy->producers, first)) {
+        producers_.restore(id, state);
+    }
+    for (const EpochStart& epoch : copy->epochs) {
+        if (epoch.start_offset < first) epochs_.append(epoch.epoch, epoch.start_offset);
     }
 }
 

@@ -56,6 +56,7 @@ struct RecoveryNote {
         kForeignFile,        ///< an unknown file, left untouched
         kCheckpointMissing,  ///< every segment is read
         kCheckpointCorrupt,  ///< every segment is read
+        kRemoteStateLost,    ///< log.tiered cannot replace the lost checkpoint
     };
     Kind kind = Kind::kForeignFile;
     std::string file;
@@ -104,6 +105,8 @@ struct RecoveryInput {
     Timestamp now;
     /// The contents of log.checkpoint, if it exists.
     std::optional<ByteView> checkpoint;
+    /// The contents of log.tiered, which is a copy of a recent checkpoint or empty.
+    ByteView tiered = {};
     /// The directory's entries. They are needed even with a valid checkpoint, so that a file left
     /// by a failed write is not mistaken for the next segment.
     std::vector<std::string> names;
@@ -127,6 +130,7 @@ class Recovery {
     void take_names(const std::vector<std::string>& names);
     void begin_from_checkpoint();
     void begin_from_names();
+    void restore_remote_state(ByteView tiered);
     void check_names_against_checkpoint();
     void enter_segment(Offset base);
     void start_scan(Offset base);

@@ -45,19 +45,6 @@ void reopen_transactions(const Log& log, Offset start, std::span<const CommitTra
     }
 }
 
-/// Drops the longest idle producers beyond the limit, as an early expiration would.
-std::size_t limit_producers(ProducerMap& producers) {
-    if (producers.size() <= kInstalledProducersMax) return 0;
-    std::vector<std::pair<Timestamp, ProducerId>> idle;
-    for (const auto& [id, state] : producers) {
-        if (!state.has_open_transaction()) idle.emplace_back(state.last_timestamp, id);
-    }
-    std::ranges::sort(idle);
-    idle.resize(std::min(idle.size(), producers.size() - kInstalledProducersMax));
-    for (const auto& [time, id] : idle) producers.erase(id);
-    return idle.size();
-}
-
 }  // namespace
 
 Buffer make_remote_batch(Offset first, Offset next) {
@@ -95,8 +82,8 @@ ProducerMap producers_before(const ProducerMap& producers, Offset offset) {
     return earlier;
 }
 
-InstallImage install_image(const Log& log, Offset start, bool has_remote_range, CommitPage last,
-                           std::span<const CommitTransaction> spanning) {
+LogImage install_image(const Log& log, Offset start, bool has_remote_range, CommitPage last,
+                       std::span<const CommitTransaction> spanning) {
     LogImage image = empty_image(start);
     image.producers = producers_before(log.producers().states(), start);
     if (has_remote_range && log.log_start_offset() < start) {
@@ -110,8 +97,7 @@ InstallImage install_image(const Log& log, Offset start, bool has_remote_range, 
         // Compaction may have removed a marker, and its transaction would then stay open forever.
         if (log.cleaned_to() <= start) reopen_transactions(log, start, spanning, image.producers);
     }
-    const std::size_t omitted = limit_producers(image.producers);
-    return {.image = std::move(image), .omitted_producers = omitted};
+    return image;
 }
 
 Result<LogImage> decode_install_image(ByteView bytes, Offset start) {

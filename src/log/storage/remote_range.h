@@ -28,22 +28,15 @@ namespace dlog::storage {
 /// only if later batches have replaced all of its state.
 [[nodiscard]] ProducerMap producers_before(const ProducerMap& producers, Offset offset);
 
-/// These limit an install image to about 11 MiB. The oldest entries are omitted.
-inline constexpr std::size_t kInstalledProducersMax = 50'000;
+/// An install image omits older leader epochs.
 inline constexpr std::size_t kInstalledEpochsMax = 100'000;
-
-struct InstallImage {
-    LogImage image;
-    std::size_t omitted_producers = 0;
-};
 
 /// Returns the image of a log without records that continues `log` at `start`, a segment's base
 /// offset. If `has_remote_range`, the offsets from the log start to there are in tiered storage.
 /// `last` is the commit index entry of the offset before `start`, or empty. `spanning` are the
 /// transactions in the commit index that began before `start` and ended at or after it.
-[[nodiscard]] InstallImage install_image(const Log& log, Offset start, bool has_remote_range,
-                                         CommitPage last,
-                                         std::span<const CommitTransaction> spanning);
+[[nodiscard]] LogImage install_image(const Log& log, Offset start, bool has_remote_range,
+                                     CommitPage last, std::span<const CommitTransaction> spanning);
 
 /// Decodes an install image from another node, encoded as a checkpoint. Empty `bytes` are the image
 /// of a log without history. Fails unless it is an image without records at `start`.

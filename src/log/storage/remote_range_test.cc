@@ -134,13 +134,20 @@ TEST_CASE("remote batches move the local start, through recovery, rollback and t
 TEST_CASE("an install image must be an intact image without records at the position") {
     TestPartition partition(tiered_config());
     tiered_append(partition, 3);
-    const Buffer state =
-        encode_checkpoint(install_image(partition.log(), Offset{2}, true, {}, {}).image);
+    const Buffer state = encode_checkpoint(install_image(partition.log(), Offset{2}, true, {}, {}));
     CHECK(decode_install_image(state.view(), Offset{2}).value().log_start_offset == Offset{0});
     CHECK_FALSE(decode_install_image(state.view(), Offset{3}));
     CHECK_FALSE(decode_install_image(state.view().first(state.size() - 1), Offset{2}));
     CHECK_FALSE(
         decode_install_image(encode_checkpoint(partition.log().image(true)).view(), Offset{3}));
+}
+
+TEST_CASE("an install image has all producers, however many they are") {
+    TestPartition partition(tiered_config());
+    LogImage many = empty_image(Offset{1});
+    for (std::int64_t id = 0; id < 60'000; ++id) many.producers[ProducerId{id}].batch_count = 1;
+    (void)partition.log().reset(many);
+    CHECK(install_image(partition.log(), Offset{1}, true, {}, {}).producers.size() == 60'000);
 }
 
 /// Appends random batches of four producers, half of them transactional, and returns them.
@@ -178,12 +185,12 @@ TEST_CASE("a follower that starts from an install image ends with the leader's s
         const std::map<Offset, BatchOptions> batches = append_mixed(leader, random);
         Log& led = leader.log();
         const Offset start = led.segments()[random.below(led.segments().size())].base_offset;
-        const InstallImage install =
+        const LogImage install =
             install_image(led, start, true, {}, led.commit_index().recent().transactions);
 
         TestPartition follower(tiered_config());
         (void)follower.log().reset(
-            decode_install_image(encode_checkpoint(install.image).view(), start).value());
+            decode_install_image(encode_checkpoint(install).view(), start).value());
         follower.finish_cut(static_cast<CutStep>(random.between(1, 4)));
         follower.dir.crash(random);
         follower.recover();

@@ -24,6 +24,7 @@
 #include "cli/tier/inventory.h"
 #include "cli/tier/tier.h"
 #include "client/admin/access.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
@@ -105,8 +106,7 @@ TopicDefinition recovered_definition(const StoredTopic& stored, const transfer::
 
 /// The store has no hashes, so a Merkle tree can only be rebuilt from all of its records.
 std::string_view tree_obstacle_of(const TierPlan& plan, bool is_read_only) {
-    if (transfer::setting_of(plan.definition, "cleanup.policy").contains("compact"))
-        return "compaction removes records";
+    if (plan.is_downloaded()) return "compaction removes records";
     const auto is_trimmed = [](const auto& one) { return one.second.start > Offset{0}; };
     if (std::ranges::any_of(plan.ranges, is_trimmed)) return "its first records were deleted";
     return is_read_only ? "the source of a read-only topic may delete records at any time" : "";
@@ -131,10 +131,9 @@ std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
         return "it is a live view, function or trigger, whose progress may be ahead of its "
                "recovered inputs; create it again";
     }
-    if (topic.settings.contains(schema::kSequenceSetting) && !invocation.is_on("read-only") &&
-        invocation.arguments.size() == 1) {
-        return "it is a sequence, and may repeat values that the recovered rows have; recover it "
-               "by its name, and advance it with setval before the first insert";
+    if (topic.settings.contains(schema::kSequenceSetting) && !invocation.is_on("read-only")) {
+        return "it is a sequence, and could repeat values that the recovered rows have; create it "
+               "again with CREATE SEQUENCE, and a START beyond those values";
     }
     for (std::int32_t i = 0; i < topic.partition_count && !invocation.is_on("partial"); ++i) {
         if (plan.ranges.contains(i)) continue;
@@ -306,7 +305,9 @@ class TierRecovery {
         DLOG_CO_TRY(choose_topics(source));
         DLOG_CO_TRY(co_await look_at_cluster());
         DLOG_CO_TRY(co_await for_each_plan(&TierRecovery::create));
-        DLOG_CO_TRY(co_await for_each_plan(&TierRecovery::await_filled));
+        const auto filled = co_await for_each_plan(&TierRecovery::await_filled);
+        if (lacks_source_) DLOG_CO_TRY(co_await delete_created());
+        DLOG_CO_TRY(filled);
         const bool is_read_only = invocation_.is_on("read-only");
         if (!is_read_only) DLOG_CO_TRY(co_await for_each_plan(&TierRecovery::promote));
         note_losses(source, is_read_only);
@@ -466,6 +467,9 @@ class TierRecovery {
                       std::to_string(wanted.end.value);
                 if (!copy) lag += ": " + copy.error().text();
                 if (status && !status->error.empty()) lag += ": " + status->error;
+                if (!lag.contains(tierrecovery::kNoSourceText)) continue;
+                lacks_source_ = true;
+                co_return backup::failed(lag, "every node needs the same --tier as this command");
             }
             if (lag.empty()) co_return {};
             if (ends != std::exchange(last_ends, ends)) limit = deadline();
@@ -475,6 +479,23 @@ class TierRecovery {
                                          "run the command again once the cause is fixed");
             }
         }
+    }
+
+    /// Deletes the topics of this run, which are still read-only, because they cannot be filled.
+    Task<backup::Result<void>> delete_created() {
+        std::vector<std::string> names;
+        for (const TierPlan& plan : plans_) {
+            if (plan.stage == TierPlan::Stage::kAbsent) names.push_back(plan.definition.name);
+        }
+        if (names.empty()) co_return {};
+        DLOG_CO_TRY_ASSIGN(const auto outcomes,
+                           co_await client::delete_topics(cluster_, std::move(names), deadline()));
+        for (const client::TopicOutcome& outcome : outcomes) {
+            if (outcome.result) continue;
+            at_.observer.noted("cannot delete the incomplete topic: " +
+                               outcome.result.error().text());
+        }
+        co_return {};
     }
 
     Task<backup::Result<void>> promote(TierPlan* plan) {
@@ -516,11 +537,6 @@ class TierRecovery {
                                    " has proofs once its history is hashed, with the same Merkle "
                                    "roots, but under a new log name and this cluster's key");
             }
-            if (plan.definition.settings.contains(schema::kSequenceSetting) && !is_read_only) {
-                at_.observer.noted(topic +
-                                   " is a sequence, and may be behind the recovered rows; "
-                                   "advance it with setval");
-            }
         }
         if (is_read_only || plans_.empty()) return;
         at_.observer.noted(
@@ -528,8 +544,7 @@ class TierRecovery {
             "group offsets, users, ACLs or keyrings, and a transaction may be recovered in part");
         at_.observer.noted("the topics read their history from " + source +
                            "/ in the store; the pins in pins/" + source +
-                           "/ stop that cluster from deleting it, so delete both yourself once it "
-                           "has expired here");
+                           "/ stop that cluster from deleting it until it has expired here");
     }
 
     const backup::Destination at_;
@@ -540,6 +555,7 @@ class TierRecovery {
     std::vector<TierPlan> plans_;
     std::set<std::string> present_;  ///< The topics of the cluster after the recovery.
     bool is_complete_ = true;
+    bool lacks_source_ = false;  ///< A node has another store.
 };
 
 Task<BackupResult> recover_topics(backup::Destination at, client::Cluster& cluster,

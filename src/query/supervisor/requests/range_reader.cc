@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/sqlstate.h"
 #include "client/admin/admin.h"
+#include "client/ranges.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -16,6 +17,29 @@ namespace {
 constexpr std::int64_t kFetchBytes = 2 << 20;
 /// The fetch size per offset for short ranges. A fetch always returns at least one whole batch.
 constexpr std::int64_t kRecordBytes = 16 << 10;
+/// Storage errors of a tiered topic are retried only for this time, which covers the election of a
+/// coordinator. The node has already retried its requests to the object store.
+constexpr Duration kTierRetryTime = seconds(5);
+
+bool is_tiered_topic(const node::Core& core, TopicId id) {
+    const node::TopicView* const topic = core.view == nullptr ? nullptr : core.view->find(id);
+    return topic != nullptr &&
+           (topic->log_config.tier.is_enabled || topic->log_config.tier.has_source);
+}
+
+/// Adds the leader's last error, which names the object if the user may describe the cluster.
+port::Task<client::Error> with_tier_error(client::Cluster* cluster, std::string topic,
+                                          std::int32_t partition, client::Error error) {
+    const client::TopicSizes sizes{{topic, partition + 1}};
+    const auto index = static_cast<std::size_t>(partition);
+    const auto ranges = co_await client::query_ranges(
+        *cluster, {.topics = sizes, .wants_tier = true, .only_partition = index},
+        cluster->ports().clock.now() + kTierRetryTime);
+    if (!ranges) co_return error;
+    const auto& tier = ranges->at(topic)[index].tier;
+    if (tier && !tier->error.empty()) error.detail += ": " + tier->error;
+    co_return error;
+}
 
 std::int32_t fetch_bytes_for(const RecordRange& range) {
     const std::int64_t count = range.end <= range.first ? 1 : range.end - range.first;
@@ -79,9 +103,20 @@ bool RangeReader::is_secret() const {
 
 port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
     const Instant deadline = client_.cluster().default_deadline();
+    const Instant first_deadline =
+        is_tiered_topic(client_.core(), range_.topic_id)
+            ? std::min(deadline, client_.core().ports.clock.now() + kTierRetryTime)
+            : deadline;
     const EndAtInterrupt watch(client_);
     while (!is_closing_ && fetcher_.position(address_, range_.partition).value < range_.end) {
-        auto answers = co_await fetcher_.poll(deadline);
+        auto answers = co_await fetcher_.poll(first_deadline);
+        if (!answers && first_deadline < deadline && !is_closing_ && !client_.is_ended()) {
+            if (answers.error().code == protocol::ErrorCode::kKafkaStorageError) {
+                co_return std::unexpected(co_await with_tier_error(
+                    &client_.cluster(), address_, range_.partition, std::move(answers).error()));
+            }
+            if (answers.error().is_retriable()) answers = co_await fetcher_.poll(deadline);
+        }
         if (is_closing_) break;
         if (client_.is_ended()) {
             co_return std::unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
@@ -124,10 +159,7 @@ contract::Error RangeReader::error_of(const client::Error& error) const {
     if (said.sqlstate == sqlstate::kUndefinedTable) {
         said.message = "the topic \"" + range_.topic + "\" was deleted while it was read";
     }
-    const node::MetadataPtr& view = client_.core().view;
-    const node::TopicView* const topic = view == nullptr ? nullptr : view->find(range_.topic_id);
-    const bool is_tiered = topic != nullptr &&
-                           (topic->log_config.tier.is_enabled || topic->log_config.tier.has_source);
+    const bool is_tiered = is_tiered_topic(client_.core(), range_.topic_id);
     const bool is_unreadable = error.code == protocol::ErrorCode::kKafkaStorageError ||
                                error.kind == client::ErrorKind::kTimedOut;
     if (is_tiered && is_unreadable && !client_.is_ended()) {
@@ -137,7 +169,7 @@ contract::Error RangeReader::error_of(const client::Error& error) const {
                 .detail = error.text(),
                 .hint =
                     "The object store may be unavailable, or an object is missing or corrupt. "
-                    "The log of the partition's leader names it; see also `dlog tier verify`."};
+                    "Run `dlog tier status` and `dlog tier verify` for the topic."};
     }
     return said;
 }

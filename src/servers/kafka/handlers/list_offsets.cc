@@ -1,6 +1,8 @@
 /// ListOffsets: the earliest or latest offset, or the offset for a given or the maximum timestamp.
 #include <algorithm>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -38,6 +40,49 @@ constexpr std::int64_t kLatestTiered = -5;           // KIP-1005, version 9
 constexpr std::int64_t kEarliestPendingUpload = -6;  // KIP-1023, version 11
 
 constexpr std::int16_t kFirstWithLeaderEpoch = 4;  // KIP-320
+
+/// The default of Kafka's remote.list.offsets.request.timeout.ms (KIP-1075).
+constexpr Duration kRemoteSearchTimeout = seconds(30);
+/// A search outlives its request, so this limits how many of them one connection can have running.
+constexpr Duration kRemoteSearchTimeoutMin = seconds(1);
+
+using TimeMatch = partition::Result<partition::TimestampOffset>;
+
+port::Task<TimeMatch> search_by_time(node::Core& owner, partition::Partition& log,
+                                     const access::Caller& caller, std::int64_t time,
+                                     Offset start) {
+    return time == kMaxTimestamp
+               ? log.offset_of_max_timestamp(offload_for(owner, caller), start)
+               : log.offset_for_timestamp(Timestamp{time}, offload_for(owner, caller), start);
+}
+
+struct RemoteTimeSearch {
+    partition::PartitionPtr log;
+    access::Caller caller;
+    std::optional<TimeMatch> match = {};
+    port::Notifier finished = {};
+};
+
+port::Task<void> run_time_search(node::Core* owner, std::shared_ptr<RemoteTimeSearch> search,
+                                 std::int64_t time, Offset start) {
+    const port::Gate::Hold hold = owner->work.enter();
+    search->match = co_await search_by_time(*owner, *search->log, search->caller, time, start);
+    search->finished.notify_all();
+}
+
+/// Returns nullopt at the deadline. The search then continues, and fills the cache for a retry.
+port::Task<std::optional<TimeMatch>> search_until(node::Core* owner, partition::PartitionPtr log,
+                                                  const access::Caller* caller, std::int64_t time,
+                                                  Offset start, Instant deadline) {
+    if (!log->tier().has_remote_range()) {
+        co_return co_await search_by_time(*owner, *log, *caller, time, start);
+    }
+    if (owner->ports.clock.now() >= deadline) co_return std::nullopt;
+    const auto search = std::make_shared<RemoteTimeSearch>(std::move(log), *caller);
+    owner->ports.spawn.spawn(run_time_search(owner, search, time, start));
+    if (!search->match) co_await search->finished.wait_until(owner->ports.clock, deadline);
+    co_return search->match;
+}
 
 std::int16_t first_version_of(std::int64_t timestamp) {
     switch (timestamp) {
@@ -79,7 +124,8 @@ void find_end_of_replica(const node::Core& owner, const OffsetsPart& part) {
 
 /// Runs on the partition's core.
 port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
-                             const ListOffsetsRequest* request, const access::Caller* caller) {
+                             const ListOffsetsRequest* request, const access::Caller* caller,
+                             Instant deadline) {
     const std::int64_t timestamp = part->asked->timestamp;
     if (request->replica_id == protocol::kDebuggingConsumer && timestamp == kLatest) {
         find_end_of_replica(*owner, *part);
@@ -99,7 +145,7 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
     const partition::Isolation isolation = isolation_of(request->isolation_level);
     const Offset start =
         node::fetch_start(*owner, *partition, fetch_isolation_of(request->isolation_level));
-    partition::Result<partition::TimestampOffset> found;
+    TimeMatch found;
     switch (timestamp) {
         case kLatest:
             found->offset = partition->readable_to(isolation);
@@ -112,14 +158,15 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
             found->offset = find_boundary(*partition, timestamp, start);
             found->leader_epoch = partition->epoch_of(found->offset);
             break;
-        case kMaxTimestamp:
-            found =
-                co_await partition->offset_of_max_timestamp(offload_for(*owner, *caller), start);
-            break;
-        default:
-            found = co_await partition->offset_for_timestamp(Timestamp{timestamp},
-                                                             offload_for(*owner, *caller), start);
-            break;
+        default: {
+            const auto match =
+                co_await search_until(owner, partition, caller, timestamp, start, deadline);
+            if (!match) {
+                answer.error_code = ErrorCode::kRequestTimedOut;
+                co_return;
+            }
+            found = *match;
+        }
     }
     if (!found) {
         answer.error_code = node::error_code_of(found.error());
@@ -156,8 +203,12 @@ port::Task<Response> handle_list_offsets(Request request) {
     };
     std::vector<OffsetsPart> parts =
         resolve_partitions<OffsetsPart>(*body, response, topics_for(request), check);
+    const Duration timeout = body->timeout_ms > 0
+                                 ? std::max(milliseconds(body->timeout_ms), kRemoteSearchTimeoutMin)
+                                 : kRemoteSearchTimeout;
+    const Instant deadline = core.ports.clock.now() + timeout;
     co_await visit_owners(&core, &parts, [&](node::Core* owner, OffsetsPart* part) {
-        return find_offset(owner, part, &*body, request.caller);
+        return find_offset(owner, part, &*body, request.caller, deadline);
     });
     if (request.version < kFirstWithLeaderEpoch) {
         for (auto& topic : response.topics) {
