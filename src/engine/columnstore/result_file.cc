@@ -42,8 +42,10 @@ LogicalType plain_type(const LogicalType& type) {
     }
 }
 
-/// Parquet has no fixed-size lists, and DuckDB 1.5 miscounts the elements of NULL arrays.
+/// Parquet has no fixed-size lists, and DuckDB 1.5 miscounts the elements of NULL arrays. Its
+/// intervals have neither microseconds nor a sign.
 LogicalType plain_parquet_type(const LogicalType& type) {
+    if (type.id() == LogicalTypeId::INTERVAL) return LogicalType::VARCHAR;
     if (is_jsonb(type)) return LogicalType::JSON();
     if (type.id() != LogicalTypeId::ARRAY) return plain_type(type);
     return LogicalType::LIST(duckdb::ArrayType::GetChildType(type));
@@ -192,13 +194,31 @@ class ArrowWriter final : public FileWriter {
 
 }  // namespace
 
+void append_cast(duckdb::ClientContext& context, duckdb::ColumnDataCollection& group,
+                 duckdb::DataChunk& rows) {
+    duckdb::DataChunk cast;
+    cast.InitializeEmpty(group.Types());
+    cast.SetCardinality(rows.size());
+    for (std::size_t i = 0; i < cast.ColumnCount(); ++i) {
+        if (rows.data[i].GetType() == group.Types()[i]) {
+            cast.data[i].Reference(rows.data[i]);
+            continue;
+        }
+        duckdb::Vector column(group.Types()[i], rows.size());
+        duckdb::VectorOperations::Cast(context, rows.data[i], column, rows.size());
+        cast.data[i].Reference(column);
+    }
+    group.Append(cast);
+}
+
 std::unique_ptr<FileWriter> make_file_writer(duckdb::ClientContext& context,
                                              contract::FileFormat format,
-                                             duckdb::vector<std::string> names,
-                                             const Types& types) {
+                                             duckdb::vector<std::string> names, const Types& types,
+                                             const ParquetOptions& options) {
     duckdb::QueryResult::DeduplicateColumns(names);
     if (format == contract::FileFormat::kParquet)
-        return std::make_unique<ParquetWriter>(context, names, replaced(types, plain_parquet_type));
+        return std::make_unique<ParquetWriter>(context, names, replaced(types, plain_parquet_type),
+                                               options);
     return std::make_unique<ArrowWriter>(context, names, replaced(types, plain_arrow_type));
 }
 

@@ -39,14 +39,20 @@ class FileWriter {
     const duckdb::vector<duckdb::LogicalType> types_;
 };
 
+/// Appends the rows to a group, and casts them to its types.
+void append_cast(duckdb::ClientContext& context, duckdb::ColumnDataCollection& group,
+                 duckdb::DataChunk& rows);
+
+/// The options of DuckDB's `COPY ... TO` for Parquet.
+using ParquetOptions = std::map<std::string, duckdb::Value>;
+
 /// The writer must not outlive `context`.
 std::unique_ptr<FileWriter> make_file_writer(duckdb::ClientContext& context,
                                              contract::FileFormat format,
                                              duckdb::vector<std::string> names,
-                                             const duckdb::vector<duckdb::LogicalType>& types);
+                                             const duckdb::vector<duckdb::LogicalType>& types,
+                                             const ParquetOptions& options = {});
 
-/// The options of DuckDB's `COPY ... TO` for Parquet.
-using ParquetOptions = std::map<std::string, duckdb::Value>;
 /// Like `make_file_writer`, but uses the names and types unchanged.
 std::unique_ptr<FileWriter> make_parquet_writer(duckdb::ClientContext& context,
                                                 const duckdb::vector<std::string>& names,

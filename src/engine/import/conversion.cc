@@ -81,6 +81,17 @@ bool time_fits(std::string_view text, LogicalTypeId type) {
            schema::is_time(text, type == LogicalTypeId::TIME_TZ);
 }
 
+/// Parses a text that is exactly what DuckDB prints, as for infinity or a year before 1 or after
+/// 9999.
+std::optional<duckdb::Value> printed_moment(std::string_view text, const LogicalType& type) {
+    duckdb::Value value;
+    std::string error;
+    if (!duckdb::Value(std::string(text)).DefaultTryCastAs(type, value, &error) ||
+        value.ToString() != text)
+        return std::nullopt;
+    return value;
+}
+
 class ExactConverter {
   public:
     ExactConverter(duckdb::ClientContext& context, const ColumnPlan& column,
@@ -309,6 +320,7 @@ class ExactConverter {
         const bool has_nanoseconds = type.id() == LogicalTypeId::TIMESTAMP_NS;
         Vector local(LogicalType::TIMESTAMP, cells.size());
         std::vector<std::pair<std::size_t, std::int64_t>> corrections;
+        std::vector<std::pair<std::size_t, duckdb::Value>> printed;
         const Texts texts(source, cells.size());
         for (std::size_t at = 0; at < cells.size(); ++at) {
             const auto text = texts.at(at);
@@ -317,7 +329,12 @@ class ExactConverter {
             const std::int64_t time_ns = days ? moment->time_ns.value_or(0) : 0;
             if (!days || (has_nanoseconds ? !moment->fits_nanoseconds() : time_ns % 1000 != 0) ||
                 (moment->offset_s.value_or(0) != 0 && !has_zone)) {
-                if (text) add_misfit(source, type, cells, at);
+                const bool is_used = text && cells.rows[at] != NestedCells::kUnused;
+                if (const auto value =
+                        is_used && !moment ? printed_moment(*text, type) : std::nullopt)
+                    printed.emplace_back(at, *value);
+                else if (text)
+                    add_misfit(source, type, cells, at);
                 FlatVector::SetNull(local, at, true);
                 continue;
             }
@@ -334,6 +351,7 @@ class ExactConverter {
             if (has_zone) FlatVector::SetNull(result, at, false);
             value = has_zone ? correction : value + correction;
         }
+        for (const auto& [at, value] : printed) result.SetValue(at, value);
         return result;
     }
 

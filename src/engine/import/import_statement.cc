@@ -35,6 +35,11 @@ std::string imported_name_text(const std::string& name) {
     return in_quotes(name, '"');
 }
 
+bool has_imported_name(const std::vector<std::string>& names, std::string_view name) {
+    return std::ranges::any_of(names,
+                               [&](const auto& each) { return equal_ignoring_case(each, name); });
+}
+
 std::string import_table_text(const duckdb::CopyInfo& copy) {
     std::string text;
     for (const std::string& part : {copy.catalog, copy.schema, copy.table})
@@ -89,19 +94,27 @@ class ImportRun {
     }
 
     /// Returns the number of rows.
-    std::uint64_t run(const Upload& upload) {
+    std::uint64_t run(const ImportFiles& files) {
         std::vector<FileColumns> described;
-        for (const UploadedFile& file : upload.files())
-            described.push_back(open_file_reader(file, command_)->describe(inference_));
+        std::vector<PathColumns> paths(files.count);
+        for (std::size_t i = 0; i < files.count; ++i) {
+            described.push_back(open_file_reader(files.open(i), command_)->describe(inference_));
+            if (files.path_columns) paths[i] = files.path_columns(i);
+            std::erase_if(paths[i], [&](const auto& each) {
+                return has_imported_name(described[i].names, each.first);
+            });
+            for (const auto& [name, value] : paths[i])
+                if (value) TypeInference::observe_field(*value, inference_.column(name));
+        }
         command_.date_order = inference_.date_order(command_.date_order);
-        if (is_new_) infer_columns(upload, described);
+        if (is_new_) infer_columns(files, described, paths);
         apply_options();
         if (is_new_ && !command_.is_dry_run) create_table();
         std::uint64_t rows = 0;
         for (std::size_t i = 0; i < described.size(); ++i) {
-            upload.check_cancel();
-            const UploadedFile& file = upload.files()[i];
-            rows += described[i].names.empty() ? skip(file) : load(plan(file, described[i]));
+            const UploadedFile& file = files.open(i);
+            rows +=
+                described[i].names.empty() ? skip(file) : load(plan(file, described[i], paths[i]));
         }
         publish();
         return rows;
@@ -165,7 +178,8 @@ class ImportRun {
               "To append to it, leave out the key.");
     }
 
-    void infer_columns(const Upload& upload, const std::vector<FileColumns>& described) {
+    void infer_columns(const ImportFiles& files, const std::vector<FileColumns>& described,
+                       const std::vector<PathColumns>& paths) {
         std::map<std::string, std::vector<std::string>> names_in_files;
         for (const FileColumns& file : described) {
             const auto names = table_column_names(file.names, target_.declared);
@@ -182,9 +196,14 @@ class ImportRun {
             }
         }
         if (columns_.empty()) {
-            std::ignore = skip(upload.files()[0]);
-            upload.files()[0].fail("found no columns to create the table with");
+            const UploadedFile& first = files.open(0);
+            std::ignore = skip(first);
+            first.fail("found no columns to create the table with");
         }
+        for (const PathColumns& path : paths)
+            for (const auto& [name, value] : path)
+                if (find_column(name) == nullptr && new_column_name(target_, {}, name) == name)
+                    names_in_files[add_column(name).name] = {name};
         for (TableColumn& column : columns_)
             column.type_text = column_type_text(inference_.type_of(
                 session_.context(), names_in_files[column.name], command_.date_order));
@@ -225,7 +244,31 @@ class ImportRun {
         execute("CREATE TABLE " + table_ + " (" + elements + ")");
     }
 
-    FilePlan plan(const UploadedFile& file, const FileColumns& described) {
+    /// Returns the columns of the file, and then those of its path, whose values go into `plan`.
+    std::vector<ImportedColumn> match_file(FilePlan& plan, const std::vector<std::string>& names,
+                                           bool allows_positions, const PathColumns& path) {
+        ImportTarget rest = target_;
+        std::vector<std::string> in_path;
+        for (const auto& [name, value] : path) {
+            const auto is_named = [&](const auto& each) { return equal_ignoring_case(each, name); };
+            if (!target_.listed.empty() && std::erase_if(rest.listed, is_named) == 0) continue;
+            if (std::erase_if(rest.declared, is_named) == 0 && target_.listed.empty()) {
+                warn("the table has no column " + name + ", so the directory " + name +
+                     "= is ignored");
+                continue;
+            }
+            in_path.push_back(option_column(name).name);
+            plan.path_values.push_back(value ? duckdb::Value(*value)
+                                             : duckdb::Value(LogicalType::VARCHAR));
+        }
+        if (rest.listed.empty() && !target_.listed.empty())
+            plan.file->fail("the column list names only directories, and no column of the file");
+        auto columns = match_columns(rest, names, allows_positions);
+        for (const std::string& name : in_path) columns.push_back({names.size(), name});
+        return columns;
+    }
+
+    FilePlan plan(const UploadedFile& file, const FileColumns& described, const PathColumns& path) {
         // A header such as country,2025,2026 looks like data.
         const auto is_name = [&](const std::string& text) { return find_column(text) != nullptr; };
         if (std::ranges::any_of(described.first_row, is_name) &&
@@ -240,11 +283,12 @@ class ImportRun {
         const bool needs_names =
             is_new_ || (described.has_schema && command_.create != ImportCommand::Create::kNever);
         for (const ImportedColumn& match : naming_file(file, [&] {
-                 return match_columns(target_, names, described.allows_positions && !needs_names);
+                 return match_file(plan, names, described.allows_positions && !needs_names, path);
              })) {
             ColumnPlan& column = plan.columns.emplace_back();
             column.position = match.in_file;
-            column.name_in_file = described.names[match.in_file];
+            column.name_in_file =
+                match.in_file < names.size() ? described.names[match.in_file] : match.in_table;
             column.name = match.in_table;
             if (const TableColumn* const declared = find_column(match.in_table)) {
                 column.type = declared->type;
@@ -272,7 +316,8 @@ class ImportRun {
     }
 
     void warn_about_omitted_columns(const FilePlan& plan, std::vector<std::string> names) {
-        for (const ColumnPlan& column : plan.columns) names[column.position].clear();
+        for (const ColumnPlan& column : plan.columns)
+            if (column.position < names.size()) names[column.position].clear();
         std::erase(names, "");
         if (names.empty()) return;
         warn("the file is an exported topic, so these columns are left out: " +
@@ -439,7 +484,12 @@ class ImportStatement final : public contract::Statement {
     std::uint64_t finish() {
         expect_files(upload_->files().size() == names_.size());
         upload_->end_file();
-        const std::uint64_t rows = ImportRun(session_, command_, *copy_).run(*upload_);
+        const auto open = [&](std::size_t i) -> const UploadedFile& {
+            upload_->check_cancel();
+            return upload_->files()[i];
+        };
+        const std::uint64_t rows =
+            ImportRun(session_, command_, *copy_).run({.count = names_.size(), .open = open});
         upload_.reset();
         return rows;
     }
@@ -458,23 +508,34 @@ class ImportStatement final : public contract::Statement {
     std::optional<Upload> upload_;
 };
 
-}  // namespace
-
-std::unique_ptr<contract::Statement> prepare_import(DuckSession& session, const std::string& text) {
-    const auto command = value_or_raise(contract::parse_import(text));
-    if (!command) return nullptr;
+/// Also checks that the session may run the command.
+duckdb::unique_ptr<duckdb::CopyInfo> parse_import_target(DuckSession& session,
+                                                         const ImportCommand& command) {
     // DuckDB parses the names. It does not run the statement.
-    const std::string head = "COPY " + command->table + " " + command->columns + " FROM STDIN";
+    const std::string head = "COPY " + command.table + " " + command.columns + " FROM STDIN";
     duckdb::Parser parser(session.context().GetParserOptions());
     parser.ParseQuery(head);
     if (parser.statements.size() != 1 ||
         parser.statements[0]->type != duckdb::StatementType::COPY_STATEMENT)
         raise(sqlstate::kSyntaxError, "syntax error in COPY");
     session.expect_no_failure();
-    if (!command->is_dry_run) session.expect_writable("COPY FROM");
+    if (!command.is_dry_run) session.expect_writable("COPY FROM");
     check_table_case(session.context(), *parser.statements[0], head);
-    return std::make_unique<ImportStatement>(
-        session, *command, *parser.statements[0]->Cast<duckdb::CopyStatement>().info);
+    return std::move(parser.statements[0]->Cast<duckdb::CopyStatement>().info);
+}
+
+}  // namespace
+
+std::uint64_t import_files(DuckSession& session, const ImportCommand& command,
+                           const ImportFiles& files) {
+    return ImportRun(session, command, *parse_import_target(session, command)).run(files);
+}
+
+std::unique_ptr<contract::Statement> prepare_import(DuckSession& session, const std::string& text) {
+    const auto command = value_or_raise(contract::parse_import(text));
+    if (!command) return nullptr;
+    return std::make_unique<ImportStatement>(session, *command,
+                                             *parse_import_target(session, *command));
 }
 
 }  // namespace dlog::duck

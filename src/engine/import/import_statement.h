@@ -11,14 +11,35 @@
 /// Steps 3 and 4 share the caller's transaction, which makes the import atomic.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "contract/engine.h"
+#include "contract/import_command.h"
 
 namespace dlog::duck {
 
 class DuckSession;
+struct UploadedFile;
+
+/// The values of the Hive directories `name=value` in a file's path.
+using PathColumns = std::map<std::string, std::optional<std::string>>;
+
+/// At least one file. Each is opened twice, in order.
+struct ImportFiles {
+    std::size_t count = 0;
+    /// The result is valid until the next call. Throws if the statement was cancelled.
+    std::function<const UploadedFile&(std::size_t)> open;
+    /// A column of the file takes precedence over a directory with its name.
+    std::function<PathColumns(std::size_t)> path_columns = {};
+};
+
+/// Runs steps 2 to 5, and returns the number of rows. Throws DuckDB exceptions.
+std::uint64_t import_files(DuckSession& session, const contract::ImportCommand& command,
+                           const ImportFiles& files);
 
 /// Returns null for any other statement. Throws DuckDB exceptions.
 [[nodiscard]] std::unique_ptr<contract::Statement> prepare_import(DuckSession& session,

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/result.h"
 #include "duck/errors.h"
 #include "session/session.h"
 
@@ -44,7 +45,8 @@ class FileRows final : public contract::Rows {
             if (!rows) return std::unexpected(std::move(rows).error());
             is_finished_ = !*rows;
             if (is_finished_) break;
-            if (auto kept = guarded([&] { keep(*group, **rows); }); !kept) return kept;
+            row_count_ += (*rows)->size();
+            DLOG_TRY(guarded([&] { append_cast(query_->context(), *group, **rows); }));
         }
         return guarded([&] {
             if (group->Count() > 0) writer_->write(std::move(group));
@@ -60,23 +62,6 @@ class FileRows final : public contract::Rows {
         } catch (const std::exception& thrown) {
             return std::unexpected(query_->fail(duckdb::ErrorData(thrown)));
         }
-    }
-
-    void keep(duckdb::ColumnDataCollection& group, duckdb::DataChunk& rows) {
-        duckdb::DataChunk cast;
-        cast.InitializeEmpty(writer_->types());
-        cast.SetCardinality(rows.size());
-        for (std::size_t i = 0; i < cast.ColumnCount(); ++i) {
-            if (rows.data[i].GetType() == writer_->types()[i]) {
-                cast.data[i].Reference(rows.data[i]);
-                continue;
-            }
-            duckdb::Vector column(writer_->types()[i], rows.size());
-            duckdb::VectorOperations::Cast(query_->context(), rows.data[i], column, rows.size());
-            cast.data[i].Reference(column);
-        }
-        group.Append(cast);
-        row_count_ += rows.size();
     }
 
     /// The writer uses the session that the query runs in.

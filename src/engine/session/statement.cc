@@ -407,9 +407,15 @@ Result<std::unique_ptr<contract::Rows>> DuckStatement::run_as_file(
         duckdb::vector<std::string> names;
         for (const contract::Column& column : columns_) names.push_back(column.name);
         auto writer = make_file_writer(session_.context(), format, std::move(names), column_types_);
-        return file_rows(std::make_unique<RunningQuery>(session_, query(read(values)), text_),
-                         std::move(writer));
+        return file_rows(start_query(values), std::move(writer));
     });
+}
+
+std::unique_ptr<RunningQuery> DuckStatement::start_query(
+    std::span<const std::optional<std::string>> values) {
+    auto running = std::make_unique<RunningQuery>(session_, query(read(values)), text_);
+    session_.block().end_query();
+    return running;
 }
 
 std::vector<duckdb::Value> DuckStatement::read(std::span<const std::optional<std::string>> values) {

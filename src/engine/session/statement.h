@@ -18,6 +18,7 @@
 namespace dlog::duck {
 
 class DuckSession;
+class RunningQuery;
 
 /// The result of a statement that returns no rows.
 class NoRows : public contract::Rows {
@@ -47,6 +48,8 @@ class DuckStatement : public contract::Statement {
         std::span<const std::optional<std::string>> values) override;
     contract::Result<std::unique_ptr<contract::Rows>> run_as_file(
         contract::FileFormat format, std::span<const std::optional<std::string>> values) override;
+    /// Like `run` for a SELECT, but yields DuckDB's own chunks. Throws.
+    std::unique_ptr<RunningQuery> start_query(std::span<const std::optional<std::string>> values);
 
     /// The parse tree that DuckDB receives. Continuous queries derive their statements from it.
     const duckdb::SQLStatement& parsed() const { return *parsed_; }

@@ -136,7 +136,7 @@ void check_kind(duckdb::SQLStatement& statement) {
         case StatementType::COPY_STATEMENT:
             forbid("COPY with a server-side file",
                    "Use COPY ... TO STDOUT or COPY ... FROM STDIN to transfer rows through the "
-                   "client.");
+                   "client, or name a URL such as 's3://bucket/key.parquet'.");
         case StatementType::ANALYZE_STATEMENT:
         case StatementType::ATTACH_STATEMENT:
         case StatementType::COPY_DATABASE_STATEMENT:

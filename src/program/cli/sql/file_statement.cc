@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/sql_reader.h"
+#include "schema/external.h"
 
 namespace dlog::cli {
 
@@ -55,7 +56,7 @@ std::optional<FileStatement> parse_file_statement(std::string_view text) {
     const bool is_import = reader.peek().is("from");
     reader.skip();
     const SqlToken path = reader.peek();
-    if (path.kind != SqlToken::Kind::kString) return std::nullopt;
+    if (path.kind != SqlToken::Kind::kString || schema::is_url(path.value())) return std::nullopt;
     const auto at = static_cast<std::size_t>(path.text.data() - text.data());
     const std::string_view options = text.substr(at + path.text.size());
     return FileStatement{.is_import = is_import,

@@ -20,7 +20,8 @@ struct FileStatement {
     [[nodiscard]] std::optional<std::string> for_node(std::string_view extension) const;
 };
 
-/// Returns nullopt for any other statement. The result points into `text`.
+/// Returns nullopt for any other statement, such as a COPY that names a URL, which the node
+/// runs. The result points into `text`.
 [[nodiscard]] std::optional<FileStatement> parse_file_statement(std::string_view text);
 
 }  // namespace dlog::cli
