@@ -2,14 +2,12 @@
 
 import base64
 import http.client
-import importlib.resources
 import json
-import pathlib
 
-import duckdb
 import iceberg_types
 import pytest
 from dlog_command import dlog
+from iceberg_types import EXPORTED_ROW, plain
 from node import Node
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import ForbiddenError, NoSuchTableError
@@ -89,23 +87,16 @@ def test_pyiceberg_reads_a_topic_and_skips_files_by_their_bounds(node):
 
 def test_pyiceberg_reads_each_type_that_the_table_has(node):
     (row,) = catalog_of(node).load_table("public.kinds").scan(row_filter="id = 1").to_arrow().to_pylist()
-    assert list(row) == ["_offset", "_timestamp", "id", *iceberg_types.ROW]
-    row |= {"counts": dict(row["counts"]), "token": str(row["token"])}
-    assert {name: row[name] for name in iceberg_types.ROW} == iceberg_types.ROW
+    assert list(row) == ["_offset", "_timestamp", "id", *EXPORTED_ROW]
+    assert {name: plain(row[name]) for name in EXPORTED_ROW} == EXPORTED_ROW
 
 
 def test_duckdb_attaches_the_catalog(node):
-    database = duckdb.connect()
-    for name in ["httpfs", "avro", "iceberg"]:
-        package = pathlib.Path(str(importlib.resources.files(f"duckdb_extension_{name}")))
-        database.load_extension(str(next(package.rglob("*.duckdb_extension"))))
-    endpoint = f"http://127.0.0.1:{node.http_port}/iceberg"
-    database.execute(f"ATTACH '' AS log (TYPE iceberg, ENDPOINT '{endpoint}', AUTHORIZATION_TYPE 'none', READ_ONLY)")
+    database = iceberg_types.attach(node)
     found = database.execute("SELECT count(*), sum(id) FROM log.public.events WHERE _log_partition = 1").fetchone()
     assert found == (GROUP, GROUP * GROUP)
-    row = database.execute(f"SELECT {', '.join(iceberg_types.ROW)} FROM log.public.kinds").fetchone()
-    row = dict(zip(iceberg_types.ROW, row))
-    assert row | {"token": str(row["token"])} == iceberg_types.ROW
+    row = database.execute(f"SELECT {', '.join(EXPORTED_ROW)} FROM log.public.kinds WHERE id = 1").fetchone()
+    assert plain(dict(zip(EXPORTED_ROW, row))) == EXPORTED_ROW
 
 
 def test_a_user_learns_only_of_the_tables_that_the_rules_allow(node):

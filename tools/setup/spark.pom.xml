@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- What Spark needs beside its wheel to read Iceberg's tables and Kafka's topics, for tests/spark. -->
+  <!-- What Spark needs beside its wheel to read Iceberg's tables, also on S3, and Kafka's topics, for tests/spark. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>spark</artifactId>
@@ -7,6 +7,7 @@
   <packaging>pom</packaging>
   <dependencies>
     <dependency><groupId>org.apache.iceberg</groupId><artifactId>iceberg-spark-runtime-3.5_2.12</artifactId><version>1.12.0</version></dependency>
+    <dependency><groupId>org.apache.iceberg</groupId><artifactId>iceberg-aws-bundle</artifactId><version>1.12.0</version></dependency>
     <dependency>
       <groupId>org.apache.spark</groupId><artifactId>spark-sql-kafka-0-10_2.12</artifactId><version>3.5.10</version>
       <exclusions><exclusion><groupId>org.apache.hadoop</groupId><artifactId>*</artifactId></exclusion></exclusions>
