@@ -401,6 +401,11 @@ void Run::take_fetched(Connection& c, std::string_view frame) {
         latencies_ns_.push_back(now_ns() - c.asked_ns.front());
     }
     c.asked_ns.pop_front();
+    if (options_.mode == "consume" && options_.rate > 0) {
+        const double due_us = static_cast<double>(done_) * 1e6 / static_cast<double>(options_.rate);
+        const double early_us = due_us - static_cast<double>(now_ns() - pace_begin_ns_) / 1e3;
+        if (early_us > 0) ::usleep(static_cast<useconds_t>(early_us));
+    }
     if (!is_done() && errors_ == 0) send_fetch(c);
 }
 

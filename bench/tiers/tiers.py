@@ -7,8 +7,9 @@ cost: the broker's CPU-seconds per GB, less what it uses at rest. Up is from ena
 records have left the disk. Down is one consumer that reads them all from the store.
 
 latency: the p99 of small produce requests at a fixed rate, once with plain topics and once with tiered ones. During
-"uploads" another topic takes a steady load. During "cold reads" a consumer reads another topic's history as fast as it
-can, from the disk or from the store.
+"uploads" another topic takes a steady load. During "cold reads" a consumer reads another topic's history at a fixed
+rate, from the disk or from the store. With --read-mb 0 it reads as fast as it can, which on few cores mostly measures
+the lack of CPU. In both cases, neither the plain nor the tiered topics delete local segments during a run.
 
 memory: DLog only. See list_memory.py.
 """
@@ -40,13 +41,15 @@ from waiting import eventually  # noqa: E402
 PLUG_IN = ROOT / ".cache/jars/tiered-storage"
 RECORD_BYTES = 1000
 BULK = ["--record-size", RECORD_BYTES, "--batch-records", 64]
-TIERED = {"remote.storage.enable": "true", "local.retention.ms": "1000"}
+TIERED = {"remote.storage.enable": "true"}
+REMOTE_ONLY = TIERED | {"local.retention.ms": "1000"}
 
 
 def tier_settings(kind: str, store: pathlib.Path) -> dict[str, str]:
     """Returns what enables tiering, and shortens the waits before an upload and before local retention."""
     if kind == "dlog":
-        return {"tier": store.as_uri(), "tier-segment-ms": "5000", "log-retention-check-interval-ms": "1000"}
+        waits = {"tier-segment-ms": "5000", "tier-delete-delay-ms": "4000", "log-retention-check-interval-ms": "1000"}
+        return {"tier": store.as_uri(), **waits}
     if not any(PLUG_IN.glob("*.jar")):
         raise RuntimeError("Kafka's LocalTieredStorage plug-in is missing: ./dev setup bench")
     return {
@@ -99,7 +102,7 @@ class TieredBroker(Broker):
         return generator.run(self.options.programs, mode, self.server.bootstrap, topic, self.server.pid, texts)
 
     def move_to_store(self, topic: str) -> None:
-        entries = [ConfigEntry(*setting, incremental_operation=AlterConfigOpType.SET) for setting in TIERED.items()]
+        entries = [ConfigEntry(*one, incremental_operation=AlterConfigOpType.SET) for one in REMOTE_ONLY.items()]
         resource = ConfigResource("topic", topic, incremental_configs=entries)
         self.admin.incremental_alter_configs([resource])[resource].result(60)
         eventually(lambda: log_bytes(self.folder, topic), f"{topic} leaves the disk", equals=0, interval_s=0.25)
@@ -158,6 +161,7 @@ def p99_during_uploads(broker: TieredBroker, config: dict[str, str]) -> float:
 
 def p99_during_cold_reads(broker: TieredBroker, config: dict[str, str]) -> float:
     words = [*BULK, "--records", broker.options.mb * 1_000_000 // RECORD_BYTES]
+    rate = broker.options.read_mb * 1_000_000 // RECORD_BYTES
     with broker.topic({}) as topic:
         broker.load("produce", topic, *words)
         if config:
@@ -165,14 +169,20 @@ def p99_during_cold_reads(broker: TieredBroker, config: dict[str, str]) -> float
         evict(broker.store if config else broker.folder)
 
         def read() -> None:
-            broker.load("consume", topic, *words)
+            broker.load("consume", topic, *words, *(["--rate", rate] if rate else []))
             evict(broker.store if config else broker.folder)
 
         return p99_beside(broker, config, read)
 
 
 def measure_latency(broker: TieredBroker, p99_of: Callable[[TieredBroker, dict[str, str]], float]) -> dict[str, float]:
-    plain, tiered = p99_of(broker, {}), p99_of(broker, TIERED)
+    def settled_p99(config: dict[str, str]) -> float:
+        if broker.kind == "dlog":
+            eventually(lambda: log_bytes(broker.store), "the previous run's objects are deleted", equals=0)
+        os.sync()
+        return p99_of(broker, config)
+
+    plain, tiered = settled_p99({}), settled_p99(TIERED)
     return {"plain ms": plain, "tiered ms": tiered, "tiered/plain": tiered / plain}
 
 
@@ -202,6 +212,7 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=2000, help="latency: requests per second")
     parser.add_argument("--seconds", type=float, default=15, help="latency: of each run")
     parser.add_argument("--load-mb", type=int, default=50, help="latency: MB per second during uploads")
+    parser.add_argument("--read-mb", type=int, default=100, help="latency: MB per second of cold reads; 0: no limit")
     parser.add_argument("--segments", type=int, default=1_000_000, help="memory: listed remote segments")
     parser.add_argument("--partitions", default="10,1000", help="memory: partitions that share the segments")
     options = parser.parse_args()

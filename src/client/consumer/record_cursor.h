@@ -9,6 +9,12 @@
 
 namespace dlog::client {
 
+/// Polls a fetcher with one partition, assigned at `from`, until it advances or fails, and then
+/// closes it. Fails with `timeout` at the deadline. A single response can be empty while the leader
+/// downloads the records from tiered storage, or does not know yet that they are committed.
+[[nodiscard]] port::Task<Result<Fetched>> fetch_past(Cluster* cluster, Fetcher* fetcher,
+                                                     Offset from, Instant deadline, Error timeout);
+
 /// Fetches about a megabyte of committed records from `from` on. Times out if the partition has
 /// none by the cluster's default deadline. For `keeps_all_batches`, see `FetcherConfig`. With a
 /// `cut`, it reads past open transactions.

@@ -33,6 +33,8 @@ struct TierSettings {
     Duration orphan_age = seconds(86'400);
     /// tier.interval.ms: how often partitions are checked. Retries back off from this time.
     Duration interval = seconds(1);
+    /// tier.verify.replicas=all: followers also download the records that they are about to drop.
+    bool followers_verify = true;
 
     /// The number of list entries in a page. Only tests change it.
     std::size_t page_entries = 1000;

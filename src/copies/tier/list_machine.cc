@@ -45,6 +45,8 @@ class ListChange {
                 return collected();
             case ListOperation::kPurged:
                 return purged();
+            case ListOperation::kSetTable:
+                return set_table();
         }
         return unexpected(ListFault::kConflict);
     }
@@ -102,6 +104,7 @@ class ListChange {
         if (request_.sequence != list_.sequence || request_.pages.empty()) {
             return unexpected(ListFault::kConflict);
         }
+        if (!request_.segments.empty()) DLOG_TRY(append(request_.segments));
         const Extent before = list_.total();
         ++list_.sequence;
         list_.recent.clear();
@@ -232,7 +235,17 @@ class ListChange {
         return {};
     }
 
+    Outcome set_table() {
+        DLOG_TRY(check_claim());
+        if (request_.table == list_.table) return {};
+        if (request_.table.version - 1 != list_.table.version || request_.key.partition.value != 0)
+            return unexpected(ListFault::kConflict);
+        list_.table = request_.table;
+        return {};
+    }
+
     void retire(ListState state) {
+        list_.table.bytes.clear();
         ++list_.sequence;
         list_.state = state;
         list_.purge_at = kNoTimestamp;
@@ -324,11 +337,8 @@ std::string encode_request(const ListRequest& request) {
     FieldWriter fields(out);
     fields.number(kListRequestVersion);
     fields.number(std::to_underlying(request.operation));
-    fields.word(request.key.topic.high);
-    fields.word(request.key.topic.low);
-    fields.number(request.key.partition.value);
-    fields.number(std::int64_t{request.leader.rescue_term.value} + 1);
-    fields.number(std::int64_t{request.leader.epoch.value} + 1);
+    fields.key(request.key);
+    fields.term(request.leader);
     fields.number(request.claim.value);
     fields.number(request.sequence);
     fields.number(request.from.value);
@@ -336,23 +346,18 @@ std::string encode_request(const ListRequest& request) {
     fields.size(request.segments.size());
     for (const ListPage& page : request.pages) put_page_reference(out, page);
     for (const RemoteSegment& segment : request.segments) put_segment(out, segment);
+    if (request.operation == ListOperation::kSetTable) put_table(fields, request.table);
     return out;
 }
 
 storage::Result<ListRequest> decode_request(ByteView bytes) {
     ListRequest request;
     FieldReader fields(bytes);
-    const auto epoch = [&fields] {
-        return LeaderEpoch(static_cast<std::int32_t>(fields.number(INT32_MAX + 1LL) - 1));
-    };
     fields.require(fields.number() == kListRequestVersion, storage::Error::kBadVersion);
     request.operation =
-        static_cast<ListOperation>(fields.number(std::to_underlying(ListOperation::kPurged)));
-    request.key.topic.high = fields.word();
-    request.key.topic.low = fields.word();
-    request.key.partition.value = static_cast<std::int32_t>(fields.number(INT32_MAX));
-    request.leader.rescue_term = epoch();
-    request.leader.epoch = epoch();
+        static_cast<ListOperation>(fields.number(std::to_underlying(ListOperation::kSetTable)));
+    request.key = fields.key();
+    request.leader = fields.term();
     request.claim.value = fields.number();
     request.sequence = fields.number();
     request.from.value = fields.number();
@@ -365,6 +370,8 @@ storage::Result<ListRequest> decode_request(ByteView bytes) {
     while (request.segments.size() < segments) {
         DLOG_TRY_ASSIGN(request.segments.emplace_back(), take_segment(bytes));
     }
+    if (request.operation == ListOperation::kSetTable) request.table = take_table(fields);
+    DLOG_TRY(fields.result());
     if (!bytes.empty()) return unexpected(storage::Error::kBadLength);
     return request;
 }

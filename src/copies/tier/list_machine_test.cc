@@ -160,6 +160,26 @@ TEST_CASE_FIXTURE(ListFixture,
     CHECK(next_collection(list) == Timestamp{1060});
 }
 
+TEST_CASE_FIXTURE(ListFixture, "the table pointer changes only from its parent, under the claim") {
+    constexpr PartitionKey kFirst{kListKey.topic, PartitionId(0)};
+    const auto set = [&](ClaimId claim, TablePointer table) {
+        return apply_request(
+            {.operation = kSetTable, .key = list.key, .claim = claim, .table = std::move(table)});
+    };
+    CHECK(set(list.claim, {1, "a"}) == ListFault::kConflict);
+    list.key = kFirst;
+    const std::int64_t sequence = list.sequence;
+    CHECK(set(list.claim, {1, "a"}) == std::nullopt);
+    CHECK(set(list.claim, {1, "a"}) == std::nullopt);
+    CHECK(set(list.claim, {1, "b"}) == ListFault::kConflict);
+    CHECK(set(list.claim, {3, "b"}) == ListFault::kConflict);
+    CHECK(set(list.claim - 1, {2, "b"}) == ListFault::kFenced);
+    CHECK((list.table == TablePointer{1, "a"} && list.sequence == sequence));
+    CHECK(!apply_request({.operation = kDisable, .key = kFirst, .claim = list.claim}));
+    CHECK(set(list.claim, {2, "b"}) == ListFault::kRetired);
+    CHECK(list.table == TablePointer{1, ""});
+}
+
 TEST_CASE_FIXTURE(ListFixture, "a retired list stays until its objects are gone") {
     REQUIRE(add({segment(0, 5)}) == std::nullopt);
     ListOperation operation = kDisable;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "storage/local_retention.h"
 
 namespace dlog::tier {
 
@@ -14,22 +15,14 @@ std::uint64_t total_bytes(std::span<const storage::Segment> segments) {
     return bytes;
 }
 
-std::int64_t local_ms(const storage::LogConfig& config) {
-    const std::int64_t own = config.tier.local_retention_ms;
-    return own != -2 ? own : config.deletes_old ? config.retention_ms : -1;
-}
-
-std::int64_t local_bytes(const storage::LogConfig& config) {
-    const std::int64_t own = config.tier.local_retention_bytes;
-    return own != -2 ? own : config.deletes_old ? config.retention_bytes : -1;
-}
-
 std::int64_t copy_lag_ms(const storage::LogConfig& config) {
-    return config.tier.copy_lag_ms == -1 ? local_ms(config) : config.tier.copy_lag_ms;
+    return config.tier.copy_lag_ms == -1 ? storage::local_retention_ms(config)
+                                         : config.tier.copy_lag_ms;
 }
 
 std::int64_t copy_lag_bytes(const storage::LogConfig& config) {
-    return config.tier.copy_lag_bytes == -1 ? local_bytes(config) : config.tier.copy_lag_bytes;
+    return config.tier.copy_lag_bytes == -1 ? storage::local_retention_bytes(config)
+                                            : config.tier.copy_lag_bytes;
 }
 
 /// Returns the end of the leading segments that are older than `ms`, or that at least `bytes`
@@ -81,7 +74,8 @@ std::uint64_t LocalLog::estimate_bytes(Offset from, Offset to) const {
 
 Offset LocalLog::local_retention_end() const {
     if (config.compacts || config.tier.is_copy_disabled) return {};
-    return end_of_old_segments(*this, local_ms(config), local_bytes(config));
+    return end_of_old_segments(*this, storage::local_retention_ms(config),
+                               storage::local_retention_bytes(config));
 }
 
 Offset LocalLog::copyable_end() const {

@@ -57,7 +57,7 @@ struct Backlog {
 /// equal up to it (Raft §5.3), also across unclean recoveries, whose terms are never reused.
 [[nodiscard]] LeaderEpoch epoch_at(std::span<const storage::EpochStart> epochs, Offset offset);
 
-/// Finds the log start offset that retention.ms and retention.bytes ask for.
+/// Finds the log start offset that retention.ms and retention.bytes require.
 ///
 /// The list counts only below the local log start, and local segments from there on. So no byte is
 /// counted twice (KAFKA-20732), and entries that an unclean recovery made stale expire nothing.

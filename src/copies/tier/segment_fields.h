@@ -12,6 +12,7 @@
 #include "proof/blake3.h"
 #include "storage/error.h"
 #include "storage/timestamps/commit_page.h"
+#include "tier/segment_list.h"
 
 namespace dlog::tier {
 
@@ -33,6 +34,20 @@ class FieldWriter {
     }
     void timestamp(Timestamp time) { word(static_cast<std::uint64_t>(time.ms)); }
     void hash(const proof::Hash& value) { out_ += as_text(value); }
+    void key(PartitionKey value) {
+        word(value.topic.high);
+        word(value.topic.low);
+        number(value.partition.value);
+    }
+    void term(LeaderTerm value) {
+        number(std::int64_t{value.rescue_term.value} + 1);
+        number(std::int64_t{value.epoch.value} + 1);
+    }
+    /// A length and that many bytes.
+    void text(const std::string& value) {
+        size(value.size());
+        out_ += value;
+    }
 
   private:
     std::string& out_;
@@ -67,11 +82,16 @@ class FieldReader {
         return taken.empty() ? 0 : load_little_endian<std::uint64_t>(taken.data());
     }
     Timestamp timestamp() { return {static_cast<std::int64_t>(word())}; }
+    std::string text(std::size_t bytes_max) { return std::string(as_text(bytes(size(bytes_max)))); }
     proof::Hash hash() {
         proof::Hash value = {};
         std::ranges::copy(bytes(value.size()), value.begin());
         return value;
     }
+    PartitionKey key() {
+        return {{word(), word()}, PartitionId(static_cast<std::int32_t>(number(INT32_MAX)))};
+    }
+    LeaderTerm term() { return {epoch(), epoch()}; }
 
     void require(bool condition, storage::Error error = storage::Error::kBadContent) {
         if (result_ && !condition) result_ = unexpected(error);
@@ -79,6 +99,10 @@ class FieldReader {
     [[nodiscard]] storage::Result<void> result() const { return result_; }
 
   private:
+    LeaderEpoch epoch() {
+        return LeaderEpoch(static_cast<std::int32_t>(number(INT32_MAX + 1LL) - 1));
+    }
+
     ByteView& in_;
     storage::Result<void> result_;
 };

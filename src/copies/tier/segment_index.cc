@@ -212,12 +212,6 @@ storage::Result<storage::CommitPage> decode_commit_page(const Section& section, 
     return page;
 }
 
-storage::Result<void> check_range(const ObjectRange& range, ByteView bytes) {
-    if (bytes.size() != range.size_bytes) return unexpected(storage::Error::kBadLength);
-    if (proof::blake3(bytes) != range.hash) return unexpected(storage::Error::kBadChecksum);
-    return {};
-}
-
 storage::Result<void> check_batches(const SegmentIndex& index, std::size_t number, ByteView bytes) {
     Offset end = index.chunk_start(number);
     for (record::BatchSplitter splitter(bytes); !splitter.rest().empty();) {

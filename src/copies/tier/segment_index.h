@@ -43,7 +43,6 @@ struct Chunk {
 /// Readers ignore sections of a kind that they do not know.
 enum class SectionKind : std::uint8_t {
     kCommitPage = 1,  ///< A page of the commit index (`storage::put_page`).
-    kLeafHashes = 2,  ///< Merkle leaf hashes of a verified topic.
 };
 
 /// Data about the offsets [start, end) that follows the index in the `.meta` object. It is
@@ -93,8 +92,6 @@ struct SegmentIndex {
 [[nodiscard]] storage::Result<storage::CommitPage> decode_commit_page(const Section& section,
                                                                       ByteView bytes);
 
-/// Fails with kBadLength or kBadChecksum unless `bytes` are the range's.
-[[nodiscard]] storage::Result<void> check_range(const ObjectRange& range, ByteView bytes);
 /// Checks that `bytes` are whole batches in offset order that fit chunk `number`. It reads only
 /// their headers, so check the hash too.
 [[nodiscard]] storage::Result<void> check_batches(const SegmentIndex& index, std::size_t number,

@@ -50,7 +50,7 @@ TestSegment segment_with_transactions() {
     page.add({.end = Offset(140), .earliest = HybridTime(40), .latest = HybridTime(40)});
     page.transactions.push_back({ProducerId(2), Offset(106), Offset(135), HybridTime()});
     segment.builder.add_commit_page(page, segment.end);
-    segment.builder.attach(SectionKind::kLeafHashes, Offset(100), segment.end,
+    segment.builder.attach(SectionKind{2}, Offset(100), segment.end,
                            Buffer::copy_of(as_bytes("leaves")));
     segment.finish({aborted_range(1, 50, 60, 61), aborted_range(1, 95, 102, 103),
                     aborted_range(1, 116, 121, 106), aborted_range(2, 106, 135, 136),
@@ -94,7 +94,7 @@ TEST_CASE("chunks end at batch boundaries, however the batches were passed to th
         const Chunk& chunk = index.chunks[number];
         CHECK(chunk.range.size_bytes <= 250);
         CHECK(chunk.max_timestamp.ms == 1000 + chunk.end.value - 1);
-        CHECK(check_range(chunk.range, range_in(segment.log, chunk.range)));
+        CHECK(dlog::proof::blake3(range_in(segment.log, chunk.range)) == chunk.range.hash);
         CHECK(check_batches(index, number, range_in(segment.log, chunk.range)));
         CHECK_FALSE(check_batches(index, number, as_bytes(segment.log)));
         CHECK(index.find_chunk(chunk.end) == number + 1);

@@ -14,6 +14,8 @@ namespace dlog::tier {
 namespace {
 
 constexpr std::int64_t kListVersion = 1;
+/// A list without a table pointer keeps the older version, which feature level 18 can read.
+constexpr std::int64_t kTableListVersion = 2;
 constexpr std::string_view kPageMagic = "DLTP";
 /// These keep sums over a whole list, and increments, far from overflow.
 constexpr std::int64_t kPageLogBytesMax = std::int64_t{1} << 50;
@@ -158,15 +160,24 @@ storage::Result<ListPage> take_page_reference(ByteView& in) {
     return page;
 }
 
+void put_table(FieldWriter& fields, const TablePointer& table) {
+    fields.number(table.version);
+    fields.text(table.bytes);
+}
+
+TablePointer take_table(FieldReader& fields) {
+    TablePointer table{fields.number(kCounterMax), fields.text(TablePointer::kBytesMax)};
+    fields.require(table.version > 0);
+    return table;
+}
+
 void put_list(std::string& out, const SegmentList& list) {
     FieldWriter fields(out);
-    fields.number(kListVersion);
-    fields.word(list.key.topic.high);
-    fields.word(list.key.topic.low);
-    fields.number(list.key.partition.value);
+    fields.number(list.table.version == 0 ? kListVersion : kTableListVersion);
+    if (list.table.version != 0) put_table(fields, list.table);
+    fields.key(list.key);
     fields.number(static_cast<std::int64_t>(list.state));
-    fields.number(std::int64_t{list.leader.rescue_term.value} + 1);
-    fields.number(std::int64_t{list.leader.epoch.value} + 1);
+    fields.term(list.leader);
     fields.number(list.claim.value);
     fields.number(list.sequence);
     fields.number(list.replaced_sequence);
@@ -184,16 +195,15 @@ void put_list(std::string& out, const SegmentList& list) {
 }
 
 storage::Result<SegmentList> take_list(ByteView& in) {
-    constexpr std::int64_t kEpochMax = std::int64_t{INT32_MAX} + 1;
     SegmentList list;
     FieldReader fields(in);
-    fields.require(fields.number() == kListVersion, storage::Error::kBadVersion);
-    list.key.topic.high = fields.word();
-    list.key.topic.low = fields.word();
-    list.key.partition.value = static_cast<std::int32_t>(fields.number(INT32_MAX));
+    const std::int64_t version = fields.number();
+    fields.require(version == kListVersion || version == kTableListVersion,
+                   storage::Error::kBadVersion);
+    if (version == kTableListVersion) list.table = take_table(fields);
+    list.key = fields.key();
     list.state = static_cast<ListState>(fields.number(std::to_underlying(ListState::kDeleted)));
-    list.leader.rescue_term.value = static_cast<std::int32_t>(fields.number(kEpochMax) - 1);
-    list.leader.epoch.value = static_cast<std::int32_t>(fields.number(kEpochMax) - 1);
+    list.leader = fields.term();
     list.claim.value = fields.number(kCounterMax);
     list.sequence = fields.number(kCounterMax);
     list.replaced_sequence = fields.number(list.sequence);
@@ -222,6 +232,10 @@ storage::Result<SegmentList> take_list(ByteView& in) {
 std::string page_object_name(const Owner& owner, const ListPage& page) {
     return object_prefix(owner) + "pages/" + std::to_string(page.claim.value) + '.' +
            std::to_string(page.created.ms) + '.' + hex(page.random, 2 * sizeof page.random);
+}
+
+std::string table_prefix(const std::string& cluster_id, TopicId topic) {
+    return cluster_id + "/iceberg/" + hex(topic.high, 16) + hex(topic.low, 16) + '/';
 }
 
 std::string encode_page(std::span<const RemoteSegment> segments, ListPage& page) {

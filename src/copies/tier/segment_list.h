@@ -15,6 +15,9 @@
 
 namespace dlog::tier {
 
+class FieldReader;
+class FieldWriter;
+
 /// The most pages, recent entries and unlisted items of a list together. It keeps a list near 1 MB.
 inline constexpr std::size_t kListItemsMax = 6'000;
 /// The most entries in a page, and in one request.
@@ -88,6 +91,16 @@ enum class ListState : std::uint8_t {
     kDeleted = 3,   ///< The topic was deleted, and objects remain.
 };
 
+/// Names the current state of the topic's Iceberg table. Only the list of partition 0 has one.
+struct TablePointer {
+    static constexpr std::size_t kBytesMax = 1024;
+
+    /// Raised by each change. It is never reset, because it is part of the table's object names.
+    std::int64_t version = 0;
+    std::string bytes = {};  ///< Opaque to the list. Empty if the topic has no table.
+    bool operator==(const TablePointer&) const = default;
+};
+
 /// The pages and then the recent entries cover one range of offsets without a gap. That range ends
 /// at `end`, and begins at or before `start`.
 struct SegmentList {
@@ -110,6 +123,7 @@ struct SegmentList {
     std::vector<ListPage> pages = {};
     std::vector<RemoteSegment> recent = {};
     std::vector<Unlisted> unlisted = {};  ///< Oldest first. Empty in a manifest.
+    TablePointer table = {};              ///< Empty in a manifest. It does not raise `sequence`.
 
     [[nodiscard]] bool is_empty() const { return pages.empty() && recent.empty(); }
     [[nodiscard]] bool is_retired() const { return state >= ListState::kDisabled; }
@@ -124,6 +138,8 @@ struct SegmentList {
 
 void put_list(std::string& out, const SegmentList& list);
 void put_page_reference(std::string& out, const ListPage& page);
+void put_table(FieldWriter& fields, const TablePointer& table);
+[[nodiscard]] TablePointer take_table(FieldReader& fields);
 /// Both remove a value from the front of untrusted bytes. They fail if it is truncated, has an
 /// unknown version, or violates an invariant.
 [[nodiscard]] storage::Result<SegmentList> take_list(ByteView& in);
@@ -131,6 +147,8 @@ void put_page_reference(std::string& out, const ListPage& page);
 
 /// Returns "CLUSTER/TOPIC-ID/PARTITION/pages/CLAIM.CREATED.RANDOM".
 [[nodiscard]] std::string page_object_name(const Owner& owner, const ListPage& page);
+/// Returns "CLUSTER/iceberg/TOPIC-ID/", beneath which the topic's Iceberg table is stored.
+[[nodiscard]] std::string table_prefix(const std::string& cluster_id, TopicId topic);
 /// Returns the contents of a page with 1 to kPageEntriesMax consecutive entries, and sets the size,
 /// hash and extent of `page`.
 [[nodiscard]] std::string encode_page(std::span<const RemoteSegment> segments, ListPage& page);

@@ -32,9 +32,9 @@ using Decode = storage::Result<Manifest> (*)(std::string_view name, ByteView byt
 template <class Manifest>
 port::Task<objects::Result<Newest<Manifest>>> read_listed(objects::Store* store, std::string prefix,
                                                           Decode<Manifest> decode) {
-    DLOG_CO_TRY_ASSIGN(const auto versions, co_await list_versions(store, prefix));
     Newest<Manifest> newest;
-    for (const tier::ManifestVersion& version : versions) {
+    DLOG_CO_TRY_ASSIGN(newest.listed, co_await list_versions(store, prefix));
+    for (const tier::ManifestVersion& version : newest.listed) {
         if (newest.skipped.size() == kSkippedManifestsMax) break;
         const std::string name = tier::manifest_name(prefix, version);
         const auto bytes = co_await store->get(name, tier::kManifestBytesMax);

@@ -20,6 +20,7 @@ struct Newest {
     tier::ManifestVersion version = {};
     /// The names of newer manifests that were skipped, because they are partly written or corrupt.
     std::vector<std::string> skipped = {};
+    std::vector<tier::ManifestVersion> listed = {};  ///< All versions, newest first.
 };
 
 /// Both list the manifests again if a writer removes one meanwhile. They fail if the store does,

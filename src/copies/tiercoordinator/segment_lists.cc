@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "metadata/features.h"
 #include "node/core.h"
 #include "port/entropy.h"
 #include "tiercoordinator/coordinators.h"
@@ -173,31 +174,34 @@ Task<Result<void>> SegmentLists::visit(ListPtr list, Offset from, Visitor visito
     co_return {};
 }
 
-Task<Result<std::vector<tier::RemoteSegment>>> SegmentLists::search(
-    tier::PartitionKey key, Offset from, Offset until, std::size_t limit,
-    std::function<bool(const tier::Extent&)> matches) {
+Task<Result<SegmentLists::Entries>> SegmentLists::entries_of(ListPtr list, Offset from,
+                                                             Offset until, std::size_t limit,
+                                                             Matcher matches) {
     Entries found;
-    if (from >= until || limit == 0) co_return found;
     const Visitor take = [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
         if (extent.start >= until) return Visit::kStop;
         if (matches != nullptr && !matches(extent)) return Visit::kNext;
         if (segment != nullptr) found.push_back(*segment);
         return found.size() < limit ? Visit::kOpen : Visit::kStop;
     };
+    DLOG_CO_TRY(co_await visit(list, from, take));
+    co_return found;
+}
+
+Task<Result<SegmentLists::Entries>> SegmentLists::search(tier::PartitionKey key, Offset from,
+                                                         Offset until, std::size_t limit,
+                                                         Matcher matches) {
+    Result<Entries> found;
+    if (from >= until || limit == 0) co_return found;
     // The cached list may end too early, or refer to a page that has been replaced and deleted.
     const ListPtr known = cached(key);
-    Result<void> visited;
     if (known != nullptr) {
-        visited = co_await visit(known, from, take);
-        if (visited && (found.size() == limit || until <= known->end)) co_return found;
+        found = co_await entries_of(known, from, until, limit, matches);
+        if (found && (found->size() == limit || until <= known->end)) co_return found;
     }
     DLOG_CO_TRY_ASSIGN(const ListPtr list, co_await get(key));
-    if (known == nullptr || known->sequence != list->sequence) {
-        found.clear();
-        visited = co_await visit(list, from, take);
-    }
-    DLOG_CO_TRY(visited);
-    co_return found;
+    if (known != nullptr && known->sequence == list->sequence) co_return found;
+    co_return co_await entries_of(list, from, until, limit, matches);
 }
 
 Task<Result<std::optional<tier::RemoteSegment>>> SegmentLists::find(tier::PartitionKey key,
@@ -207,20 +211,9 @@ Task<Result<std::optional<tier::RemoteSegment>>> SegmentLists::find(tier::Partit
     co_return std::move(found.front());
 }
 
-Task<Result<SegmentLists::Entries>> SegmentLists::entries_of(ListPtr list, tier::Extent range) {
-    Entries entries;
-    const Visitor take = [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
-        if (extent.start >= range.end) return Visit::kStop;
-        if (segment != nullptr) entries.push_back(*segment);
-        return Visit::kOpen;
-    };
-    DLOG_CO_TRY(co_await visit(list, range.start, take));
-    co_return entries;
-}
-
 Task<Result<bool>> SegmentLists::is_listed(ListPtr list, tier::RemoteSegment segment) {
-    const tier::Extent range{.start = segment.end - 1, .end = segment.end};
-    DLOG_CO_TRY_ASSIGN(const Entries entries, co_await entries_of(list, range));
+    DLOG_CO_TRY_ASSIGN(const Entries entries,
+                       co_await entries_of(list, segment.end - 1, segment.end));
     co_return !entries.empty() && entries.front() == segment;
 }
 
@@ -230,6 +223,13 @@ Task<Result<ListPtr>> SegmentLists::claim(tier::PartitionKey key, tier::LeaderTe
 
 Task<Result<ListPtr>> SegmentLists::disable(Claim claim) {
     return send({.operation = ListOperation::kDisable, .key = claim.key, .claim = claim.id});
+}
+
+Task<Result<ListPtr>> SegmentLists::set_table(Claim claim, tier::TablePointer table) {
+    return send({.operation = ListOperation::kSetTable,
+                 .key = claim.key,
+                 .claim = claim.id,
+                 .table = std::move(table)});
 }
 
 Task<Result<ListPtr>> SegmentLists::write_pages(tier::ListRequest request, Entries entries) {
@@ -251,6 +251,25 @@ Task<Result<ListPtr>> SegmentLists::write_pages(tier::ListRequest request, Entri
     co_return co_await send(std::move(request));
 }
 
+Task<Result<ListPtr>> SegmentLists::page_recent(Claim claim, ListPtr list, Entries added) {
+    const std::size_t page_entries = std::min(settings().page_entries, tier::kPageEntriesMax);
+    Entries entries = list->recent;
+    if (!list->pages.empty() &&
+        std::cmp_less(list->pages.back().extent.segment_count, page_entries)) {
+        // If the last page cannot be read, a new one follows it, so that uploads continue.
+        auto all = co_await entries_of(list, list->pages.back().extent.start, list->end);
+        if (all) entries = *std::move(all);
+    }
+    entries.insert(entries.end(), added.begin(), added.end());
+    if (!tier::are_consecutive(entries)) co_return unexpected(list_error(ListFault::kConflict));
+    co_return co_await write_pages({.operation = ListOperation::kMoveToPages,
+                                    .key = claim.key,
+                                    .claim = claim.id,
+                                    .sequence = list->sequence,
+                                    .segments = std::move(added)},
+                                   std::move(entries));
+}
+
 Task<Result<ListPtr>> SegmentLists::move_to_page(Claim claim, ListPtr list) {
     const std::size_t page_entries = std::min(settings().page_entries, tier::kPageEntriesMax);
     const std::size_t recent_max = std::min(kRecentEntriesMax, page_entries);
@@ -258,18 +277,7 @@ Task<Result<ListPtr>> SegmentLists::move_to_page(Claim claim, ListPtr list) {
         DLOG_CO_TRY_ASSIGN(list, co_await get(claim.key));
         if (list->claim != claim.id) co_return unexpected(list_error(ListFault::kFenced));
         if (list->recent.size() < recent_max) break;
-        Entries entries = list->recent;
-        if (!list->pages.empty() &&
-            std::cmp_less(list->pages.back().extent.segment_count, page_entries)) {
-            // If the last page cannot be read, a new one follows it, so that uploads continue.
-            const tier::Extent merged{.start = list->pages.back().extent.start, .end = list->end};
-            if (auto all = co_await entries_of(list, merged)) entries = *std::move(all);
-        }
-        auto moved = co_await write_pages({.operation = ListOperation::kMoveToPages,
-                                           .key = claim.key,
-                                           .claim = claim.id,
-                                           .sequence = list->sequence},
-                                          std::move(entries));
+        auto moved = co_await page_recent(claim, list, {});
         const bool conflicts = !moved && moved.error().fault == ListFault::kConflict;
         if (!conflicts || attempt == kChangeAttemptsMax) co_return moved;
     }
@@ -279,6 +287,12 @@ Task<Result<ListPtr>> SegmentLists::move_to_page(Claim claim, ListPtr list) {
 Task<Result<ListPtr>> SegmentLists::add(Claim claim, std::vector<tier::RemoteSegment> segments) {
     DLOG_ASSERT(!segments.empty() && segments.size() <= tier::kPageEntriesMax, segments.size());
     DLOG_CO_TRY_ASSIGN(const ListPtr known, co_await cached_or_current(claim.key));
+    if (segments.size() >= kRecentEntriesMax &&
+        core_.view->state().feature_level() >= metadata::kLakehouseLevel) {
+        // A recovery's large batches would otherwise stay in memory until the list's next change.
+        // After a failure, the steps below recognize a repeated request, and need no store.
+        if (auto paged = co_await page_recent(claim, known, segments)) co_return paged;
+    }
     DLOG_CO_TRY(co_await move_to_page(claim, known));
     const tier::RemoteSegment last = segments.back();
     const auto added = co_await send({.operation = ListOperation::kAdd,
@@ -314,8 +328,8 @@ Task<Result<ListPtr>> SegmentLists::replace_tail(Claim claim, Offset from,
         for (tier::ListPage page : list->pages) {
             if (from <= std::max(list->start, page.extent.start) || from >= page.extent.end)
                 continue;
-            const tier::Extent range{.start = page.extent.start, .end = from};
-            DLOG_CO_TRY_ASSIGN(const Entries kept, co_await entries_of(list, range));
+            DLOG_CO_TRY_ASSIGN(const Entries kept,
+                               co_await entries_of(list, page.extent.start, from));
             page.extent = tier::extent_of(kept);
             request.pages.push_back(page);
         }
@@ -331,7 +345,7 @@ Task<Result<ListPtr>> SegmentLists::trim(Claim claim, Offset start) {
                                                           .from = start}));
     if (list->pages.empty() || list->pages.front().extent.start >= list->start) co_return list;
     tier::ListPage first = list->pages.front();
-    const auto kept = co_await entries_of(list, {.start = list->start, .end = first.extent.end});
+    const auto kept = co_await entries_of(list, list->start, first.extent.end);
     if (!kept || kept->front().start() == first.extent.start) co_return list;
     first.extent = tier::extent_of(*kept);
     co_return co_await send({.operation = ListOperation::kTrim,

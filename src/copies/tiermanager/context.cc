@@ -5,7 +5,7 @@
 namespace dlog::tiermanager {
 
 std::unexpected<std::string> failure(const objects::Error& error) {
-    return std::unexpected(error.hint.empty() ? error.text : error.text + "; " + error.hint);
+    return std::unexpected(tiercoordinator::text_of(error));
 }
 
 void Backoff::extend(const Context& context) {

@@ -47,6 +47,9 @@ struct Status {
 /// Shows why a topic with remote.source cannot follow its source. An empty `text` clears it.
 void report_source_error(const node::Core& core, const partition::Partition& partition,
                          std::string text);
+/// Shows why the topic's Iceberg table cannot be published. An empty `text` clears it.
+void report_table_error(const node::Core& core, const partition::Partition& partition,
+                        std::string text);
 /// Shows the remote segment list of a read-only topic, which the manager does not read itself.
 void report_source_list(const node::Core& core, const partition::Partition& partition,
                         std::shared_ptr<const tier::SegmentList> list);

@@ -71,8 +71,7 @@ Status TieredPartition::status() const {
     status.last_error = context_.core.part<tierreader::TierReader>().last_error(
         log_->key(), log_->log_start_offset());
     if (!status.last_error.empty()) return status;
-    status.last_error = table_error_;
-    status.last_error = context_.conflict;
+    status.last_error = context_.conflict.empty() ? table_error_ : context_.conflict;
     for (const std::string* error : {&source_error_, &retention_job_.error, &store_job_.error}) {
         if (!error->empty()) status.last_error = *error;
     }

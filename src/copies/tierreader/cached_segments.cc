@@ -7,6 +7,7 @@
 #include "node/metric_sums.h"
 #include "record/builder.h"
 #include "storage/record_count.h"
+#include "tier/policy.h"
 #include "tier/segment_builder.h"
 
 namespace dlog::tierreader {
@@ -45,12 +46,9 @@ DownloadCache::Loader chunk_loader(const Downloader& downloader, tier::SegmentId
 }
 
 Buffer empty_batch_for(const tier::SegmentIndex& index, Offset from, Offset next) {
-    LeaderEpoch epoch = kNoEpoch;
-    for (const storage::EpochStart& entry : index.epochs) {
-        if (entry.start_offset <= from) epoch = entry.epoch;
-    }
-    return record::make_empty_batch(
-        from, from + std::min<std::int64_t>(next.since(from), INT32_MAX), epoch);
+    return record::make_empty_batch(from,
+                                    from + std::min<std::int64_t>(next.since(from), INT32_MAX),
+                                    tier::epoch_at(index.epochs, from));
 }
 
 struct BatchSlice {

@@ -32,8 +32,7 @@ struct Downloader {
 
     /// Checks every byte of both objects, one chunk at a time, and that neither has grown.
     port::Task<objects::Result<void>> verify(tier::RemoteSegment segment) const;
-
-  private:
+    /// Fails unless the object has exactly this size. It downloads one byte.
     port::Task<objects::Result<void>> check_end(std::string name, std::uint64_t size_bytes) const;
 };
 

@@ -20,7 +20,7 @@ port::Task<void> verify_into(Downloader downloader, tier::RemoteSegment segment,
 TEST_CASE("verification names the object in which any byte is changed, missing or added") {
     tier::testing::TestSegment segment(Offset(0));
     for (int i = 0; i < 4; ++i) segment.add_records(3);
-    segment.builder.attach(tier::SectionKind::kLeafHashes, Offset(0), segment.end,
+    segment.builder.attach(tier::SectionKind{2}, Offset(0), segment.end,
                            Buffer::copy_of(as_bytes("leaves")));
     segment.finish();
 

@@ -17,7 +17,7 @@
 namespace dlog::tierrecovery {
 
 /// One per core. It runs `catch_up` periodically for the partitions that the core leads, until they
-/// are promoted. Without a recovered topic it has no task and no timer.
+/// are promoted. Without a recovered topic its task is idle, and it has no timer.
 class SourceFollower final : public node::Part {
   public:
     explicit SourceFollower(node::Core& core) : core_(core) {}

@@ -9,8 +9,10 @@
 #include "base/log.h"
 #include "partition/commit_times.h"
 #include "partition/log_writer.h"
+#include "partition/partition.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
+#include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -50,14 +52,9 @@ storage::SwapFileName swap_name(const Segment& segment) {
     return {segment.base_offset, segment.end_offset};
 }
 
-/// A read-only topic follows another cluster's objects, and uploads nothing before its promotion.
-bool has_copy_in_tier(const storage::LogConfig& config) {
-    return config.tier.is_enabled && !(config.is_copy && config.tier.has_source);
-}
-
 /// Tombstones and markers stay until every copy of the log has them: the replicas and the tier.
 Offset deletions_end(const PartitionState& state) {
-    const Offset end = has_copy_in_tier(state.config()) ? state.kept_for_tier : Offset(INT64_MAX);
+    const Offset end = state.owner.tier().is_writable() ? state.kept_for_tier : Offset(INT64_MAX);
     return state.consensus == nullptr ? end : std::min(end, state.consensus->held_by_all());
 }
 
@@ -74,7 +71,7 @@ std::span<const Segment> LogCleaner::committed_segments() const {
     if (log_.has_remote_range()) return {};
     Offset end = std::min(state_.last_stable_offset(), state_.kept_for_ledger);
     // The tier's copy must not lose a record before it has the record that supersedes it.
-    if (has_copy_in_tier(state_.config()) && !state_.config().tier.is_copy_disabled) {
+    if (state_.owner.tier().is_writable() && !state_.config().tier.is_copy_disabled) {
         end = std::min(end, state_.kept_for_tier);
     }
     if (state_.config().write_caching) {

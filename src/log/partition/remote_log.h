@@ -70,7 +70,9 @@ class RemoteLog {
                                                                       HybridTime time, Offset from,
                                                                       Offset to) = 0;
     /// Returns a commit index page that contains `from`, with its transactions and `first_open`.
-    /// It may start earlier. The entries of another cluster's segments have `is_copy` set.
+    /// It may start earlier. The entries of another cluster's segments have `is_copy` set. If
+    /// the entries at `from` were never uploaded, the page is empty, and starts where that gap
+    /// ends.
     [[nodiscard]] virtual port::Task<Result<storage::CommitPage>> read_index(PartitionKey key,
                                                                              Offset from) = 0;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "storage/local_retention.h"
 #include "storage/log.h"
 
 namespace dlog::storage {
@@ -54,14 +55,11 @@ Retired Log::apply_retention(Timestamp now, Offset committed) {
 }
 
 Retired Log::apply_local_retention(Timestamp now, Offset committed, Offset uploaded) {
-    const auto limit_of = [this](std::int64_t local, std::int64_t total) {
-        if (!config_.tier.is_enabled || config_.compacts) return INT64_MAX;
-        const std::int64_t limit = local != -2 ? local : config_.deletes_old ? total : -1;
-        return limit < 0 ? INT64_MAX : limit;
+    const auto limit_of = [this](std::int64_t limit) {
+        return !config_.tier.is_enabled || config_.compacts || limit < 0 ? INT64_MAX : limit;
     };
-    const std::int64_t ms_max = limit_of(config_.tier.local_retention_ms, config_.retention_ms);
-    const std::int64_t bytes_max =
-        limit_of(config_.tier.local_retention_bytes, config_.retention_bytes);
+    const std::int64_t ms_max = limit_of(local_retention_ms(config_));
+    const std::int64_t bytes_max = limit_of(local_retention_bytes(config_));
     committed = std::min(committed, persisted_offset());
     auto bytes_left = static_cast<std::int64_t>(size_bytes_);
     std::size_t count = 0;

@@ -284,7 +284,7 @@ Task<Result<void>> Ledger::grow() {
 Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
     const Offset next = next_offset();
     gap_at_ = kNoOffset;
-    // Another replica's hashes are much smaller than the records, and need no object store.
+    // Fetch the hashes from a replica: they are much smaller than the records, and need no store.
     if (is_remote_only(*log_, next) && (core_.ports.clock.now() >= fetch_at_ || !fault_.empty())) {
         const Offset end = std::min(log_->local_log_start_offset(), log_->high_watermark());
         auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);

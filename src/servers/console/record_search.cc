@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
+#include "client/consumer/record_cursor.h"
 #include "client/partition_text.h"
 #include "decoding/stored_record.h"
 #include "port/clock.h"
@@ -97,24 +98,10 @@ Task<client::Result<client::Fetched>> RecordSearch::fetch(client::Cluster& clust
                                       .partition_bytes_max = bytes,
                                       .isolation = client::Isolation::kReadCommitted});
     fetcher.assign(topic_, span->partition, span->next);
-    const port::Clock& clock = cluster.ports().clock;
-    const Instant deadline = clock.now() + kFetchTimeout;
-    client::Result<std::vector<client::Fetched>> responses;
-    const auto has_result = [&] {
-        if (!responses) return true;
-        return !responses->empty() &&
-               (responses->front().error || responses->front().next_offset > span->next);
-    };
-    // A response is empty while the leader downloads the records from tiered storage, or if it is
-    // new and does not know yet that they are committed.
-    while (!has_result() && clock.now() < deadline) responses = co_await fetcher.poll(deadline);
-    co_await fetcher.close();
-    if (!has_result()) {
-        co_return unexpected(client::broker_error(protocol::ErrorCode::kOffsetNotAvailable,
-                                                  client::partition_text(topic_, span->partition)));
-    }
-    if (!responses) co_return unexpected(std::move(responses).error());
-    co_return std::move(responses->front());
+    co_return co_await client::fetch_past(
+        &cluster, &fetcher, span->next, cluster.ports().clock.now() + kFetchTimeout,
+        client::broker_error(protocol::ErrorCode::kOffsetNotAvailable,
+                             client::partition_text(topic_, span->partition)));
 }
 
 record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& span,

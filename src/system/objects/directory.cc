@@ -285,7 +285,7 @@ Task<DiskResult<void>> touch(port::Disk* disk, std::string path) {
 Task<Result<void>> DirectoryStore::check_root(bool is_writing, const char* action,
                                               std::string name) {
     if (witness_.empty()) co_return {};
-    // Another core may be creating both files, the marker first, so look at the witness first.
+    // Check the witness first, because a concurrent call creates the marker before the witness.
     if (!has_witness_) {
         const auto witness = co_await disk_.stat_path(witness_);
         if (witness) has_witness_ = true;

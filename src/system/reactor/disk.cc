@@ -22,7 +22,7 @@ CoreDisk::Result<std::size_t> CoreDisk::read(FilePtr file, std::uint64_t positio
                                              MutableBytes into) {
     DLOG_ASSERT(file != nullptr);
     std::size_t done = 0;
-    if (into.size() <= kInlineReadMax) {
+    if (into.size() <= kInlineReadMax && !is_background_) {
         const std::int64_t count = read_resident(os_file(file), position, into);
         if (count > 0) done = static_cast<std::size_t>(count);
         if (count == 0 || done == into.size()) co_return done;  // EOF, or a complete read
@@ -36,6 +36,10 @@ CoreDisk::Result<std::size_t> CoreDisk::read(FilePtr file, std::uint64_t positio
 CoreDisk::Result<void> CoreDisk::write(FilePtr file, std::uint64_t position,
                                        std::vector<Buffer> parts) {
     DLOG_ASSERT(file != nullptr);
+    if (is_background_) {
+        co_return co_await on_pool(
+            [&] { return blocking::write_behind(os_file(file), position, parts); });
+    }
     std::size_t size_bytes = 0;
     for (const Buffer& part : parts) size_bytes += part.size();
     co_return co_await BlockingWrite(

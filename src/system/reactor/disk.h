@@ -9,11 +9,16 @@
 
 namespace dlog::reactor {
 
-/// Owned by one core. Reads that hit the page cache complete inline on the event loop.
+/// Owned by one core. Reads that hit the page cache complete inline on the event loop, unless
+/// the priority is kBackground (see `Reactor::background_ports`).
 class CoreDisk final : public port::Disk {
   public:
-    CoreDisk(Loop& loop, std::shared_ptr<WorkerPool> io_pool, Syncer& syncer)
-        : loop_(loop), io_pool_(std::move(io_pool)), syncer_(syncer) {}
+    CoreDisk(Loop& loop, std::shared_ptr<WorkerPool> io_pool, Syncer& syncer,
+             WorkerPool::Priority priority)
+        : loop_(loop),
+          io_pool_(std::move(io_pool)),
+          syncer_(syncer),
+          is_background_(priority == WorkerPool::Priority::kBackground) {}
 
     template <class T>
     using Result = port::Task<port::DiskResult<T>>;
@@ -39,12 +44,14 @@ class CoreDisk final : public port::Disk {
   private:
     template <class Work>
     [[nodiscard]] BlockingCall<Work> on_pool(Work work) {
-        return BlockingCall<Work>(loop_, nullptr, std::move(work));
+        return BlockingCall<Work>(loop_, is_background_ ? io_pool_.get() : nullptr,
+                                  std::move(work));
     }
 
     Loop& loop_;
     const std::shared_ptr<WorkerPool> io_pool_;
     Syncer& syncer_;
+    const bool is_background_;
 };
 
 }  // namespace dlog::reactor

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -97,6 +98,10 @@ port::Task<void> write_many_parts(port::Disk* disk, std::string path) {
     count = co_await disk->read(*file, 0, read.mutable_view());
     CHECK((count && *count == expected.size()));
     CHECK(as_text(read.view().subspan(0, expected.size())) == expected);
+}
+
+port::Task<void> open_to_read(port::Disk* disk, std::string path) {
+    CHECK((co_await disk->open(path, OpenMode::kRead)).has_value());
 }
 
 port::Task<void> use_names(port::Disk* disk, std::string root) {
@@ -216,6 +221,19 @@ TEST_CASE("many parts are one write, and large and cold reads are whole") {
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
         return write_many_parts(&ports.disk, dir.file("f"));
     });
+}
+
+TEST_CASE("the background disk writes large files, and its blocked calls do not delay the other") {
+    const TempDirectory dir;
+    REQUIRE(::mkfifo(dir.file("pipe").c_str(), 0600) == 0);
+    Reactor reactor({.core_count = 1, .io_threads = 1});
+    port::Disk* const slow = &reactor.background_ports(CoreId(0)).disk;
+    reactor.run_and_wait(CoreId(0), [&](auto&) { return write_many_parts(slow, dir.file("a")); });
+    // Opening a named pipe blocks until it has a writer.
+    reactor.run(CoreId(0), [&](auto&) { return open_to_read(slow, dir.file("pipe")); });
+    reactor.run_and_wait(
+        CoreId(0), [&](port::Ports& ports) { return write_and_read(&ports.disk, dir.file("b")); });
+    ::close(::open(dir.file("pipe").c_str(), O_WRONLY | O_CLOEXEC));
 }
 
 TEST_CASE("names are made, listed, renamed, removed, and missed by their error") {

@@ -28,7 +28,7 @@ using port::DiskResult;
 namespace {
 
 /// Large reads (compaction, replica catch-up) are split into steps of this size, and yield the CPU
-/// between steps. Writes are not split, because producers wait for them.
+/// between steps. Only background writes are split, because producers wait for the others.
 constexpr std::size_t kReadStep = std::size_t{128} << 10;
 
 std::unexpected<DiskError> last_error() {
@@ -219,6 +219,28 @@ DiskResult<void> write(const OsFile& file, std::uint64_t position, std::span<con
             ++part;
         }
         offset += left;
+    }
+    return {};
+}
+
+DiskResult<void> write_behind(const OsFile& file, std::uint64_t position,
+                              std::span<const Buffer> parts) {
+    constexpr off_t kWindow = 1 << 20;
+    constexpr off_t kInFlight = 8 * kWindow;
+    for (const Buffer& part : parts) {
+        for (std::size_t done = 0; done < part.size(); done += kReadStep) {
+            const Buffer step = part.slice(done, std::min(part.size() - done, kReadStep));
+            DLOG_TRY(write(file, position, {&step, 1}));
+            const auto before = static_cast<off_t>(position);
+            position += step.size();
+            if (const off_t end = static_cast<off_t>(position) / kWindow * kWindow; end > before) {
+                // Neither call waits for the device, so the next sync still reports its errors.
+                ::sync_file_range(file.fd(), end - kWindow, kWindow, SYNC_FILE_RANGE_WRITE);
+                if (end > kInFlight)
+                    ::posix_fadvise(file.fd(), 0, end - kInFlight, POSIX_FADV_DONTNEED);
+            }
+            yield_cpu();
+        }
     }
     return {};
 }

@@ -62,6 +62,10 @@ DiskResult<port::FilePtr> open(const std::string& path, port::OpenMode mode,
 DiskResult<port::FilePtr> lock(const std::string& path);
 DiskResult<std::size_t> read(const OsFile& file, std::uint64_t position, MutableBytes into);
 DiskResult<void> write(const OsFile& file, std::uint64_t position, std::span<const Buffer> parts);
+/// Like `write`, for a file that is written sequentially. It yields the CPU between steps, starts
+/// the write-back of each MiB, and evicts earlier ones. So no sync has to flush a large backlog.
+DiskResult<void> write_behind(const OsFile& file, std::uint64_t position,
+                              std::span<const Buffer> parts);
 /// Calls fdatasync. A failure marks the file as distrusted.
 DiskResult<void> sync(OsFile& file);
 DiskResult<void> truncate(const OsFile& file, std::uint64_t size);

@@ -32,20 +32,24 @@ namespace {
 /// All state of one core except its thread.
 struct Core {
     Core(CoreId id, LogSink& log, DrainBoard& board, const std::vector<Loop*>& loops,
-         std::shared_ptr<WorkerPool> io_pool, WorkerPool& compute_pool, Syncer& syncer,
-         ListenRegistry& registry)
+         std::shared_ptr<WorkerPool> io_pool, std::shared_ptr<WorkerPool> background_pool,
+         WorkerPool& compute_pool, Syncer& syncer, ListenRegistry& registry)
         : loop(id, log, *io_pool, board),
-          disk(loop, io_pool, syncer),
+          disk(loop, io_pool, syncer, WorkerPool::Priority::kNormal),
+          background_disk(loop, background_pool, syncer, WorkerPool::Priority::kBackground),
           net(loop, compute_pool, registry),
           spawn(id, loops, compute_pool),
-          ports{loop.clock(), disk, net, spawn, entropy, log} {}
+          ports{loop.clock(), disk, net, spawn, entropy, log},
+          background_ports{loop.clock(), background_disk, net, spawn, entropy, log} {}
 
     Loop loop;
     CoreDisk disk;
+    CoreDisk background_disk;
     CoreNet net;
     CoreSpawn spawn;
     CoreEntropy entropy;
     port::Ports ports;
+    port::Ports background_ports;
 };
 
 /// Waits until every core has reported that it is idle.
@@ -169,6 +173,8 @@ class Reactor::Body {
     explicit Body(Options options)
         : options_(options),
           io_pool_(std::make_shared<WorkerPool>("dlog-io", options.io_threads)),
+          background_pool_(std::make_shared<WorkerPool>("dlog-slow-io", options.io_threads,
+                                                        WorkerPool::Priority::kBackground)),
           compute_pool_("dlog-compute", options.compute_threads, WorkerPool::Priority::kBackground),
           quiet_(loops_) {
         // Turn these signals into errors: sendfile cannot suppress SIGPIPE, and exceeding the file
@@ -184,7 +190,8 @@ class Reactor::Body {
         LogSink& log = options_.log != nullptr ? *options_.log : null_log();
         for (std::uint32_t i = 0; i < options_.core_count; ++i) {
             cores_.push_back(std::make_unique<Core>(CoreId(i), log, quiet_, loops_, io_pool_,
-                                                    compute_pool_, syncer_, registry_));
+                                                    background_pool_, compute_pool_, syncer_,
+                                                    registry_));
             loops_.push_back(&cores_.back()->loop);
         }
         for (const auto& core : cores_) threads_.emplace_back(&Body::run_core, core.get());
@@ -197,9 +204,9 @@ class Reactor::Body {
     }
 
     [[nodiscard]] std::uint32_t core_count() const { return options_.core_count; }
-    [[nodiscard]] port::Ports& ports(CoreId core) {
+    [[nodiscard]] Core& at(CoreId core) {
         DLOG_ASSERT(core.value < cores_.size(), core, cores_.size());
-        return cores_[core.value]->ports;
+        return *cores_[core.value];
     }
     [[nodiscard]] port::StartResult start_process(const Command& command) {
         Loop& first = cores_.front()->loop;
@@ -226,6 +233,7 @@ class Reactor::Body {
         for (Loop* const loop : loops_) loop->finish();
         for (std::thread& thread : threads_) thread.join();
         io_pool_->stop();
+        background_pool_->stop();
         compute_pool_.stop();
         signals_.reset();
         for (Loop* const loop : loops_) loop->forget_queued();
@@ -249,6 +257,7 @@ class Reactor::Body {
 
     const Options options_;
     std::shared_ptr<WorkerPool> io_pool_;
+    std::shared_ptr<WorkerPool> background_pool_;
     WorkerPool compute_pool_;
     Syncer syncer_;
     ListenRegistry registry_;
@@ -284,7 +293,11 @@ std::uint32_t Reactor::core_count() const {
 }
 
 port::Ports& Reactor::ports(CoreId core) {
-    return body_->ports(core);
+    return body_->at(core).ports;
+}
+
+port::Ports& Reactor::background_ports(CoreId core) {
+    return body_->at(core).background_ports;
 }
 
 void Reactor::run(CoreId core, Start start) {

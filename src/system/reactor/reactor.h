@@ -17,7 +17,8 @@ namespace dlog::reactor {
 struct Options {
     /// The number of event loops. 0 means one for each CPU available to the process.
     std::uint32_t core_count = 0;
-    /// Threads for file I/O, shared by all cores. They start on demand.
+    /// Threads for file I/O, shared by all cores. They start on demand. `background_ports` has as
+    /// many again.
     std::uint32_t io_threads = 4;
     /// Threads for `Spawn::offload` and DNS lookups. 0 means one for each core.
     std::uint32_t compute_threads = 0;
@@ -46,6 +47,9 @@ class Reactor {
 
     [[nodiscard]] std::uint32_t core_count() const;
     [[nodiscard]] port::Ports& ports(CoreId core);
+    /// Like `ports`, but the Disk has its own low-priority threads, and evicts large files from the
+    /// page cache while it writes them. A slow device behind it cannot delay calls to `ports`.
+    [[nodiscard]] port::Ports& background_ports(CoreId core);
 
     using Start = std::move_only_function<port::Task<void>(port::Ports&)>;
     /// Calls `start` on `core` and runs its task there. `start` is kept alive until the task ends.

@@ -217,14 +217,13 @@ class TierVerifier {
                                           std::vector<TierProblem>* problems) {
         if (mark_listed(name) == size_bytes) co_return {};
         // The object may be newer than the inventory, or belong to a cluster that it omits.
-        const std::uint64_t last = std::max<std::uint64_t>(size_bytes, 1) - 1;
-        const auto end = co_await at_.store.read(name, last, 2);
-        if (!end && end.error().fault != objects::Fault::kNotFound)
-            co_return unexpected(end.error());
-        if (end && last + end->size() == size_bytes) co_return {};
-        const std::string defect =
-            end ? " is corrupt: its size is not " + std::to_string(size_bytes) : " is missing";
-        problems->push_back({name, "", "the object " + name + defect});
+        const tierreader::Downloader downloader{&at_.store, &at_.ports.spawn};
+        const auto end = co_await downloader.check_end(name, size_bytes);
+        if (end) co_return {};
+        if (!is_damage(end.error())) co_return unexpected(end.error());
+        const bool is_missing = end.error().fault == objects::Fault::kNotFound;
+        problems->push_back(
+            {name, "", is_missing ? "the object " + name + " is missing" : end.error().text});
         co_return {};
     }
 
