@@ -171,7 +171,7 @@ def test_a_failed_export_leaves_nothing_and_keeps_the_older_object(place):
     failing = "SELECT i, CASE WHEN i < 900000 THEN i ELSE error('late') END AS v FROM range(1000000) t(i)"
     assert "late" in place.error(f"COPY ({failing}) TO '@/a.csv'")
     # The last partition fails after the others are complete.
-    too_long = "SELECT i AS p, CASE WHEN i = 19 THEN 170141183460469231731687303715884105727 END AS v FROM range(20) t(i)"
+    too_long = f"SELECT i AS p, CASE WHEN i = 19 THEN {2**127 - 1} END AS v FROM range(20) t(i)"
     assert place.error(f"COPY ({too_long}) TO '@/parts/' (FORMAT parquet, PARTITION_BY (p))").startswith("22")
     assert place.files() == ["a.csv"]
     assert (place.folder / "a.csv").read_text() == "old"
