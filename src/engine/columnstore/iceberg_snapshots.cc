@@ -55,11 +55,14 @@ void IcebergSnapshots::publish(SnapshotContents contents, iceberg::Schema schema
             held_.back().data_files = std::vector<iceberg::DataFile>();
         }
         last_id_ = std::max(last_id_ + 1, wall_clock_ms());
+        const iceberg::Totals totals = iceberg::totals_of(data_files);
         iceberg::Snapshot snapshot{.id = last_id_,
                                    .manifest_list = location_of(
                                        iceberg::snapshot_names(topic_id_, last_id_).manifest_list),
-                                   .totals = iceberg::totals_of(data_files),
-                                   .end_offsets = iceberg::offsets_json(topic_name, contents.ends)};
+                                   .totals = totals,
+                                   .end_offsets = iceberg::offsets_json(topic_name, contents.ends),
+                                   .schema_id = schema.id,
+                                   .added = totals};
         held_.push_back({std::move(snapshot), std::move(contents), std::move(data_files)});
         write_current(std::move(schema));
     } catch (const std::exception&) {
@@ -91,15 +94,19 @@ std::vector<iceberg::DataFile> IcebergSnapshots::describe(
 void IcebergSnapshots::write_current(iceberg::Schema schema) {
     const Held& current = held_.back();
     const iceberg::SnapshotNames names = iceberg::snapshot_names(topic_id_, current.snapshot.id);
-    const std::string manifest = iceberg::manifest_file(schema, current.data_files);
+    std::vector<iceberg::ManifestEntry> entries;
+    for (const iceberg::DataFile& file : current.data_files) entries.push_back({.file = &file});
+    const std::string manifest = iceberg::manifest_file(schema, entries);
     write(names.manifest, manifest);
-    write(names.manifest_list,
-          iceberg::manifest_list_file(current.snapshot.id, {.location = location_of(names.manifest),
-                                                            .bytes = std::ssize(manifest),
-                                                            .totals = current.snapshot.totals}));
+    const iceberg::Manifest listed{.location = location_of(names.manifest),
+                                   .bytes = std::ssize(manifest),
+                                   .snapshot_id = current.snapshot.id,
+                                   .oldest_id = current.snapshot.id,
+                                   .added = current.snapshot.totals};
+    write(names.manifest_list, iceberg::manifest_list_file(current.snapshot.id, {&listed, 1}));
     iceberg::Table table{.topic_id = topic_id_,
                          .location = "file://" + dir_,
-                         .schema = std::move(schema),
+                         .schemas = {std::move(schema)},
                          .snapshots = {}};
     for (const Held& each : held_)
         if (each.contents.columns == current.contents.columns)

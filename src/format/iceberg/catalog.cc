@@ -1,6 +1,7 @@
 #include "iceberg/catalog.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/json.h"
 
@@ -65,10 +66,11 @@ std::string tables_json(std::span<const std::string> names) {
     return json_object({{"identifiers", json_array(names, identifier)}});
 }
 
-std::string loaded_table_json(std::string_view metadata_location, std::string_view metadata) {
+std::string loaded_table_json(std::string_view metadata_location, std::string_view metadata,
+                              std::string config) {
     return json_object({{"metadata-location", json_string(metadata_location)},
                         {"metadata", std::string(metadata)},
-                        {"config", "{}"}});
+                        {"config", std::move(config)}});
 }
 
 std::string error_json(int status, std::string_view type, std::string_view message) {

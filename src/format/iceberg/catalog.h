@@ -38,8 +38,9 @@ struct CatalogPath {
 [[nodiscard]] std::string namespaces_json(bool has_parent);
 [[nodiscard]] std::string namespace_json();
 [[nodiscard]] std::string tables_json(std::span<const std::string> names);
+/// `config` is a JSON object of the properties that a client needs to read the table's files.
 [[nodiscard]] std::string loaded_table_json(std::string_view metadata_location,
-                                            std::string_view metadata);
+                                            std::string_view metadata, std::string config = "{}");
 /// `type` is an Iceberg exception name, which clients use to distinguish errors.
 [[nodiscard]] std::string error_json(int status, std::string_view type, std::string_view message);
 

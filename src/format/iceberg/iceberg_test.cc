@@ -80,7 +80,8 @@ TEST_CASE("a manifest has bounds only of columns whose type takes them") {
         "f\x0ePARQUET\x06\x12"
         "\x02\x02\x02\x08\xfe\xff\xff\xff\0"
         "\x02\x02\x02\x08\x07\0\0\0\0"s;
-    CHECK(manifest_file(schema, {&file, 1}).ends_with(entry + "dlog.sync.marker"));
+    const ManifestEntry added{.file = &file};
+    CHECK(manifest_file(schema, {&added, 1}).ends_with(entry + "dlog.sync.marker"));
 }
 
 TEST_CASE("the metadata tells the end offsets of each snapshot, and the current ones at the top") {
@@ -91,7 +92,7 @@ TEST_CASE("the metadata tells the end offsets of each snapshot, and the current 
     const json metadata =
         json::parse(metadata_json({.topic_id = std::string(31, 'a') + 'b',
                                    .location = "file:///x",
-                                   .schema = {.id = 3, .fields = {tags}},
+                                   .schemas = {{.id = 3, .fields = {tags}}},
                                    .snapshots = {snapshot(8, {1, 0}), snapshot(9, {23, 0})}}));
     CHECK(metadata["table-uuid"] == "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaab");
     CHECK(metadata["current-snapshot-id"] == 9);

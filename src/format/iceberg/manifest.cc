@@ -1,6 +1,7 @@
 #include "iceberg/manifest.h"
 
 #include <string_view>
+#include <utility>
 
 #include "base/assert.h"
 #include "iceberg/avro.h"
@@ -46,7 +47,6 @@ constexpr std::string_view kListSchema = R"({"type":"record","name":"manifest_fi
 {"name":"existing_rows_count","field-id":513,"type":"long"},
 {"name":"deleted_rows_count","field-id":514,"type":"long"}]})";
 
-constexpr std::int64_t kAdded = 1;
 constexpr std::int64_t kDataContent = 0;
 constexpr std::int64_t kSpecId = 0;
 // The union indexes of an optional field.
@@ -83,25 +83,36 @@ void append_bounds(std::string& to, const Schema& schema, const Footer& footer,
 
 }  // namespace
 
+void Totals::operator+=(const Totals& more) {
+    files += more.files;
+    rows += more.rows;
+    bytes += more.bytes;
+}
+
 Totals totals_of(std::span<const DataFile> files) {
-    Totals totals{.files = std::ssize(files)};
-    for (const DataFile& file : files) {
-        totals.rows += file.footer.row_count;
-        totals.bytes += file.bytes;
-    }
+    Totals totals;
+    for (const DataFile& file : files) totals += {1, file.footer.row_count, file.bytes};
     return totals;
 }
 
-std::string manifest_file(const Schema& schema, std::span<const DataFile> files) {
-    std::string entries;
-    for (const DataFile& file : files) {
-        DLOG_ASSERT(file.bytes > 0 && file.footer.row_count >= 0, file.location);
-        append_longs(entries, {kAdded, kNull, kNull, kNull, kDataContent});
-        append_avro_bytes(entries, file.location);
-        append_avro_bytes(entries, "PARQUET");
-        append_longs(entries, {file.footer.row_count, file.bytes});
-        append_bounds(entries, schema, file.footer, &Bounds::least);
-        append_bounds(entries, schema, file.footer, &Bounds::most);
+std::string manifest_file(const Schema& schema, std::span<const ManifestEntry> entries,
+                          const std::string& root) {
+    std::string records;
+    for (const auto& [file, status, added_in] : entries) {
+        DLOG_ASSERT(file->bytes > 0 && file->footer.row_count >= 0, file->location);
+        append_avro_long(records, std::to_underlying(status));
+        // The snapshot id, which a deleted entry inherits too, and the two sequence numbers.
+        const bool is_old = status != EntryStatus::kAdded;
+        for (const bool is_set : {status == EntryStatus::kExisting, is_old, is_old}) {
+            append_avro_long(records, is_set ? kNotNull : kNull);
+            if (is_set) append_avro_long(records, added_in);
+        }
+        append_avro_long(records, kDataContent);
+        append_avro_bytes(records, root + file->location);
+        append_avro_bytes(records, "PARQUET");
+        append_longs(records, {file->footer.row_count, file->bytes});
+        append_bounds(records, schema, file->footer, &Bounds::least);
+        append_bounds(records, schema, file->footer, &Bounds::most);
     }
     return avro_file(kEntrySchema,
                      {{"schema", schema.json()},
@@ -110,20 +121,23 @@ std::string manifest_file(const Schema& schema, std::span<const DataFile> files)
                       {"partition-spec-id", std::to_string(kSpecId)},
                       {"format-version", "2"},
                       {"content", "data"}},
-                     files.size(), entries);
+                     entries.size(), records);
 }
 
-std::string manifest_list_file(std::int64_t snapshot_id, const Manifest& manifest) {
-    DLOG_ASSERT(snapshot_id > 0 && manifest.bytes > 0, snapshot_id, manifest.bytes);
-    std::string entry;
-    append_avro_bytes(entry, manifest.location);
-    append_longs(entry, {manifest.bytes, kSpecId, kDataContent});
-    append_longs(entry, {snapshot_id, snapshot_id, snapshot_id});
-    append_longs(entry, {manifest.totals.files, 0, 0, manifest.totals.rows, 0, 0});
+std::string manifest_list_file(std::int64_t snapshot_id, std::span<const Manifest> manifests) {
+    std::string records;
+    for (const Manifest& one : manifests) {
+        DLOG_ASSERT(one.snapshot_id <= snapshot_id && one.bytes > 0, one.snapshot_id, one.bytes);
+        append_avro_bytes(records, one.location);
+        append_longs(records, {one.bytes, kSpecId, kDataContent});
+        append_longs(records, {one.snapshot_id, one.oldest_id, one.snapshot_id});
+        append_longs(records, {one.added.files, one.existing.files, one.deleted.files});
+        append_longs(records, {one.added.rows, one.existing.rows, one.deleted.rows});
+    }
     const std::string id = std::to_string(snapshot_id);
     return avro_file(kListSchema,
-                     {{"format-version", "2"}, {"snapshot-id", id}, {"sequence-number", id}}, 1,
-                     entry);
+                     {{"format-version", "2"}, {"snapshot-id", id}, {"sequence-number", id}},
+                     manifests.size(), records);
 }
 
 }  // namespace dlog::iceberg

@@ -18,21 +18,29 @@ std::string uuid_of(std::string digits) {
     return digits;
 }
 
-std::string snapshot_json(const Snapshot& snapshot, std::int32_t schema_id) {
+std::string snapshot_json(const Snapshot& snapshot) {
     const std::string id = to_string(snapshot.id);
     const auto count = [](std::int64_t number) { return json_string(to_string(number)); };
-    const std::string summary = json_object({{"operation", R"("overwrite")"},
+    const std::string summary = json_object({{"operation", json_string(snapshot.operation)},
+                                             {"added-records", count(snapshot.added.rows)},
+                                             {"added-data-files", count(snapshot.added.files)},
+                                             {"deleted-records", count(snapshot.deleted.rows)},
+                                             {"deleted-data-files", count(snapshot.deleted.files)},
                                              {"total-records", count(snapshot.totals.rows)},
                                              {"total-data-files", count(snapshot.totals.files)},
                                              {"total-files-size", count(snapshot.totals.bytes)},
                                              {"total-delete-files", count(0)},
                                              {kEndOffsets, json_string(snapshot.end_offsets)}});
-    return json_object({{"snapshot-id", id},
-                        {"sequence-number", id},
-                        {"timestamp-ms", id},
-                        {"schema-id", to_string(schema_id)},
-                        {"manifest-list", json_string(snapshot.manifest_list)},
-                        {"summary", summary}});
+    std::string json = json_object({{"snapshot-id", id},
+                                    {"sequence-number", id},
+                                    {"timestamp-ms", id},
+                                    {"schema-id", to_string(snapshot.schema_id)},
+                                    {"manifest-list", json_string(snapshot.manifest_list)},
+                                    {"summary", summary}});
+    // Iceberg's Java library rejects a null parent.
+    if (snapshot.parent_id != 0)
+        json.insert(1, R"("parent-snapshot-id":)" + to_string(snapshot.parent_id) + ',');
+    return json;
 }
 
 std::string log_entry_json(const Snapshot& snapshot) {
@@ -55,9 +63,9 @@ std::string metadata_json(const Table& table) {
     DLOG_ASSERT(std::ranges::is_sorted(table.snapshots, {}, &Snapshot::id), table.topic_id);
     const Snapshot& current = table.snapshots.back();
     const std::string id = to_string(current.id);
-    const auto snapshot = [&](const Snapshot& each) {
-        return snapshot_json(each, table.schema.id);
-    };
+    std::int32_t last_column = 0;
+    for (const Schema& schema : table.schemas)
+        last_column = std::max(last_column, schema.highest_field_id());
     const std::string main = json_object({{"snapshot-id", id}, {"type", R"("branch")"}});
     return json_object(
         {{"format-version", "2"},
@@ -65,9 +73,9 @@ std::string metadata_json(const Table& table) {
          {"location", json_string(table.location)},
          {"last-sequence-number", id},
          {"last-updated-ms", id},
-         {"last-column-id", to_string(table.schema.highest_field_id())},
-         {"schemas", '[' + table.schema.json() + ']'},
-         {"current-schema-id", to_string(table.schema.id)},
+         {"last-column-id", to_string(last_column)},
+         {"schemas", json_array(table.schemas, [](const Schema& one) { return one.json(); })},
+         {"current-schema-id", to_string(current.schema_id)},
          {"partition-specs", R"([{"spec-id":0,"fields":[]}])"},
          {"default-spec-id", "0"},
          {"last-partition-id", "999"},  // Partition field ids start at 1000.
@@ -76,7 +84,7 @@ std::string metadata_json(const Table& table) {
          {"properties", json_object({{kEndOffsets, json_string(current.end_offsets)}})},
          {"current-snapshot-id", id},
          {"refs", json_object({{"main", main}})},
-         {"snapshots", json_array(table.snapshots, snapshot)},
+         {"snapshots", json_array(table.snapshots, snapshot_json)},
          {"snapshot-log", json_array(table.snapshots, log_entry_json)}});
 }
 

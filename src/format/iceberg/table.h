@@ -26,13 +26,20 @@ struct Snapshot {
     Totals totals;
     /// The first offset of each partition that the snapshot excludes, in `offsets_json` format.
     std::string end_offsets;
+    std::int32_t schema_id = 0;
+    std::int64_t parent_id = 0;  ///< 0 if it has no parent.
+    /// One of the spec's "append", "replace", "overwrite" and "delete".
+    std::string operation = "overwrite";
+    Totals added = {};
+    Totals deleted = {};
 };
 
 struct Table {
     /// The first 32 hex digits of the topic id are the table's UUID.
     std::string topic_id;
     std::string location;
-    Schema schema;
+    /// The schemas of the snapshots.
+    std::vector<Schema> schemas;
     /// Sorted by id. The last snapshot is the current one.
     std::vector<Snapshot> snapshots;
 };

@@ -13,6 +13,7 @@
 #include "observe/topic_metrics.h"
 #include "otlp/counts.h"
 #include "pipelines/service.h"
+#include "publisher/publisher.h"
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
 #include "supervisor/engine_service.h"
@@ -88,6 +89,7 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     dlog::node::MetricSums sql;
     service.measure(dlog::CoreId(0), sql);
     dlog::pipelines::Service(*node.program().node->cores().front(), {}).measure(sql);
+    dlog::publisher::Publisher(*node.program().node->cores().front(), {}, {}).measure(sql);
     check_part("metrics", metrics_table(node.metrics() + sql.text() + dlog::otlp::Counts().text() +
                                         dlog::control::render_cluster_metrics({}) +
                                         dlog::server::process_metrics_text() +

@@ -4,6 +4,7 @@
 
 #include "base/trim.h"
 #include "metadata/column_settings.h"
+#include "metadata/features.h"
 #include "metadata/topic_config.h"
 #include "schema/indexes.h"
 #include "supervisor/topic_settings.h"
@@ -37,6 +38,13 @@ bool always_has_columns(const node::TopicView& view) {
 bool is_iceberg_table(const node::TopicView& view) {
     return column_policy_of(view) == contract::ColumnPolicy::kAlways &&
            setting_of(view, kViewSetting).empty();
+}
+
+bool is_remote_iceberg_table(const node::MetadataSnapshot& metadata, const node::TopicView& view) {
+    const storage::TierConfig& tier = view.log_config.tier;
+    // A topic that follows another cluster's objects may have no privilege to write to the store.
+    return tier.is_enabled && !(view.config.is_copy && tier.has_source) && is_iceberg_table(view) &&
+           metadata.state().feature_level() >= metadata::kLakehouseLevel;
 }
 
 }  // namespace dlog::supervisor

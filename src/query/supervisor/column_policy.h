@@ -11,7 +11,12 @@ namespace dlog::supervisor {
 /// Returns whether the topic gets column files even if no statement reads it.
 [[nodiscard]] bool always_has_columns(const node::TopicView& view);
 
-/// Whether the engine publishes the topic as an Iceberg table.
+/// Whether the topic is an Iceberg table.
 [[nodiscard]] bool is_iceberg_table(const node::TopicView& view);
+
+/// Whether the topic is an Iceberg table in the object store, instead of one that the engine
+/// publishes in the data directory.
+[[nodiscard]] bool is_remote_iceberg_table(const node::MetadataSnapshot& metadata,
+                                           const node::TopicView& view);
 
 }  // namespace dlog::supervisor

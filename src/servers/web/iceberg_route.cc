@@ -1,9 +1,11 @@
 #include "web/iceberg_route.h"
 
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/log.h"
 #include "base/trim.h"
 #include "iceberg/catalog.h"
 #include "iceberg/file_names.h"
@@ -12,6 +14,7 @@
 #include "node/topic_access.h"
 #include "port/clock.h"
 #include "port/disk.h"
+#include "publisher/table_location.h"
 #include "supervisor/column_policy.h"
 #include "supervisor/requests/topic_identity.h"
 
@@ -65,10 +68,10 @@ Response list_tables(const node::Core& core, const access::Caller& caller) {
     return catalog_response(iceberg::tables_json(names));
 }
 
-/// Returns the topic's id, or the error response.
-std::expected<std::string, Response> find_table(const node::Core& core,
-                                                const access::Caller& caller,
-                                                const std::string& name) {
+/// Returns the topic, or the error response.
+std::expected<const node::TopicView*, Response> find_table(const node::Core& core,
+                                                           const access::Caller& caller,
+                                                           const std::string& name) {
     const node::TopicView* const topic = core.view->find(std::string_view(name));
     if (topic == nullptr || topic->is_hidden() ||
         !may_access_topic(core, caller, Operation::kDescribe, name))
@@ -77,7 +80,7 @@ std::expected<std::string, Response> find_table(const node::Core& core,
     if (!may_access_topic(core, caller, Operation::kRead, name))
         return std::unexpected(
             reject(403, "ForbiddenException", "You may not read the topic " + name + "."));
-    if (supervisor::is_iceberg_table(*topic)) return supervisor::id_text(topic->topic->id);
+    if (supervisor::is_iceberg_table(*topic)) return topic;
     return std::unexpected(reject(
         404, "NoSuchTableException",
         "The topic " + name + " is not an Iceberg table. To make it one, run: dlog topic alter " +
@@ -85,25 +88,50 @@ std::expected<std::string, Response> find_table(const node::Core& core,
             "encrypted topic, or on a compacted one without a PRIMARY KEY."));
 }
 
+/// Returns nullopt if the table is not published yet.
+Task<std::optional<Response>> load_local(node::Core* core, std::string dir, TopicId topic) {
+    const auto entry = co_await port::read_file(
+        core->ports.disk, dir + '/' + iceberg::catalog_entry_name(supervisor::id_text(topic)),
+        kEntryBytesMax);
+    if (entry && entry->size() > 0) co_return catalog_response(std::string(as_text(entry->view())));
+    if (entry || entry.error() == port::DiskError::kNotFound) co_return std::nullopt;
+    co_return reject(500, "ServiceFailureException",
+                     "The table's metadata cannot be read: " +
+                         std::string(port::disk_error_name(entry.error())) + ".");
+}
+
+/// Like `load_local`, for a table in the object store.
+Task<std::optional<Response>> load_remote(node::Core* core, std::string name, TopicId topic) {
+    auto loaded = co_await publisher::load_table(core, topic);
+    if (loaded && !*loaded) co_return std::nullopt;
+    if (loaded) co_return catalog_response(**std::move(loaded));
+    // The reason quotes the store's response, which a topic's readers may not see.
+    core->ports.log.warn("cannot load an Iceberg table from the object store",
+                         {{"topic", name}, {"reason", loaded.error()}});
+    co_return reject(503, "ServiceUnavailableException",
+                     "The table's metadata cannot be read from the object store. The log of node " +
+                         std::to_string(core->config.node_id.value) + " has the reason.");
+}
+
 Task<Response> load_table(node::Core* core, std::string dir, access::Caller caller,
                           std::string name) {
     port::Clock& clock = core->ports.clock;
     const Instant deadline = clock.now() + kPublicationTimeout;
+    bool is_remote = false;
     do {
-        auto id = find_table(*core, caller, name);
-        if (!id) co_return std::move(id).error();
-        const auto entry = co_await port::read_file(
-            core->ports.disk, dir + '/' + iceberg::catalog_entry_name(*id), kEntryBytesMax);
-        if (entry && entry->size() > 0)
-            co_return catalog_response(std::string(as_text(entry->view())));
-        if (!entry && entry.error() != port::DiskError::kNotFound)
-            co_return reject(500, "ServiceFailureException",
-                             "The table's metadata cannot be read: " +
-                                 std::string(port::disk_error_name(entry.error())) + ".");
+        auto topic = find_table(*core, caller, name);
+        if (!topic) co_return std::move(topic).error();
+        const TopicId id = (*topic)->topic->id;
+        is_remote = supervisor::is_remote_iceberg_table(*core->view, **topic);
+        auto response =
+            co_await (is_remote ? load_remote(core, name, id) : load_local(core, dir, id));
+        if (response) co_return *std::move(response);
     } while (clock.now() < deadline && co_await core->stopping.pause_for(clock, kLook));
-    Response response = reject(503, "ServiceUnavailableException",
-                               "The table is not published yet. If this persists, check the node's "
-                               "log and its setting sql.columns.bytes.");
+    Response response =
+        reject(503, "ServiceUnavailableException",
+               "The table is not published yet. If this persists, " +
+                   (is_remote ? "run: dlog tier status " + name
+                              : "check the node's log and its setting sql.columns.bytes."));
     response.headers.emplace_back("Retry-After", "1");
     co_return response;
 }
