@@ -142,7 +142,10 @@ def test_kafkas_api_forges_neither_a_location_nor_an_author(site):
     dlog(node, "topic", "alter", "guest_model", "-c", site.definition("table", "raw/a.csv"))
     for table in ("guest_forged", "guest_model"):
         eventually(lambda: site.run("root", f"FROM {table}"), until=lambda got: "42501" in got)
-    dlog(node, "topic", "create", "guest_plain")
+    # Tools that copy all settings send the empty default.
+    for verb in ("create", "alter"):
+        dlog(node, "topic", verb, "guest_plain", "-c", "external.definition=")
+    dlog(node, "produce", "guest_plain", text="{}\n")
     assert "at topic creation" in dlog(node, "topic", "alter", "guest_plain", "-c", secret, code=1)
     assert "no records" in dlog(node, "topic", "alter", "guest_forged", "-c", "columns=always", code=1)
     assert "external table" in dlog(node, "produce", "guest_forged", text="{}\n", code=1)

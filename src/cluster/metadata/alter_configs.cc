@@ -26,6 +26,7 @@
 #include "metadata/pipeline_settings.h"
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
+#include "metadata/settings/external_settings.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -267,7 +268,8 @@ class ConfigAlteration {
     /// client.
     std::expected<void, std::string> set_managed(const ConfigMap& now, ConfigMap& next) const {
         std::erase_if(next, [](const auto& entry) {
-            return schema::is_empty_live_setting(entry.first, entry.second);
+            return schema::is_empty_live_setting(entry.first, entry.second) ||
+                   is_empty_external_setting(entry.first, entry.second);
         });
         keep_origin(now, next);
         DLOG_TRY(record_pipeline_owner(author_, now, next));

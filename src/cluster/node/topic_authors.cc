@@ -10,6 +10,7 @@
 #include "metadata/features.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
+#include "metadata/settings/external_settings.h"
 #include "node/core.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
@@ -63,8 +64,10 @@ bool authorize_settings(const Core& core, const access::Caller& caller, metadata
         return false;
     }
     std::erase_if(topic.configs, [](const auto& config) {
-        return config.second && (schema::is_empty_live_setting(config.first, *config.second) ||
-                                 metadata::is_empty_pipeline_setting(config.first, *config.second));
+        return config.second &&
+               (schema::is_empty_live_setting(config.first, *config.second) ||
+                metadata::is_empty_external_setting(config.first, *config.second) ||
+                metadata::is_empty_pipeline_setting(config.first, *config.second));
     });
     const auto has = [&](std::string_view name) {
         return std::ranges::any_of(topic.configs,

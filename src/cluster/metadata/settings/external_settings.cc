@@ -8,6 +8,10 @@
 
 namespace dlog::metadata {
 
+bool is_empty_external_setting(std::string_view name, std::string_view value) {
+    return name == schema::kExternalSetting && value.empty();
+}
+
 std::expected<void, std::string> check_external_settings(const ConfigMap& topic) {
     const auto text = topic.find(schema::kExternalSetting);
     if (text == topic.end()) return {};
