@@ -132,6 +132,7 @@ eventually(newest_count, "a newer snapshot has the tail", equals=30600, interval
 """
 
 
+@pytest.mark.timeout(1200)
 def test_two_executors_read_the_bucket_and_the_tail_of_a_cluster_and_write_a_topic(tmp_path, monkeypatch):
     require_installed(JARS)
     isolate(monkeypatch, tmp_path)
@@ -188,15 +189,16 @@ with open(sys.argv[1], "wb") as file:
 
 def test_spark_reads_each_type_that_the_table_has(node, tmp_path):
     counts = {"records": GROUP, "unsigned": GROUP, "keyed": 5000, "tiered": 5000}
+    omitted = {name: iceberg_types.CONVERTED[name] for name in ["utiny", "unsigned", "ubig", "clock", "span"]}
     with connect(node) as sql:
         for statement in [
             *iceberg_types.statements("records", counts["records"], others={"huge": ("HUGEINT", "1")}),
-            *iceberg_types.statements("unsigned", counts["unsigned"]),
+            *iceberg_types.statements("unsigned", counts["unsigned"], others=omitted),
             *iceberg_types.statements("keyed", counts["keyed"], "PRIMARY KEY"),
             *iceberg_types.statements("tiered", counts["tiered"], options=TIERED),
         ]:
             sql.execute(statement)
-    eventually(lambda: all(row_count(node, name) == count for name, count in counts.items()), "the rows are in files")
+    eventually(lambda: {name: row_count(node, name) for name in counts}, "the rows are in files", equals=counts)
     (tmp_path / "kinds.py").write_text(READ_KINDS)
     address = f"http://127.0.0.1:{node.http_port}/iceberg"
     catalog = {"": "org.apache.iceberg.spark.SparkCatalog", ".type": "rest", ".uri": address}

@@ -142,3 +142,30 @@ def test_a_verified_topic_is_exported_from_its_remote_records(node):
     dlog(node, "topic", "alter", "proven", "--config", "columns=always")
     rows = [(row["id"], row["_rest"], row["_error"] is None) for row in rows_of(node, "proven", 3)]
     assert rows == [(1, None, True), (None, '{"id":"x","more":2}', False), (None, None, False)]
+
+
+@full
+def test_nulls_stay_in_their_rows_in_converted_columns(node):
+    columns = "id INTEGER, s STRUCT(v UINTEGER[2]), u UNION(n INTEGER, s VARCHAR), m MAP(UBIGINT, HUGEINT)"
+    run(node, f"CREATE TABLE sparse ({columns}) WITH (columns = 'auto'{TIERED})")
+    written = [
+        {"id": i, "s": {"v": [i, 1] if i % 5 else None} if i % 3 else None, "u": {"n": i} if i % 2 else None,
+         "m": {i: i} if i % 7 else None}
+        for i in range(5000)
+    ]  # fmt: skip
+    dlog(node, "produce", "sparse", text="".join(json.dumps(row) + "\n" for row in written))
+    dlog(node, "topic", "alter", "sparse", "--config", "columns=always")
+    for wanted, row in zip(written, rows_of(node, "sparse", 5000, "id")):
+        assert (row["s"], row["u"] and json.loads(row["u"])) == (wanted["s"], wanted["u"])
+        assert row["m"] == (wanted["m"] and [(row["id"], str(row["id"]))])
+
+
+@full
+def test_large_records_are_divided_among_files(node):
+    run(node, f"CREATE TABLE large (id BIGINT, text VARCHAR) WITH (columns = 'auto', partitions = 1{TIERED})")
+    insert = "INSERT INTO large SELECT range, repeat('x', 900000) FROM range({}, {})"
+    run(node, *(insert.format(first, first + 50) for first in range(0, 650, 50)))
+    dlog(node, "topic", "alter", "large", "--config", "columns=always")
+    scan = load(node, "large", 650).scan(selected_fields=("id",))
+    assert len(list(scan.plan_files())) > 1
+    assert sorted(scan.to_arrow()["id"].to_pylist()) == list(range(650))
