@@ -10,15 +10,14 @@
 namespace dlog::reactor {
 
 /// Owned by one core. Reads that hit the page cache complete inline on the event loop, unless
-/// the priority is kBackground (see `Reactor::background_ports`).
+/// `is_background` is set (see `Reactor::background_ports`).
 class CoreDisk final : public port::Disk {
   public:
-    CoreDisk(Loop& loop, std::shared_ptr<WorkerPool> io_pool, Syncer& syncer,
-             WorkerPool::Priority priority)
+    CoreDisk(Loop& loop, std::shared_ptr<WorkerPool> io_pool, Syncer& syncer, bool is_background)
         : loop_(loop),
           io_pool_(std::move(io_pool)),
           syncer_(syncer),
-          is_background_(priority == WorkerPool::Priority::kBackground) {}
+          is_background_(is_background) {}
 
     template <class T>
     using Result = port::Task<port::DiskResult<T>>;

@@ -229,6 +229,7 @@ DiskResult<void> write_behind(const OsFile& file, std::uint64_t position,
     constexpr off_t kInFlight = 8 * kWindow;
     for (const Buffer& part : parts) {
         for (std::size_t done = 0; done < part.size(); done += kReadStep) {
+            if (done > 0) yield_cpu();
             const Buffer step = part.slice(done, std::min(part.size() - done, kReadStep));
             DLOG_TRY(write(file, position, {&step, 1}));
             const auto before = static_cast<off_t>(position);
@@ -239,7 +240,6 @@ DiskResult<void> write_behind(const OsFile& file, std::uint64_t position,
                 if (end > kInFlight)
                     ::posix_fadvise(file.fd(), 0, end - kInFlight, POSIX_FADV_DONTNEED);
             }
-            yield_cpu();
         }
     }
     return {};

@@ -35,8 +35,8 @@ struct Core {
          std::shared_ptr<WorkerPool> io_pool, std::shared_ptr<WorkerPool> background_pool,
          WorkerPool& compute_pool, Syncer& syncer, ListenRegistry& registry)
         : loop(id, log, *io_pool, board),
-          disk(loop, io_pool, syncer, WorkerPool::Priority::kNormal),
-          background_disk(loop, background_pool, syncer, WorkerPool::Priority::kBackground),
+          disk(loop, io_pool, syncer, /*is_background=*/false),
+          background_disk(loop, background_pool, syncer, /*is_background=*/true),
           net(loop, compute_pool, registry),
           spawn(id, loops, compute_pool),
           ports{loop.clock(), disk, net, spawn, entropy, log},
@@ -173,8 +173,8 @@ class Reactor::Body {
     explicit Body(Options options)
         : options_(options),
           io_pool_(std::make_shared<WorkerPool>("dlog-io", options.io_threads)),
-          background_pool_(std::make_shared<WorkerPool>("dlog-slow-io", options.io_threads,
-                                                        WorkerPool::Priority::kBackground)),
+          // At a low priority, uploads would fall behind the producers on a busy machine.
+          background_pool_(std::make_shared<WorkerPool>("dlog-slow-io", options.io_threads)),
           compute_pool_("dlog-compute", options.compute_threads, WorkerPool::Priority::kBackground),
           quiet_(loops_) {
         // Turn these signals into errors: sendfile cannot suppress SIGPIPE, and exceeding the file

@@ -47,7 +47,7 @@ class Reactor {
 
     [[nodiscard]] std::uint32_t core_count() const;
     [[nodiscard]] port::Ports& ports(CoreId core);
-    /// Like `ports`, but the Disk has its own low-priority threads, and evicts large files from the
+    /// Like `ports`, but the Disk has its own threads, and evicts large files from the
     /// page cache while it writes them. A slow device behind it cannot delay calls to `ports`.
     [[nodiscard]] port::Ports& background_ports(CoreId core);
 
