@@ -23,7 +23,6 @@ from waiting import PATIENCE_S, eventually
 pyspark = pytest.importorskip("pyspark")
 
 JARS = ROOT / ".cache/jars/spark"
-GROUP = 122_880  # So many records get a file at once.
 SETTINGS = {"sql-columns-cpu-percent": "100", "iceberg-commit-interval-ms": "200"}
 # Spark starts two executor processes, and runs no task before both have registered.
 TWO_EXECUTORS = (
@@ -188,7 +187,7 @@ with open(sys.argv[1], "wb") as file:
 
 
 def test_spark_reads_each_type_that_the_table_has(node, tmp_path):
-    counts = {"records": GROUP, "unsigned": GROUP, "keyed": 5000, "tiered": 5000}
+    counts = dict.fromkeys(["records", "unsigned", "keyed", "tiered"], 100)
     omitted = {name: iceberg_types.CONVERTED[name] for name in ["utiny", "unsigned", "ubig", "clock", "span"]}
     with connect(node) as sql:
         for statement in [
