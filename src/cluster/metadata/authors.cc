@@ -71,7 +71,11 @@ std::expected<void, std::string> record_authors(const State& state, const Author
     const std::string name(schema::kAuthorsSetting);
     const std::string_view stored = setting_or_empty(present, name);
     const std::string_view given = setting_or_empty(next, name);
-    const auto kept = next.contains(name) ? sql_definitions(present) : std::set<std::string>();
+    auto kept = next.contains(name) ? sql_definitions(present) : std::set<std::string>();
+    // An external definition lends its author's privileges, so it must not inherit the author of a
+    // default with the same text.
+    const std::string external(setting_or_empty(next, schema::kExternalSetting));
+    if (external != setting_or_empty(present, schema::kExternalSetting)) kept.erase(external);
     const schema::AuthorList before(stored);
     const schema::AuthorList requested(given == stored ? "" : given);
 

@@ -7,6 +7,7 @@
 #include "access/rules.h"
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/split.h"
 #include "base/sqlstate.h"
 #include "contract/writer.h"
 #include "metadata/copy_origin.h"
@@ -34,6 +35,21 @@ std::unexpected<contract::Error> denied(const std::string& reason, std::string h
 
 std::string action_on(Operation operation, const std::string& url) {
     return (operation == Operation::kRead ? "to read " : "to write to ") + url;
+}
+
+/// A server may have many names, so endpoints are not compared. GCS also serves S3's protocol.
+bool may_share_bucket(const schema::ObjectUrl& one, const schema::ObjectUrl& other) {
+    return !one.bucket.empty() && (one.scheme == "az") == (other.scheme == "az") &&
+           equal_ignoring_case(one.bucket, other.bucket);
+}
+
+/// Azure may drop the dots at the end of a segment. The result ends with a slash.
+std::string without_final_dots(std::string_view key) {
+    std::string result;
+    for (const std::string_view name : split_at(key, '/')) {
+        if (!name.empty()) result.append(name.substr(0, name.find_last_not_of('.') + 1)) += '/';
+    }
+    return result;
 }
 
 }  // namespace
@@ -184,13 +200,14 @@ contract::Result<void> Authorizer::check_key(const User& user, Operation operati
         const auto at = objects::parse_location(core_.config.tier ? core_.config.tier->url : "");
         if (at) tier_ = {.scheme = at->scheme, .bucket = at->bucket, .key = at->prefix};
     }
-    // A server may have many names, so endpoints are not compared. A directory is protected when
-    // the node starts, by rejecting `Settings::directories` that overlap it.
-    if (url.scheme != tier_->scheme || !equal_ignoring_case(url.bucket, tier_->bucket) ||
-        !(key.starts_with(tier_->key) || std::string(key) + '/' == tier_->key) ||
-        (operation == Operation::kRead && is_super(user.caller))) {
+    // A directory is protected when the node starts, by rejecting `Settings::directories` that
+    // overlap it.
+    const bool is_read = operation == Operation::kRead;
+    if (!may_share_bucket(*tier_, url) || (is_read && is_super(user.caller))) return {};
+    // If only matching keys were rejected, the error would reveal which keys exist.
+    const bool may_reach = is_read && key == url.prefix() && url.selects(tier_->key);
+    if (!may_reach && !without_final_dots(key).starts_with(without_final_dots(tier_->key)))
         return {};
-    }
     return denied(action_on(operation, url.text()) + ": it overlaps the objects of tiered storage",
                   "Use another prefix than that of --tier.");
 }

@@ -3,6 +3,7 @@
 #include "gateway/session.h"
 
 #include <algorithm>
+#include <atomic>
 #include <optional>
 #include <utility>
 
@@ -25,9 +26,15 @@ constexpr int kUploadsMax = 256;
 constexpr std::size_t kBufferedBytesMax = 256 << 20;
 /// An upload to S3 keeps a whole part in memory.
 constexpr std::size_t kPartBytes = 8 << 20;
+/// Each buffer has an overhead, so a smaller write counts as this much until its upload ends.
+constexpr std::size_t kWriteBytesMin = 4 << 10;
 
 constexpr std::size_t kWritersMax = 16'384;
 constexpr std::size_t kObjectsMax = 100'000;
+constexpr std::size_t kVersionBytesMax = 256;
+/// Matching a glob takes up to the product of its length and the key's, both after their common
+/// prefix. This limits the sum of a listing, which allows a million keys of usual lengths.
+constexpr std::uint64_t kGlobWorkMax = 5'000'000'000;
 constexpr Duration kInterruptInterval = milliseconds(50);
 
 constexpr const char* kReadAction = "ReadObjects";
@@ -123,15 +130,27 @@ Task<contract::Result<T>> await_request(CoreGateway* gateway, std::shared_ptr<En
     co_return std::unexpected(sql_error(error));
 }
 
-Task<objects::Result<std::vector<objects::ForeignObject>>> select_objects(port::Spawn* spawn,
-                                                                          StorePtr store,
-                                                                          schema::ObjectUrl url,
-                                                                          std::size_t count) {
+/// The listing ends early once `is_abandoned` is set.
+Task<objects::Result<std::vector<objects::ForeignObject>>> select_objects(
+    port::Spawn* spawn, StorePtr store, schema::ObjectUrl url, std::size_t count,
+    std::shared_ptr<const std::atomic<bool>> is_abandoned) {
     objects::Selection selection{.prefix = std::string(url.prefix()),
                                  .is_single = !url.is_directory() && !url.has_wildcards(),
-                                 .wants = [&url](std::string_view key) { return url.selects(key); },
+                                 .wants = {},
                                  .count_max = count};
+    std::uint64_t work = 0;
+    selection.wants = [&](std::string_view key) {
+        const std::size_t common = selection.prefix.size();
+        work += (url.key.size() - common) * (key.size() - std::min(common, key.size()));
+        if (work > kGlobWorkMax || *is_abandoned) selection.count_max = 0;
+        return selection.count_max > 0 && url.selects(key);
+    };
     DLOG_CO_TRY(co_await store->store->select(&selection));
+    if (selection.count_max == 0) {
+        co_return std::unexpected(objects::Error{
+            objects::Fault::kTooLarge, "matching " + url.text() + " takes too much work",
+            "Name a longer prefix before the first wildcard, and less after it."});
+    }
     co_await spawn->offload(
         [&] { std::ranges::sort(selection.objects, {}, &objects::ForeignObject::key); });
     co_return std::move(selection.objects);
@@ -249,12 +268,14 @@ Task<contract::Result<schema::ObjectUrl>> Session::authorize_write(std::string u
 
 Task<contract::Result<ipc::ObjectList>> Session::list(schema::ObjectUrl url, std::size_t count) {
     DLOG_CO_TRY_ASSIGN(const StorePtr store, co_await gateway_.open(url, false));
-    DLOG_CO_TRY_ASSIGN(
-        auto objects,
-        co_await await_request(&gateway_, usage_, &context_, store, Kind::kListing,
-                               select_objects(&gateway_.core.ports.spawn, store, url, count)));
+    const auto is_abandoned = std::make_shared<std::atomic<bool>>(false);
+    auto objects = co_await await_request(
+        &gateway_, usage_, &context_, store, Kind::kListing,
+        select_objects(&gateway_.core.ports.spawn, store, url, count, is_abandoned));
+    *is_abandoned = true;
+    if (!objects) co_return std::unexpected(std::move(objects).error());
     ipc::ObjectList list;
-    for (objects::ForeignObject& object : objects) {
+    for (objects::ForeignObject& object : *objects) {
         auto& data = list.objects.emplace_back();
         data.key = std::move(object.key);
         data.size = static_cast<std::int64_t>(object.size_bytes);
@@ -288,6 +309,7 @@ Session::ResponseTask Session::serve(ipc::ListObjects request) {
 Session::ResponseTask Session::serve(ipc::ReadObject request) {
     if (request.position < 0 || request.position >= request.size || request.length <= 0 ||
         request.length > request.size - request.position ||
+        request.version.size() > kVersionBytesMax ||
         std::cmp_greater(request.length, ipc::kObjectChunkBytesMax)) {
         co_return invalid_request();
     }
@@ -346,7 +368,10 @@ Session::ResponseTask Session::serve(ipc::WriteObject request) {
         co_return invalid_request();
     }
     const UploadPtr upload = found->second;
-    const std::size_t added = std::min(request.data.size(), kPartBytes - upload->buffered_bytes);
+    const std::size_t unused = kPartBytes - std::min(upload->buffered_bytes, kPartBytes);
+    const std::size_t added = request.data.size() < kWriteBytesMin
+                                  ? kWriteBytesMin
+                                  : std::min(request.data.size(), unused);
     if (usage_->buffered_bytes + added > kBufferedBytesMax) co_return too_many_uploads();
     // The location may have been dropped since the upload began.
     if (request.is_commit) {

@@ -120,6 +120,7 @@ TEST_CASE_FIXTURE(Reader, "uploads stay beneath their URL, are limited, and end 
     CHECK(count == 256);
     CHECK_FALSE(send(ipc::WriteObject{count, as_bytes("x"), true}));
     CHECK(send(ipc::WriteObject{0, as_bytes("x"), false}));
+    CHECK(usage->buffered_bytes == 4096);
     session->abort_uploads();
     cluster.world.run_for(seconds(1));
     CHECK(std::filesystem::is_empty(dir + "out"));
