@@ -114,7 +114,8 @@ def test_infinite_dates_compare_correctly(node):
         for operator, wanted in [("<", [0, 1]), (">", [2])]:
             condition = f"{column} {operator} '{limit}'"
             assert sorted(table.scan(condition, ("id",)).to_arrow()["id"].to_pylist()) == wanted
-            assert database.sql(f"SELECT list(id ORDER BY id) FROM log.public.ends WHERE {condition}").fetchone() == (wanted,)
+            found = database.sql(f"SELECT list(id ORDER BY id) FROM log.public.ends WHERE {condition}").fetchone()
+            assert found == (wanted,)
     texts = "day::VARCHAR, moment::VARCHAR, second::VARCHAR, nano"
     found = database.sql(f"SELECT {texts} FROM log.public.ends WHERE id <> 1 ORDER BY id").fetchall()
     assert found == [("-infinity",) * 4, ("infinity",) * 4]
