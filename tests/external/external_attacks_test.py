@@ -23,7 +23,7 @@ def test_a_definition_does_not_inherit_the_author_of_a_default(site):  # noqa: F
 
 def test_the_user_who_loads_a_dump_does_not_become_the_author(site, tmp_path):  # noqa: F811
     def tool(at: Site, program: str, *words: str, text: str = "") -> str:
-        command = [program, f"postgresql://root:{PASSWORD}@127.0.0.1:{at.port}/dlog", *words]
+        command = [program, f"host=127.0.0.1 port={at.port} dbname=dlog user=root password={PASSWORD}", *words]
         ran = subprocess.run(command, input=text, capture_output=True, text=True, timeout=PATIENCE_S)
         assert ran.returncode == 0, ran.stderr
         return ran.stdout
