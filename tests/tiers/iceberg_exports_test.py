@@ -114,7 +114,8 @@ def test_infinite_dates_compare_correctly(node):
         for operator, wanted in [("<", [0, 1]), (">", [2])]:
             condition = f"{column} {operator} '{limit}'"
             assert sorted(table.scan(condition, ("id",)).to_arrow()["id"].to_pylist()) == wanted
-            found = database.sql(f"SELECT list(id ORDER BY id) FROM log.public.ends WHERE {condition}").fetchone()
+            query = f"SELECT list(id ORDER BY id) FROM log.public.ends WHERE {condition}"
+            found = database.sql(query).fetchone()
             assert found == (wanted,)
     texts = "day::VARCHAR, moment::VARCHAR, second::VARCHAR, nano"
     found = database.sql(f"SELECT {texts} FROM log.public.ends WHERE id <> 1 ORDER BY id").fetchall()
