@@ -6,6 +6,8 @@ import itertools
 import pathlib
 import random
 import subprocess
+import urllib.error
+import urllib.request
 
 import duckdb
 import object_servers
@@ -135,6 +137,34 @@ def test_columns_are_matched_by_name_and_converted_exactly(lake):
     lake.sql.execute(f"DROP EXTERNAL TABLE {lake.name}")
     lake.create("(id BIGINT) OPTIONS (cast true)")
     assert lake.rows() == [(1,), (2,), (3,), (4,)]
+
+
+def test_a_bloom_filter_does_not_hide_binary_values(lake):
+    lake.copy("a.parquet", r"SELECT '\x00\xFF'::BLOB AS b FROM range(100)")
+    lake.create()
+    assert lake.rows(r"SELECT count(*) FROM {} WHERE b = '\x00ff'") == [(100,)]
+
+
+def test_a_later_file_is_not_rounded_to_real(lake):
+    lake.copy("a.parquet", "SELECT 1::REAL AS x")
+    lake.create()
+    lake.copy("b.parquet", "SELECT unnest(['0.5', 'NaN', NULL]::DOUBLE[]) AS x")
+    assert lake.rows("SELECT count(x) FROM {}") == [(3,)]
+    for kind in ["DOUBLE", "BIGINT"]:
+        lake.copy("c.parquet", f"SELECT 16777217::{kind} AS x")
+        assert "does not fit the type" in lake.error()
+
+
+@full
+def test_readers_of_records_do_not_show_an_empty_table(lake, lake_node):
+    lake.copy("a.parquet", "SELECT now() AS timestamp, 'up' AS name, '{}' AS labels, 1.0 AS value, false AS is_stale")
+    lake.name = "dlog_metrics"
+    lake.create()
+    for path in ["v1/topics/dlog_metrics/records", "v1/topics/dlog_metrics/live", "api/v1/query?query=up"]:
+        with pytest.raises(urllib.error.HTTPError) as raised:
+            urllib.request.urlopen(f"http://127.0.0.1:{lake_node.http_port}/{path}", timeout=PATIENCE_S)
+        with raised.value as response:
+            assert response.code in (400, 422), path
 
 
 def test_each_execution_sees_the_present_files(lake):

@@ -284,6 +284,30 @@ def test_every_client_can_run_it(place, copy_node):
 
 
 @full
+def test_copy_and_external_tables_agree_on_directories(place):
+    notices = []
+    place.sql.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    place.write("a/n=1/Year=2026/a.csv", "year,id\n1999,1\n")
+    place.write("a/n=NULL/Year=2025/a.csv", "id\n2\n")
+    place.write("b/year=02024/a.csv", "1999,3\n")
+    place.write("c/year=2023/a.csv", "year\n1999\n1998\n")
+    place.run("CREATE EXTERNAL TABLE #_there LOCATION '@/a/'")
+    place.run("COPY # FROM '@/a/' (CREATE)")
+    assert notices == ["column Year is taken from the directories Year=, not from the files"] * 2
+    assert place.rows("FROM #_there ORDER BY id") == place.rows("FROM # ORDER BY id") == [(2026, 1, 1), (2025, 2, None)]
+    place.run("COPY # (year, id) FROM '@/b/' (HEADER false)")
+    place.run("COPY # FROM '@/c/' (HEADER true)")
+    assert place.rows("FROM # WHERE year < 2025") == [(2024, 3, None), (2023, None, None), (2023, None, None)]
+
+
+@full
+def test_partitions_of_wide_rows_spill(place):
+    query = "SELECT i % 3 AS p, repeat(md5(i::TEXT), 32) AS v FROM range(400000) t(i)"
+    assert place.run(f"COPY ({query}) TO '@/' (FORMAT parquet, PARTITION_BY p)") == "COPY 400000"
+    assert len(place.files()) == 3
+
+
+@full
 @pytest.mark.parametrize("options", ["FORMAT parquet, COMPRESSION none, PARTITION_BY p", "FORMAT csv"])
 def test_a_result_may_be_larger_than_memory(place, options):
     query = "SELECT i % 3 AS p, repeat(md5(i::TEXT), 8) AS v FROM range(1200000) t(i)"

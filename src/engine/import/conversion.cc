@@ -96,7 +96,11 @@ class ExactConverter {
   public:
     ExactConverter(duckdb::ClientContext& context, const ColumnPlan& column,
                    contract::DateOrder order, std::vector<std::optional<RowFault>>& faults)
-        : context_(context), is_cast_(column.is_cast), order_(order), faults_(faults) {}
+        : context_(context),
+          is_cast_(column.is_cast),
+          rounds_to_real_(column.rounds_to_real),
+          order_(order),
+          faults_(faults) {}
 
     /// Returns a flat vector.
     Vector convert(Vector& source, const LogicalType& type, const NestedCells& cells) {
@@ -359,7 +363,8 @@ class ExactConverter {
         const LogicalType& from = source.GetType();
         check_texts(source, cells);
         if (is_cast_) return cast(source, type, cells);
-        if (from.IsNumeric() && type.IsNumeric()) {
+        const bool checks_digits = !rounds_to_real_ && type.id() == LogicalTypeId::FLOAT;
+        if (from.IsNumeric() && type.IsNumeric() && !checks_digits) {
             if ((from.IsIntegral() && type.IsIntegral()) ||
                 (from.IsFloating() && type.IsFloating()))
                 return cast(source, type, cells);
@@ -375,7 +380,8 @@ class ExactConverter {
             return convert(timestamps, type, cells);
         }
         Vector result = cast(source, type, cells);
-        if ((from.IsTemporal() && type.IsTemporal()) || type.id() == LogicalTypeId::BOOLEAN) {
+        if ((from.IsTemporal() && type.IsTemporal()) || type.id() == LogicalTypeId::BOOLEAN ||
+            checks_digits) {
             Vector back = cast(result, from, cells);
             duckdb::SelectionVector changed(cells.size());
             const std::size_t count = duckdb::VectorOperations::DistinctFrom(
@@ -388,6 +394,7 @@ class ExactConverter {
 
     duckdb::ClientContext& context_;
     const bool is_cast_;
+    const bool rounds_to_real_;
     const contract::DateOrder order_;
     std::vector<std::optional<RowFault>>& faults_;
 };

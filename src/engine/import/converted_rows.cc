@@ -26,13 +26,17 @@ ConvertedRows::ConvertedRows(duckdb::ClientContext& context, const contract::Imp
       reader_(open_file_reader(*plan.file, command)),
       rejects_(*context.db, ImportReport::Kind::kRejects),
       examples_(plan.columns.size()) {
-    batch_.values.Initialize(context, reader_->start(stored_));
+    const auto types = reader_->start(stored_);
+    // The directories may supply all columns.
+    if (!types.empty()) batch_.values.Initialize(context, types);
+    batch_.values.SetCapacity(STANDARD_VECTOR_SIZE);
 }
 
 void ConvertedRows::read(duckdb::DataChunk& out) {
     while (out.size() == 0) {
         plan_.file->source->check_cancel();
         batch_.values.Reset();
+        batch_.values.SetCardinality(0);
         batch_.lines.clear();
         batch_.faults.clear();
         batch_.records.clear();

@@ -36,6 +36,8 @@ struct ColumnPlan {
     bool is_required = false;
     /// The table's SQL for the type, which may have a length or a precision that `type` lacks.
     std::string declared = {};
+    /// Whether a typed number may be rounded to a REAL even without `is_cast`, as text is.
+    bool rounds_to_real = true;
 };
 
 /// At most one vector's worth of rows, before their conversion.

@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -100,11 +101,6 @@ class ImportRun {
         for (std::size_t i = 0; i < files.count; ++i) {
             described.push_back(open_file_reader(files.open(i), command_)->describe(inference_));
             if (files.path_columns) paths[i] = files.path_columns(i);
-            std::erase_if(paths[i], [&](const auto& each) {
-                return has_imported_name(described[i].names, each.first);
-            });
-            for (const auto& [name, value] : paths[i])
-                if (value) TypeInference::observe_field(*value, inference_.column(name));
         }
         command_.date_order = inference_.date_order(command_.date_order);
         if (is_new_) infer_columns(files, described, paths);
@@ -200,13 +196,16 @@ class ImportRun {
             std::ignore = skip(first);
             first.fail("found no columns to create the table with");
         }
-        for (const PathColumns& path : paths)
-            for (const auto& [name, value] : path)
-                if (find_column(name) == nullptr && new_column_name(target_, {}, name) == name)
-                    names_in_files[add_column(name).name] = {name};
         for (TableColumn& column : columns_)
             column.type_text = column_type_text(inference_.type_of(
                 session_.context(), names_in_files[column.name], command_.date_order));
+        TypeInference in_paths;
+        for (const PathColumn& each : std::views::join(paths)) each.observe(in_paths);
+        for (const PathColumn& each : std::views::join(paths))
+            if (find_column(each.name) == nullptr &&
+                new_column_name(target_, {}, each.name) == each.name)
+                add_column(each.name).type_text = column_type_text(
+                    each.inferred_type(session_.context(), in_paths, command_.date_order));
     }
 
     /// Applies KEY and TYPES, and resolves the types that are only text so far.
@@ -246,24 +245,42 @@ class ImportRun {
 
     /// Returns the columns of the file, and then those of its path, whose values go into `plan`.
     std::vector<ImportedColumn> match_file(FilePlan& plan, const std::vector<std::string>& names,
-                                           bool allows_positions, const PathColumns& path) {
+                                           const FileColumns& described, const PathColumns& path) {
+        // With CREATE, a schema's names would be those of a new table, so they must also be those
+        // of an existing one.
+        const bool allows_positions =
+            described.allows_positions && !is_new_ &&
+            (!described.has_schema || command_.create == ImportCommand::Create::kNever);
+        const auto& wanted = target_.listed.empty() ? target_.declared : target_.listed;
+        const bool has_all_by_position =
+            allows_positions && !described.has_schema && names.size() == wanted.size();
         ImportTarget rest = target_;
         std::vector<std::string> in_path;
-        for (const auto& [name, value] : path) {
-            const auto is_named = [&](const auto& each) { return equal_ignoring_case(each, name); };
-            if (!target_.listed.empty() && std::erase_if(rest.listed, is_named) == 0) continue;
-            if (std::erase_if(rest.declared, is_named) == 0 && target_.listed.empty()) {
-                warn("the table has no column " + name + ", so the directory " + name +
-                     "= is ignored");
+        for (const PathColumn& directory : path) {
+            const std::string& name = directory.name;
+            if (!has_imported_name(wanted, name)) {
+                if (target_.listed.empty())
+                    warn("the table has no column " + name + ", so the directory " + name +
+                         "= is ignored");
                 continue;
             }
-            in_path.push_back(option_column(name).name);
-            plan.path_values.push_back(value ? duckdb::Value(*value)
-                                             : duckdb::Value(LogicalType::VARCHAR));
+            const auto is_named = [&](const auto& each) { return equal_ignoring_case(each, name); };
+            if (has_all_by_position || has_imported_name(names, name)) {
+                warn(directory.override_warning(), "HIVE_PARTITIONING false ignores directories.");
+            } else {
+                std::erase_if(rest.listed, is_named);
+                std::erase_if(rest.declared, is_named);
+            }
+            const TableColumn& column = option_column(name);
+            in_path.push_back(column.name);
+            plan.path_values.push_back(directory.text_for(column.type));
         }
         if (rest.listed.empty() && !target_.listed.empty())
             plan.file->fail("the column list names only directories, and no column of the file");
         auto columns = match_columns(rest, names, allows_positions);
+        std::erase_if(columns, [&](const ImportedColumn& each) {
+            return has_imported_name(in_path, each.in_table);
+        });
         for (const std::string& name : in_path) columns.push_back({names.size(), name});
         return columns;
     }
@@ -278,13 +295,8 @@ class ImportRun {
                       "Use --header true or --header false (in COPY: HEADER).");
         FilePlan plan{.file = &file, .columns = {}};
         const auto names = table_column_names(described.names, target_.declared);
-        // With CREATE, a schema's names would be those of a new table, so they must also be those
-        // of an existing one.
-        const bool needs_names =
-            is_new_ || (described.has_schema && command_.create != ImportCommand::Create::kNever);
-        for (const ImportedColumn& match : naming_file(file, [&] {
-                 return match_file(plan, names, described.allows_positions && !needs_names, path);
-             })) {
+        for (const ImportedColumn& match :
+             naming_file(file, [&] { return match_file(plan, names, described, path); })) {
             ColumnPlan& column = plan.columns.emplace_back();
             column.position = match.in_file;
             column.name_in_file =
@@ -317,7 +329,10 @@ class ImportRun {
 
     void warn_about_omitted_columns(const FilePlan& plan, std::vector<std::string> names) {
         for (const ColumnPlan& column : plan.columns)
-            if (column.position < names.size()) names[column.position].clear();
+            if (column.position < names.size())
+                names[column.position].clear();
+            else
+                std::ranges::replace(names, column.name, std::string());
         std::erase(names, "");
         if (names.empty()) return;
         warn("the file is an exported topic, so these columns are left out: " +

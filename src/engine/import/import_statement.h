@@ -12,28 +12,23 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "contract/engine.h"
 #include "contract/import_command.h"
+#include "import/path_columns.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 struct UploadedFile;
 
-/// The values of the Hive directories `name=value` in a file's path.
-using PathColumns = std::map<std::string, std::optional<std::string>>;
-
 /// At least one file. Each is opened twice, in order.
 struct ImportFiles {
     std::size_t count = 0;
     /// The result is valid until the next call. Throws if the statement was cancelled.
     std::function<const UploadedFile&(std::size_t)> open;
-    /// A column of the file takes precedence over a directory with its name.
     std::function<PathColumns(std::size_t)> path_columns = {};
 };
 

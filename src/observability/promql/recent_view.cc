@@ -23,7 +23,7 @@ constexpr std::int64_t kStretchRecords = 50'000;
 /// log start, and its values must not be encrypted.
 bool can_be_kept(const contract::Topic& topic) {
     return topic.columns != contract::ColumnPolicy::kNever && topic.secrecy.empty() &&
-           !topic.is_keyed() && topic.view.empty();
+           !topic.is_keyed() && topic.view.empty() && topic.external.empty();
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "schema/external.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -27,6 +28,11 @@ port::Task<RouteResult<RecordQuery>> record_query(const Request* request, std::s
                        int_parameter(*request, "limit", default_limit, kRecordLimitMax));
     DLOG_CO_TRY(as_route_result(
         authorize(*request, access::Operation::kRead, access::ResourceType::kTopic, topic)));
+    if (const node::TopicView* const found = request->core().view->find(std::string_view(topic));
+        found != nullptr && found->topic->configs.contains(schema::kExternalSetting)) {
+        co_return unexpected(web::json_rejection(400, "An external table has no records.",
+                                                 "Read its rows with POST /v1/sql."));
+    }
     DLOG_CO_TRY_ASSIGN(
         const client::TopicInfoPtr shape,
         as_route_result(co_await request->cluster.shape_of(topic, request->deadline)));
