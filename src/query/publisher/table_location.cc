@@ -68,6 +68,12 @@ std::string location_of(const node::Core& core, TopicId topic) {
     return root + std::string(trim(prefix_of(core, topic), "/"));
 }
 
+std::string damage_text(const objects::Store& store, const std::string& name, const char* damage) {
+    return "the object " + name + " in " + store.location() + " is " + damage +
+           "; correct --tier or restore the object, or rebuild the table: set columns=auto until "
+           "this error clears, and then columns=always";
+}
+
 port::Task<Result<Buffer>> read_verified(node::Core* core, TopicId topic,
                                          publication::Reference reference) {
     objects::Store& store = *tiermanager::store_of(*core);
@@ -76,10 +82,7 @@ port::Task<Result<Buffer>> read_verified(node::Core* core, TopicId topic,
     if (!bytes && bytes.error().fault != objects::Fault::kNotFound)
         co_return from_store(std::move(bytes));
     if (bytes && proof::blake3(bytes->view()) == reference.hash) co_return *std::move(bytes);
-    co_return unexpected("the object " + name + " in " + store.location() + " is " +
-                         (bytes ? "corrupt" : "missing") +
-                         "; correct --tier or restore the object, or rebuild the table: set "
-                         "columns=auto until this error clears, and then columns=always");
+    co_return unexpected(damage_text(store, name, bytes ? "corrupt" : "missing"));
 }
 
 port::Task<Result<std::optional<std::string>>> load_table(node::Core* core, TopicId topic) {

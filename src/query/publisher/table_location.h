@@ -21,6 +21,9 @@ namespace dlog::publisher {
 /// The URL by which Iceberg's readers know the table. The node must have a store.
 [[nodiscard]] std::string location_of(const node::Core& core, TopicId topic);
 
+/// The error for an object of a table that is "missing" or "corrupt".
+[[nodiscard]] std::string damage_text(const objects::Store& store, const std::string& name,
+                                      const char* damage);
 /// Reads one of the table's objects. Fails unless it has the hash in `reference`.
 [[nodiscard]] port::Task<Result<Buffer>> read_verified(node::Core* core, TopicId topic,
                                                        publication::Reference reference);

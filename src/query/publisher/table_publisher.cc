@@ -39,6 +39,16 @@ constexpr Duration kPausePerRow = microseconds(50);
 
 static_assert(Job::kAllRows == columnar::kAllRows);
 
+/// Returns the records that the last layer should have. A rebuild stops where the table ends,
+/// because incremental readers skip its `overwrite` snapshot, and would miss any later records.
+std::vector<Range> wanted_ranges(const publication::Layers& layers, std::vector<Range> log) {
+    if (layers.size() == 1 || layers.back().is_keyed) return log;
+    const std::vector<std::int64_t> ends = layers.front().ends(log);
+    for (std::size_t i = 0; i < log.size(); ++i)
+        log[i].end = std::min(log[i].end, std::max(ends[i], log[i].first));
+    return log;
+}
+
 }  // namespace
 
 bool TablePublisher::is_led() const {
@@ -192,14 +202,19 @@ TablePublisher::Outcome TablePublisher::remove_orphans() {
     note(from_store(co_await store.remove_unfinished(prefix)));
     DLOG_CO_TRY_ASSIGN(const auto listed, from_store(co_await store.list(prefix)));
     std::vector<std::string> orphans;
+    std::set<std::string> missing;
     co_await context_.core.ports.spawn.offload([&] {
         const std::set<std::string> used = state_.objects();
+        missing = used;
         for (const objects::Entry& entry : listed) {
             std::string name = entry.name.substr(prefix.size());
+            missing.erase(name);
             if (!used.contains(name) && publication::is_written_by(name, pointer_.version))
                 orphans.push_back(std::move(name));
         }
     });
+    if (!missing.empty())
+        note(unexpected(damage_text(store, prefix + *missing.begin(), "missing")));
     co_return co_await remove(std::move(orphans));
 }
 
@@ -276,8 +291,9 @@ TablePublisher::Outcome TablePublisher::run_step(Step step) {
     publication::Layer& layer = layers_.back();
     if (layer.is_keyed && !layer.partitions[0].empty() && context_.now() < rows_at_)
         co_return Result<void>();
-    std::vector<Job> jobs = publication::plan(layer, step, log_);
+    std::vector<Job> jobs = publication::plan(layer, step, wanted_ranges(layers_, log_));
     if (jobs.empty()) co_return Result<void>();
+    const bool is_rebuild = layers_.size() > 1;
     const Instant deadline = context_.now() + kStepTimeMax;
     Result<bool> added = true;
     while (!jobs.empty() && added && context_.now() < deadline) {
@@ -293,7 +309,9 @@ TablePublisher::Outcome TablePublisher::run_step(Step step) {
     }
     if (!added) note(unexpected(std::move(added.error())));
     if (context_.now() >= deadline && !layer.is_keyed) has_more_ = true;
-    co_return co_await commit(step == Step::kMerge);
+    DLOG_CO_TRY(co_await commit(step == Step::kMerge));
+    if (is_rebuild && layers_.size() == 1) has_more_ = true;
+    co_return Result<void>();
 }
 
 Task<Result<bool>> TablePublisher::export_file(Job* job) {
