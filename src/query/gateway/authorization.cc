@@ -119,17 +119,17 @@ contract::Result<schema::ObjectUrl> Authorizer::resolve(std::span<const User> us
                       "Omit the ? and what follows it. The external location provides them.");
     }
     const Location* best = nullptr;
-    const Location* rival = nullptr;
+    const Location* conflicting = nullptr;
     for (const Location& location : locations()) {
         const auto may_use = [&](const User& user) { return user.may(operation, location.name); };
         if (!location.url.contains(*url) || (!are_super && !std::ranges::all_of(users, may_use)))
             continue;
         if (best == nullptr || location.url.key.size() > best->url.key.size()) {
             best = &location;
-            rival = nullptr;
+            conflicting = nullptr;
         } else if (location.url.key == best->url.key &&
                    location.url.parameters != best->url.parameters) {
-            rival = &location;
+            conflicting = &location;
         }
     }
     if (best == nullptr && !are_super) {
@@ -138,10 +138,10 @@ contract::Result<schema::ObjectUrl> Authorizer::resolve(std::span<const User> us
                                   (operation == Operation::kRead ? "SELECT" : "INSERT") +
                                   " on that location.");
     }
-    if (rival != nullptr) {
+    if (conflicting != nullptr) {
         return contract::fail(sqlstate::kInvalidParameterValue,
                               url->text() + " is ambiguous: the external locations " + best->name +
-                                  " and " + rival->name + " have different parameters");
+                                  " and " + conflicting->name + " have different parameters");
     }
     if (url->scheme == "file" && directory_of(settings_, *url).empty()) {
         return denied(action + ": it is not in a directory that this node allows",

@@ -63,9 +63,9 @@ std::unexpected<contract::Error> too_many_uploads() {
 }
 
 /// What happens to a request when its statement stops waiting.
-enum class Kind : std::uint8_t {
+enum class RequestKind : std::uint8_t {
     kListing,  ///< It is cancelled, unless others are waiting for its store.
-    kRead,     ///< Likewise.
+    kRead,     ///< Like a listing, but it has its own limit.
     kUpload,   ///< It runs to its end. The limit on uploads also limits these requests.
 };
 
@@ -73,7 +73,7 @@ template <class T>
 struct Request {
     StorePtr store;
     std::shared_ptr<EngineUsage> usage;
-    Kind kind;
+    RequestKind kind;
     bool is_abandoned = false;
     std::optional<objects::Result<T>> result = {};
     port::Notifier done = {};
@@ -85,29 +85,29 @@ Task<void> run_request(CoreGateway* gateway, std::shared_ptr<Request<T>> request
     const port::Gate::Hold hold = gateway->work.enter();
     port::Clock& clock = gateway->core.ports.clock;
     EngineUsage& usage = *request->usage;
-    const bool is_listing = request->kind == Kind::kListing;
+    const bool is_listing = request->kind == RequestKind::kListing;
     int& running = is_listing ? usage.listings : usage.reads;
-    const int weight = request->kind == Kind::kUpload ? 0 : 1;
-    while (running + weight > (is_listing ? kListingsMax : kReadsMax)) {
+    const int slots = request->kind == RequestKind::kUpload ? 0 : 1;
+    while (running + slots > (is_listing ? kListingsMax : kReadsMax)) {
         (void)co_await usage.request_ended.wait_until(clock, clock.now() + seconds(1));
         if (request->is_abandoned) co_return;
     }
-    running += weight;
+    running += slots;
     ++gateway->request_count;
     request->result = co_await std::move(task);
     if (!*request->result && !request->is_abandoned) ++gateway->failure_count;
-    running -= weight;
+    running -= slots;
     // A store that completes at once would otherwise resume all queued requests recursively.
     co_await port::yield(gateway->core.ports.spawn);
     usage.request_ended.notify_all();
     request->done.notify_all();
 }
 
-/// `task` must own its arguments. Only `Kind::kRead` can find that an object has changed.
+/// `task` must own its arguments. Only `RequestKind::kRead` can find that an object has changed.
 template <class T>
 Task<contract::Result<T>> await_request(CoreGateway* gateway, std::shared_ptr<EngineUsage> usage,
-                                        const SessionContext* context, StorePtr store, Kind kind,
-                                        Task<objects::Result<T>> task) {
+                                        const SessionContext* context, StorePtr store,
+                                        RequestKind kind, Task<objects::Result<T>> task) {
     const auto request = std::make_shared<Request<T>>(store, std::move(usage), kind);
     port::Clock& clock = gateway->core.ports.clock;
     ++store->waiter_count;
@@ -117,12 +117,12 @@ Task<contract::Result<T>> await_request(CoreGateway* gateway, std::shared_ptr<En
     --store->waiter_count;
     if (!request->result) {
         request->is_abandoned = true;
-        if (kind != Kind::kUpload && store->waiter_count == 0) gateway->cancel(store);
+        if (kind != RequestKind::kUpload && store->waiter_count == 0) gateway->cancel(store);
         co_return cancelled_wait();
     }
     if (*request->result) co_return **std::move(request->result);
     const objects::Error& error = request->result->error();
-    if (kind == Kind::kRead && error.fault == objects::Fault::kNotFound) {
+    if (kind == RequestKind::kRead && error.fault == objects::Fault::kNotFound) {
         co_return contract::fail(sqlstate::kObjectNotInPrerequisiteState, error.text,
                                  "The object was replaced or deleted during the statement. Run "
                                  "the statement again.");
@@ -270,7 +270,7 @@ Task<contract::Result<ipc::ObjectList>> Session::list(schema::ObjectUrl url, std
     DLOG_CO_TRY_ASSIGN(const StorePtr store, co_await gateway_.open(url, false));
     const auto is_abandoned = std::make_shared<std::atomic<bool>>(false);
     auto objects = co_await await_request(
-        &gateway_, usage_, &context_, store, Kind::kListing,
+        &gateway_, usage_, &context_, store, RequestKind::kListing,
         select_objects(&gateway_.core.ports.spawn, store, url, count, is_abandoned));
     *is_abandoned = true;
     if (!objects) co_return std::unexpected(std::move(objects).error());
@@ -323,7 +323,7 @@ Session::ResponseTask Session::serve(ipc::ReadObject request) {
     objects::ForeignObject object{request.key, static_cast<std::uint64_t>(request.size),
                                   request.version};
     auto response =
-        co_await await_request(&gateway_, usage_, &context_, store, Kind::kRead,
+        co_await await_request(&gateway_, usage_, &context_, store, RequestKind::kRead,
                                read_object(store, std::move(object),
                                            static_cast<std::uint64_t>(request.position), length));
     if (response) gateway_.read_bytes += length;
@@ -356,7 +356,7 @@ Session::ResponseTask Session::serve(ipc::CreateObject request) {
     upload->requested_url = request.url;
     upload->store = store;
     uploads_.emplace(request.upload, upload);
-    co_return co_await await_request(&gateway_, usage_, &context_, store, Kind::kUpload,
+    co_return co_await await_request(&gateway_, usage_, &context_, store, RequestKind::kUpload,
                                      begin_upload(upload, upload->busy.enter()));
 }
 
@@ -382,7 +382,7 @@ Session::ResponseTask Session::serve(ipc::WriteObject request) {
     upload->buffered_bytes += added;
     gateway_.written_bytes += request.data.size();
     auto response =
-        co_await await_request(&gateway_, usage_, &context_, upload->store, Kind::kUpload,
+        co_await await_request(&gateway_, usage_, &context_, upload->store, RequestKind::kUpload,
                                continue_upload(upload, upload->busy.enter(),
                                                Buffer::copy_of(request.data), request.is_commit));
     if (request.is_commit) {
@@ -400,7 +400,7 @@ Session::ResponseTask Session::serve(ipc::EndObject request) {
     if (!upload->is_open && !request.removes) co_return Response();
     const UploadPtr previous = request.removes ? std::exchange(last_removed_, upload) : nullptr;
     auto response = co_await await_request(
-        &gateway_, usage_, &context_, upload->store, Kind::kUpload,
+        &gateway_, usage_, &context_, upload->store, RequestKind::kUpload,
         end_upload(&gateway_.core.ports.spawn, upload, request.removes, previous));
     if (!response && response.error().sqlstate == sqlstate::kQueryCanceled) response = Response();
     if (response && request.removes && upload->may_be_committed)
@@ -422,7 +422,8 @@ void Session::abort_uploads() {
     for (const auto& [number, upload] : std::exchange(uploads_, {})) {
         if (!upload->is_open) continue;
         spawn.spawn(run_request(
-            &gateway_, std::make_shared<Request<Response>>(upload->store, usage_, Kind::kUpload),
+            &gateway_,
+            std::make_shared<Request<Response>>(upload->store, usage_, RequestKind::kUpload),
             end_upload(&spawn, upload, false, nullptr)));
     }
 }

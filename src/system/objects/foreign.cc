@@ -163,7 +163,7 @@ Result<Buffer> read_file_version(const std::string& root, ForeignObject& object,
 }
 
 template <class Work>
-auto off_loop(RunBlocking run, Work work) -> Task<decltype(work())> {
+auto run_offloaded(RunBlocking run, Work work) -> Task<decltype(work())> {
     decltype(work()) result;
     co_await run([&] { result = work(); });
     co_return result;
@@ -185,7 +185,7 @@ class ForeignFileWriter final : public Writer {
     }
 
     Task<Result<void>> write(std::vector<Buffer> parts) override {
-        return off_loop(run_, [this, parts = std::move(parts)] {
+        return run_offloaded(run_, [this, parts = std::move(parts)] {
             for (const Buffer& part : parts) {
                 for (ByteView rest = part.view(); outcome_ && !rest.empty();) {
                     const ssize_t count = ::write(file_.get(), rest.data(), rest.size());
@@ -198,7 +198,7 @@ class ForeignFileWriter final : public Writer {
     }
 
     Task<Result<void>> commit() override {
-        return off_loop(run_, [this] {
+        return run_offloaded(run_, [this] {
             const int dir = dir_.get();
             if (outcome_ &&
                 (::fsync(file_.get()) != 0 ||
@@ -241,7 +241,7 @@ class ForeignDirectory final : public ForeignStore {
         : ports_(ports), root_(std::move(root)), run_(std::move(run)) {}
 
     Task<Result<void>> select(Selection* selection) override {
-        return off_loop(run_, [this, selection]() -> Result<void> {
+        return run_offloaded(run_, [this, selection]() -> Result<void> {
             const std::string& prefix = selection->prefix;
             const Result<Descriptor> dir = open_parent(root_, prefix, "list");
             if (!dir && dir.error().fault == Fault::kNotFound) return {};
@@ -253,18 +253,18 @@ class ForeignDirectory final : public ForeignStore {
 
     Task<Result<Buffer>> read_version(ForeignObject* object, std::uint64_t position,
                                       std::size_t length) override {
-        return off_loop(run_,
-                        [=, this] { return read_file_version(root_, *object, position, length); });
+        return run_offloaded(
+            run_, [=, this] { return read_file_version(root_, *object, position, length); });
     }
 
     Task<Result<WriterPtr>> upload(std::string key) override {
         auto writer = std::make_unique<ForeignFileWriter>(ports_, run_, std::move(key));
-        DLOG_CO_TRY(co_await off_loop(run_, [&] { return writer->create(root_); }));
+        DLOG_CO_TRY(co_await run_offloaded(run_, [&] { return writer->create(root_); }));
         co_return std::move(writer);
     }
 
     Task<Result<void>> erase(std::string key) override {
-        return off_loop(run_, [this, key = std::move(key)]() -> Result<void> {
+        return run_offloaded(run_, [this, key = std::move(key)]() -> Result<void> {
             DLOG_TRY_ASSIGN(const Descriptor dir, open_parent(root_, key, "remove"));
             if (::unlinkat(dir.get(), file_name_of(key).c_str(), 0) == 0 || errno == ENOENT)
                 return {};
