@@ -203,7 +203,9 @@ def test_a_damaged_object_gives_a_storage_error_until_it_is_restored(node, store
         assert eventually(lambda: fetch(1), until=lambda got: got != (wire.NO_ERROR, [])) == (KAFKA_STORAGE_ERROR, [])
         eventually(lambda: any(path.name in node.log for path in paths), "the log names the object")
         assert node.metric("dlog_tier_download_errors_total") > 0
-        assert any(path.name in tier_status(node, "events")["error"] for path in paths)
+        # The status shows a failed read only for a minute, so each attempt repeats it.
+        eventually(lambda: fetch(1) and tier_status(node, "events").get("error") or "", "the status names the object",
+                   until=lambda error: any(path.name in error for path in paths))
         if (suffix, damage) == (".log", "deleted"):  # Both retry for 5 seconds.
             command = [BINARY, "consume", "events", "--timeout-ms", "5000", "--bootstrap", node.bootstrap]
             ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
@@ -215,7 +217,8 @@ def test_a_damaged_object_gives_a_storage_error_until_it_is_restored(node, store
         for path, contents in intact.items():
             path.write_bytes(contents)
         eventually(lambda: fetch(1), equals=(wire.NO_ERROR, [b"second"]))
-        assert "a read of" not in (tier_status(node, "events")["error"] or "")
+        eventually(lambda: tier_status(node, "events"), "the status no longer shows the read", wait_s=50,
+                   until=lambda status: status and "a read of" not in (status["error"] or ""))
     assert consume(node, "events") == values
 
 

@@ -101,7 +101,8 @@ def test_a_cluster_serves_remote_records_after_it_loses_their_leader(cluster):
     admin = kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
     create_tiered(cluster, "t")
     produce_remote(cluster, 0, 100)
-    leader = admin.list_topics("t", PATIENCE_S).topics["t"].partitions[0].leader
+    leader = eventually(lambda: admin.list_topics("t", PATIENCE_S).topics["t"].partitions[0].leader,
+                        "the responding node knows the leader", until=cluster.nodes.__contains__, ignoring=KeyError)
     for node in cluster.nodes.values():
         eventually(lambda: on_disk(node), "the records leave each disk", equals=b"")
     assert cluster.nodes[leader].stop() == 0

@@ -1,9 +1,12 @@
 """The leader replaces damaged objects, and copes with leftovers, clones and repeated unclean recoveries."""
 
 import shutil
+import struct
+import time
 
 import confluent_kafka as kafka
 import confluent_kafka.admin
+import crc32c
 import pytest
 from dlog_command import dlog, dlog_at
 from node import Node, NodeCluster, files_below
@@ -217,6 +220,59 @@ def test_deletions_resume_once_the_conflict_is_deleted(node, store):
     (registration.parent.parent / "conflict").unlink()
     eventually(lambda: remote_segments(store), "the expired segments are deleted", equals=[])
     eventually(lambda: tier_status(node, "t")["error"], "the error ends", until=lambda error: error is None)
+
+
+def test_the_sweep_keeps_the_manifest_of_a_list_whose_claims_began_again(tmp_path, store):
+    with Node(tmp_path / "node", tier_settings(store, {"tier-orphan-age-ms": "100"})) as node:
+        create_tiered(node, "t")
+        upload(node, 0, 10)
+        partition = remote_segments(store)[0].parent
+        cluster_id, *rest = partition.relative_to(store).parts
+        wait_for_new_object(store, "topic", set())
+        eventually(lambda: [name for name in names_in(store, "manifests") if not name.startswith("1.1.")])
+        note = store.joinpath("clusters", cluster_id, "purged", *rest, f"9.1000000.{'0' * 16}")
+        note.parent.mkdir(parents=True)
+        note.touch()
+        eventually(note.exists, "the sweep has run", equals=False)
+        assert names_in(store, "manifests")
+
+
+def add_producers(node, count: int, idle_s: int) -> None:
+    """Adds producers with five batches at offset 0 to the checkpoint of "t", which has no transactions."""
+    (path,) = files_below(node.data / "topics" / "t", "log.checkpoint")
+    state = struct.pack("<hBBq", 0, 5, 0, int(time.time() - idle_s) * 1000) + bytes(5 * 24)
+    file = bytearray(path.read_bytes()) + b"".join(struct.pack("<q", 2**62 + i) + state for i in range(count))
+    struct.pack_into("<Iq", file, 36, struct.unpack_from("<I", file, 36)[0] + count, len(file))
+    struct.pack_into("<I", file, 8, crc32c.crc32c(file[:8] + file[12:]))
+    path.write_bytes(file)
+
+
+@pytest.mark.parametrize("is_tiered, idle_s", [(False, 0), (True, 1000), (True, 0)])
+def test_too_many_producers_delay_a_replica_only_if_they_could_duplicate_remote_records(cluster, is_tiered, idle_s):
+    *kept, replaced = cluster.nodes.values()
+    if is_tiered:
+        create_tiered(cluster, "t")
+    else:
+        dlog(cluster, "topic", "create", "t", "-p", 1, "-c", "segment.ms=100", "-c", "retention.ms=1")
+    write(cluster, 0, 10)
+    for node in kept:
+        node.wait_for_log("local_log_start_offset=10")
+    replaced.kill()
+    shutil.rmtree(replaced.data)
+    for node in kept:
+        assert node.stop() == 0
+        add_producers(node, 180_000, idle_s)
+    for node in cluster.nodes.values():
+        node.start(0)
+    is_delayed = is_tiered and idle_s == 0
+    text = "cannot catch up yet" if is_delayed else "a new replica does not learn of"
+    eventually(lambda: any(text in node.log for node in kept), "the leader reports the producers")
+    if not is_delayed:
+        dlog(cluster, "topic", "alter", "t", "-c", "retention.ms=-1", "-c", "local.retention.ms=-2")
+        write(cluster, 10, 11)
+        eventually(lambda: any(b"record-000010" in path.read_bytes()
+                               for path in files_below(replaced.data / "topics" / "t", "*.log")),
+                   "the replica catches up", ignoring=FileNotFoundError)
 
 
 def test_a_running_leader_lists_nothing_in_a_store_that_has_replaced_its_own(tmp_path, node, store):

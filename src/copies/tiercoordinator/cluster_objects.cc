@@ -49,6 +49,12 @@ bool precedes_purge(const std::string& name, const tier::ManifestVersion& purge)
     return version && version->claim <= purge.claim && version->sequence <= purge.sequence;
 }
 
+/// True for a segment that was created after the purge.
+bool follows_purge(const std::string& name, const tier::ManifestVersion& purge) {
+    const auto id = tier::parse_object_name(name);
+    return id && id->created.ms > purge.sequence;
+}
+
 /// Deletes this cluster's pins on the segments that have expired here, or whose topic is gone.
 Task<Result<void>> release_pins(node::Core* core, SegmentLists* lists, objects::Store* store) {
     const std::string cluster_id = core->view->state().cluster_id();
@@ -169,8 +175,12 @@ Task<Result<void>> SegmentLists::sweep() {
         if (!purge || purge->sequence > newest_ms) continue;
         const std::string partition = cluster_id + '/' + std::string(folder.substr(prefix.size()));
         DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(partition)));
+        // A manifest's name has no time, so it may belong to a later list with a repeated claim.
+        const bool is_in_use = std::ranges::any_of(
+            entries, [&](const objects::Entry& one) { return follows_purge(one.name, *purge); });
         std::vector<std::string> names;
         for (objects::Entry& entry : entries) {
+            if (is_in_use && entry.name.starts_with(partition + "manifests/")) continue;
             if (precedes_purge(entry.name, *purge)) names.push_back(std::move(entry.name));
         }
         // The note stays until nothing is left, because pinned segments are not deleted yet.

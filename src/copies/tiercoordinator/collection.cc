@@ -194,7 +194,11 @@ Task<Result<bool>> SegmentLists::check_history(ListPtr list, Offset start, Versi
 
 Task<Result<void>> SegmentLists::check_may_delete(ListPtr list) {
     DLOG_CO_TRY(co_await check_history(list, list->start));
-    co_return from_store(co_await check_no_conflict(store_, owner_of(list->key).cluster_id));
+    auto checked = co_await check_no_conflict(store_, owner_of(list->key).cluster_id);
+    // A leader retries a failure of the store with every job, which would slow its uploads.
+    if (!checked && checked.error().fault == objects::Fault::kExists)
+        co_return unexpected(Error{ListFault::kConflict, std::move(checked.error().text)});
+    co_return from_store(std::move(checked));
 }
 
 Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {

@@ -188,6 +188,7 @@ TEST_CASE_FIXTURE(ListNodes,
     objects.erase(ahead);
     const std::string conflict = "clusters/" + owner.cluster_id + "/nodes/conflict";
     CHECK(await(lists().remove_orphans(key)).error().text.starts_with(conflict));
+    CHECK(await(lists().remove_orphans(key)).error().fault == ListFault::kConflict);
     objects.erase(conflict);
     CHECK(succeed(lists().remove_orphans(key)) == 2);
     CHECK(count(".log") == 22);

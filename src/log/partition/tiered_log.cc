@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -29,6 +30,9 @@ constexpr std::size_t kDownloadBytesMax = 4 << 20;
 /// An Install must fit in the send queue of a link, beside other messages. A producer takes 44 to
 /// 176 bytes.
 constexpr std::size_t kInstallStateBytesMax = 24 << 20;
+/// A client that has been idle this long has stopped retrying: it is three times the default
+/// delivery timeout of librdkafka, and the default limit of a transaction.
+constexpr Duration kProducerRetryTime = seconds(900);
 
 /// True if `bytes` are whole, contiguous batches, the first of which contains `from`.
 bool continue_log_at(ByteView bytes, Offset from) {
@@ -59,6 +63,43 @@ Buffer with_own_epochs(Buffer bytes, const storage::Log& log) {
         const auto position = static_cast<std::size_t>((*batch)->bytes.data() - bytes.data());
         record::set_leader_epoch(copy.mutable_view().subspan(position), epoch);
     }
+}
+
+/// Adds up the entries of docs/formats/checkpoint.md, which is much faster than encoding them.
+bool fits_install(const storage::LogImage& image) {
+    std::size_t bytes = 12 * image.epochs.size();
+    for (const auto& [id, one] : image.producers) {
+        const bool is_transactional = one.has_open_transaction() || one.marker_offset != kNoOffset;
+        bytes += 20 + 24 * std::size_t{one.batch_count} + (is_transactional ? 36 : 0);
+    }
+    return bytes <= kInstallStateBytesMax;
+}
+
+/// Encodes an install image. If it is too large, idle producers expire early. Returns nullopt while
+/// a tiered log has too many recent ones: the replica would accept their duplicates once it leads.
+std::optional<Buffer> encode_install(const PartitionState& state, storage::LogImage image) {
+    if (fits_install(image)) return storage::encode_checkpoint(image);
+    const port::Ports& ports = state.services.ports;
+    const std::vector<LogField> fields{{"folder", state.dir.path()},
+                                       {"producers", image.producers.size()}};
+    const std::int64_t idle_ms = ports.clock.wall_now().ms - kProducerRetryTime.ms();
+    std::erase_if(image.producers, [idle_ms](const auto& one) {
+        return !one.second.has_open_transaction() && one.second.last_timestamp.ms <= idle_ms;
+    });
+    const bool fits = fits_install(image);
+    if (!fits && image.has_remote_range()) {
+        ports.log.write(LogLevel::kError,
+                        "a replica cannot catch up yet, because too many producers have written "
+                        "to the partition within 15 minutes; reuse producers",
+                        fields);
+        return std::nullopt;
+    }
+    ports.log.write(LogLevel::kWarn,
+                    "the partition has too many producers, so a new replica does not learn of "
+                    "those that are idle or whose records were deleted; reuse producers",
+                    fields);
+    // Without a remote range, retention has deleted their records, so Kafka forgets them too.
+    return fits ? storage::encode_checkpoint(image) : Buffer();
 }
 
 }  // namespace
@@ -144,16 +185,8 @@ Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
         if (is_done) break;
     }
     if (start < partition->first_offset()) co_return std::nullopt;
-    const storage::LogImage image =
-        storage::install_image(log_, start, is_tiered, std::move(last), spanning);
-    const Buffer encoded = storage::encode_checkpoint(image);
-    if (encoded.size() <= kInstallStateBytesMax) co_return encoded;
-    // A replica without some of the producers would accept their duplicates once it leads.
-    state_.services.ports.log.error(
-        "a replica cannot catch up, because the partition has too many producers; lower "
-        "producer.id.expiration.ms, and reuse producers",
-        {{"folder", state_.dir.path()}, {"producers", image.producers.size()}});
-    co_return std::nullopt;
+    co_return encode_install(
+        state_, storage::install_image(log_, start, is_tiered, std::move(last), spanning));
 }
 
 // The functions below read from the tier. They do not hold `PartitionState::work`, so that a slow
