@@ -225,7 +225,7 @@ dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(pe
 dlog_mutant(unlisted tiermanager/store_job.cc "drop_limit_ = checked" "drop_limit_ = log_->high_watermark()")
 dlog_mutant(trimmed tiermanager/store_job.cc "lists.trim(claim(), start)"
     "lists.trim(claim(), std::max(start, list_->end))")
-dlog_mutant(stateless partition/tiered_log.cc "storage::encode_checkpoint(image)" "Buffer()")
+dlog_mutant(stateless partition/tiered_log.cc "return storage::encode_checkpoint(image)" "return Buffer()")
 dlog_mutant(boundary partition/tiered_log.cc "aborted.marker_offset >= request.from" "aborted.first_offset >= request.from")
 dlog_mutant(undecided partition/tiered_log.cc "std::min(state_.last_stable_offset()," "std::min(state_.high_watermark,")
 dlog_mutant(skipped partition/tiered_log.cc ": Error::kRemoteFailed" ": Error::kOffsetOutOfRange")
