@@ -16,7 +16,9 @@ CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
 TIERS_PAGE = "docs/tiered-storage.md"
 KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
-PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, KUBERNETES_PAGE)
+# These pages need a super user, and the shared node's client is none once docs/security.md has added ACLs.
+EXTERNAL_PAGES = ("docs/external-tables.md", "docs/copy.md")
+PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, KUBERNETES_PAGE, *EXTERNAL_PAGES)
 
 # These commands can be repeated, and show state that follows an earlier command by a moment: transaction markers, a
 # view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
@@ -80,7 +82,6 @@ def reader(tmp_path_factory):
         "listen": f"127.0.0.1:{ports[0]},tls://127.0.0.1:{ports[1]}",
         "ssl-keystore-location": str(authority.issue("given")),
         "otlp-http": f"127.0.0.1:{ports[2]}",
-        "external-dir": str(folder),
     }
     with Node(tmp_path_factory.mktemp("node"), settings, port=ports[0]) as node:
         yield Reader(folder, {
@@ -112,6 +113,14 @@ def test_the_commands_for_tiered_storage_do_what_the_page_says(tmp_path):
     settings = tier_settings(tmp_path / "tier")
     with Node(tmp_path / "first", settings) as first, Node(tmp_path / "second", settings) as second:
         Reader(tmp_path, {"127.0.0.1:9092": first.bootstrap, "127.0.0.1:9192": second.bootstrap}).follow(TIERS_PAGE)
+
+
+def test_the_commands_for_external_files_do_what_the_pages_say(tmp_path):
+    folder = tmp_path / "work"
+    folder.mkdir()
+    with Node(tmp_path / "node", {"external-dir": str(folder)}) as node:
+        for page in EXTERNAL_PAGES:
+            Reader(folder, {"127.0.0.1:9092": node.bootstrap}).follow(page)
 
 
 def test_readme_leads_to_every_page_with_commands():
