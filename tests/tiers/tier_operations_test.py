@@ -70,7 +70,8 @@ def test_views_triggers_and_column_files_begin_with_the_remote_history(node):
     run(node, "CREATE INDEX ON t (id)")
     dlog(node, "topic", "alter", "t", "-c", "columns=always")
     query = "SELECT word FROM t WHERE id = 777"
-    eventually(lambda: str(run(node, f"EXPLAIN ANALYZE {query}")), until=lambda plan: "Records: 0" in plan)
+    eventually(lambda: str(run(node, f"EXPLAIN ANALYZE {query}")), until=lambda plan: "Sorted copies" in plan)
+    assert "Records: 0" in str(run(node, "EXPLAIN ANALYZE SELECT count(DISTINCT word) FROM t"))
     assert run(node, query) == [("w1",)]
 
 
