@@ -1,0 +1,36 @@
+/// The scalar functions `matches`, `highlight` and `bm25`, and their form in a bound plan.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "duck/duckdb.h"
+#include "fulltext/query.h"
+
+namespace dlog::duck {
+
+void add_text_functions(duckdb::DatabaseInstance& database);
+
+/// A bound call of `matches(text, query [, analyzer])` or `bm25(text, query [, analyzer])`. Its
+/// text is `children[0]`. Both return NULL if an argument is NULL.
+struct TextCall {
+    bool is_score = false;  ///< `bm25`, which returns DOUBLE
+    /// Null unless the query and the analyzer are both constants other than NULL.
+    std::shared_ptr<const fulltext::Query> query;
+    std::string query_text;
+    std::string analyzer;
+};
+
+/// Returns nullopt for any other expression. Throws if a constant query is invalid.
+[[nodiscard]] std::optional<TextCall> text_call_of(duckdb::ClientContext& context,
+                                                   const duckdb::Expression& expression);
+
+/// Completes a call of `bm25`. Evaluating one without statistics throws an error that asks for a
+/// table's column and a constant query. Copies of the expression keep the statistics.
+void set_statistics(duckdb::Expression& call, fulltext::Statistics statistics);
+
+/// Throws the error with its SQLSTATE.
+[[noreturn]] void throw_fulltext_error(const fulltext::Error& error);
+
+}  // namespace dlog::duck

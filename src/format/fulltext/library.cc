@@ -1,0 +1,1 @@
+#include "fulltext/query.h"
