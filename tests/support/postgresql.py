@@ -8,11 +8,12 @@ import subprocess
 
 import psycopg
 import pytest
-from node import free_port
+from node import ROOT, free_port
 from waiting import eventually
 
 # The client package creates these directories too, but without initdb.
 PROGRAMS = sorted(file.parent for file in pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"))
+WITH_PGVECTOR = ROOT / ".cache/pgvector/bin"
 
 
 def cpu_with_ended_s(pid: int) -> float:
@@ -22,10 +23,15 @@ def cpu_with_ended_s(pid: int) -> float:
 
 
 class PostgreSql:
-    """With its own defaults, but for `settings`. Anyone on this machine may connect, as ann."""
+    """With its own defaults, but for `settings`. Anyone on this machine may connect, as ann.
 
-    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None):
-        if not PROGRAMS:
+    `programs` is the directory of another installation than Debian's, such as `WITH_PGVECTOR`.
+    """
+
+    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None,
+                 programs: pathlib.Path | None = None):
+        programs = programs or max(PROGRAMS, default=None)
+        if not programs or not programs.exists():
             pytest.skip("the PostgreSQL server is missing: run ./dev setup full")
         self.port = free_port()
         folder.mkdir()
@@ -37,12 +43,11 @@ class PostgreSql:
             folder.parent.chmod(0o755)
         data = folder / "data"
         silent = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, "cwd": folder, **become}
-        initdb = [PROGRAMS[-1] / "initdb", "-D", data, "-U", "ann", "-A", "trust", "--no-sync"]
+        initdb = [programs / "initdb", "-D", data, "-U", "ann", "-A", "trust", "--no-sync"]
         subprocess.run(initdb, check=True, **silent)
         words = [word for name, value in (settings or {}).items() for word in ("-c", f"{name}={value}")]
         place = ["-h", "127.0.0.1", "-p", str(self.port), "-k", str(folder)]
-        self.launch = functools.partial(subprocess.Popen, [PROGRAMS[-1] / "postgres", "-D", data, *place, *words],
-                                        **silent)
+        self.launch = functools.partial(subprocess.Popen, [programs / "postgres", "-D", data, *place, *words], **silent)
         self.start()
 
     def start(self) -> None:

@@ -4,9 +4,9 @@
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
 # .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into .cache/unpacked). The
-# console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt and minio.txt have
-# packages of conda-forge (into .cache/NAME). A stamp in .cache/setup holds a hash of those lists and of the machine's
-# id: while it is unchanged a call costs a few milliseconds.
+# console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt, minio.txt and
+# pgvector.txt have packages of conda-forge (into .cache/NAME). A stamp in .cache/setup holds a hash of those lists and
+# of the machine's id: while it is unchanged a call costs a few milliseconds.
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
 # clouds adds arrow.sh (into .cache/arrow) to build, for `./run --with clouds`.
@@ -114,9 +114,11 @@ install_frameworks() { # ml-requirements.txt into .cache/ml
     "${pip[@]}" --no-deps --no-build-isolation --editable "$root/sdk/python"
 }
 
-fetch_model() { # into .cache/models
-    HF_HUB_DISABLE_TELEMETRY=1 "$root/.cache/ml/bin/hf" download --quiet --cache-dir "$root/.cache/models" \
-        sentence-transformers/all-MiniLM-L6-v2 config.json model.safetensors tokenizer.json tokenizer_config.json
+fetch_model() { # ENVIRONMENT MODEL FILE...: into .cache/models. After a failure, the next set-up tries again.
+    step "fetching a pretrained model" env HF_HUB_DISABLE_TELEMETRY=1 \
+        "$root/$1/bin/hf" download --quiet --cache-dir "$root/.cache/models" "${@:2}" && return 0
+    echo "setup: cannot fetch $2 from Hugging Face, so its tests are skipped; the next call tries again" >&2
+    stamp=incomplete
 }
 
 install_conda() { # NAME: NAME.txt into .cache/NAME
@@ -197,18 +199,23 @@ esac
 if [ "$level" = ml ]; then
     step "installing the wheels of ml-requirements.txt" install_frameworks ||
         die "pip could not install the wheels of tools/setup/ml-requirements.txt, which need 8 GB"
-    if ! step "fetching a pretrained model" fetch_model; then
-        echo "setup: cannot fetch the model from Hugging Face, so its test is skipped; the next call tries again" >&2
-        exit 0
-    fi
+    fetch_model .cache/ml sentence-transformers/all-MiniLM-L6-v2 \
+        config.json model.safetensors tokenizer.json tokenizer_config.json
 fi
-if [[ $level =~ kubernetes|full ]]; then
-    list=${level/full/minio}
+[[ ! $level =~ full|bench ]] || fetch_model .venv Xenova/all-MiniLM-L6-v2 onnx/model.onnx tokenizer.json
+case $level in
+kubernetes) conda_lists=(kubernetes) ;;
+full) conda_lists=(minio pgvector) ;;
+bench) conda_lists=(pgvector) ;;
+*) conda_lists=() ;;
+esac
+for list in "${conda_lists[@]}"; do
     if ! command -v micromamba >/dev/null; then
         echo "setup: micromamba is not installed, so the tests that need $list.txt are skipped" >&2
-        exit 0
+        stamp=incomplete
+        continue
     fi
     step "installing the packages of $list.txt" install_conda "$list" ||
         die "micromamba could not install the packages of tools/setup/$list.txt"
-fi
+done
 echo "$stamp" >"$stamps/$level"
