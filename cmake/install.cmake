@@ -37,4 +37,4 @@ install(FILES ${CMAKE_BINARY_DIR}/dlog-config.cmake ${CMAKE_BINARY_DIR}/dlog-con
 install(TARGETS dlog COMPONENT program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS dlog-engine dlog-functions dlog-schemas COMPONENT program RUNTIME DESTINATION lib/dlog)
 install(FILES ${DLOG_DUCKDB}/libduckdb.so COMPONENT program DESTINATION lib/dlog)
-install(FILES ${DLOG_WASMTIME} COMPONENT program DESTINATION lib/dlog OPTIONAL)
+install(FILES ${DLOG_WASMTIME} ${DLOG_FULLTEXT} COMPONENT program DESTINATION lib/dlog OPTIONAL)

@@ -22,7 +22,7 @@ def test_all_files_have_the_time_of_source_date_epoch_and_the_licences_are_there
         assert {(one.mtime, one.uid) for one in archive} == {(1700000000, 0)}
         licences = archive.extractfile(next(one for one in archive if one.name.endswith("/copyright"))).read().decode()
     for part in ("Stichting DuckDB Foundation", "\nWasmtime\n", "\npreact ", "\nre2=", "\nprotobuf=", "\nglibc=",
-                 "\nApache Arrow, ", "GNU LESSER GENERAL PUBLIC LICENSE"):
+                 "\nApache Arrow, ", "\n---- tantivy ", "GNU LESSER GENERAL PUBLIC LICENSE"):
         assert part in licences
     shutil.rmtree(made)
 

@@ -32,7 +32,7 @@ def needed_libraries(release: Release) -> str:
     (release.scratch / "debian").mkdir(exist_ok=True)
     (release.scratch / "debian/control").write_text("Source: dlog\n\nPackage: dlog\nArchitecture: amd64\n")
     command = ["dpkg-shlibdeps", "-O", "--ignore-missing-info", f"-l{release.scratch}"]
-    binaries = [release.dlog, *release.children, release.duckdb, release.wasmtime, *release.arrow]
+    binaries = [release.dlog, *release.children, release.duckdb, *release.components, *release.arrow]
     found = output_of(*command, *binaries, folder=release.scratch)
     return found.strip().removeprefix("shlibs:Depends=")
 

@@ -64,7 +64,9 @@ def of_console() -> dict[str, str]:
 def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> str:
     """`bundled` are Debian packages with files in this one. If there are any, the common licences are included."""
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
+    sections["USearch"] = (ROOT / ".cache/usearch/LICENSE").read_text()
     sections["Wasmtime"] = (ROOT / ".cache/wasmtime/LICENSE").read_text()
+    sections["tantivy and its dependencies"] = (ROOT / ".cache/fulltext/LICENSES").read_text()
     for name in ("LICENSE.txt", "NOTICE.txt"):
         sections[f"Apache Arrow, with the SDKs of the clouds, {name}"] = (ROOT / ".cache/arrow" / name).read_text()
     sections |= of_duckdb() | of_nanoarrow() | of_console() | of_debian([*compiled_in(release), *bundled])

@@ -16,6 +16,7 @@ SUMMARY = "Kafka broker and SQL database in one program"
 LOADER = "ld-linux-x86-64.so.2"
 DUCKDB = "libduckdb.so"
 WASMTIME = "libwasmtime-51.so"
+FULLTEXT = "libdlog_fulltext.so"
 ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
 # The programs that a node starts.
 CHILDREN = ("dlog-engine", "dlog-functions", "dlog-objects", "dlog-schemas")
@@ -69,11 +70,12 @@ class Release:
 
     def __init__(self, build: pathlib.Path, scratch: pathlib.Path, is_fast: bool):
         self.scratch, self.is_fast = scratch, is_fast
-        for name in ("dlog", *CHILDREN, DUCKDB, WASMTIME, *ARROW):
+        for name in ("dlog", *CHILDREN, DUCKDB, WASMTIME, FULLTEXT, *ARROW):
             if not (build / name).exists():
                 raise PackageError(f"{build} has no {name}: specify a finished release build, such as build/release")
             output_of("strip", "--strip-unneeded", "--remove-section=.comment", "-o", scratch / name, build / name)
-        self.dlog, self.duckdb, self.wasmtime = scratch / "dlog", scratch / DUCKDB, scratch / WASMTIME
+        self.dlog, self.duckdb = scratch / "dlog", scratch / DUCKDB
+        self.components = [scratch / WASMTIME, scratch / FULLTEXT]  # loaded with dlopen
         self.arrow = [scratch / name for name in ARROW]
         self.children = [scratch / name for name in CHILDREN]
 
@@ -96,7 +98,7 @@ class Release:
     @functools.cached_property
     def libraries(self) -> dict[str, pathlib.Path]:
         """This machine's libraries that the programs load, by the names that they ask for. The loader is among them."""
-        listed = output_of("ldd", self.dlog, *self.children, self.wasmtime)
+        listed = output_of("ldd", self.dlog, *self.children, *self.components)
         if missing := re.findall(r"(\S+) => not found", listed):
             raise PackageError(f"this machine lacks {missing[0]}: build the packages where the program was built")
         paths = map(pathlib.Path, re.findall(r"^\t(?:\S+ => )?(/.*) \(0x", listed, re.MULTILINE))
@@ -112,7 +114,7 @@ class Release:
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in self.children:
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
-        for library in (self.wasmtime, self.duckdb, *self.arrow):
+        for library in (*self.components, self.duckdb, *self.arrow):
             files.add(f"usr/lib/dlog/{library.name}", library)
 
     def add_help(self, files: Files, share: str) -> None:

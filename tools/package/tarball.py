@@ -6,6 +6,7 @@
     lib/dlog/names/dlog, dlog-*       links to the loader, which give the processes their names
     lib/dlog/bundled/                 the programs and their libraries
     lib/dlog/libwasmtime-*.so         opened beside the loader (wasm/library.cc)
+    lib/dlog/libdlog_fulltext.so      likewise (fulltext/library.cc)
     lib/dlog/locale/                  UTF-8 for the SQL shell
 """
 
@@ -36,7 +37,8 @@ def make(release: Release) -> tuple[str, bytes]:
         files.add(f"lib/dlog/bundled/{program.name}", program)
     for library in (release.duckdb, *release.arrow):
         files.add(f"lib/dlog/bundled/{library.name}", library)
-    files.add(f"lib/dlog/{release.wasmtime.name}", release.wasmtime)
+    for library in release.components:
+        files.add(f"lib/dlog/{library.name}", library)
     for name, library in release.libraries.items():
         if name == LOADER:
             files.add("lib/dlog/dlog-loader", library, PROGRAM)

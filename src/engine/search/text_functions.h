@@ -13,7 +13,7 @@ namespace dlog::duck {
 void add_text_functions(duckdb::DatabaseInstance& database);
 
 /// A bound call of `matches(text, query [, analyzer])` or `bm25(text, query [, analyzer])`. Its
-/// text is `children[0]`. Both return NULL if an argument is NULL.
+/// text is `children[0]`. With a NULL argument, `matches` is NULL and `bm25` is 0.
 struct TextCall {
     bool is_score = false;  ///< `bm25`, which returns DOUBLE
     /// Null unless the query and the analyzer are both constants other than NULL.

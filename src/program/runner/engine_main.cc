@@ -23,6 +23,7 @@
 #include "base/heap.h"
 #include "contract/engine.h"
 #include "duck/freed_memory.h"
+#include "fulltext/query.h"
 #include "ipc/shm/layout.h"
 #include "ipc/start_options.h"
 #include "remote/frame_stream.h"
@@ -77,6 +78,7 @@ std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& opti
     ::tzset();
     // The sandbox cannot open it later. Nothing of it runs before a statement calls a function.
     if (!options.engine.is_builder) wasm::load_library();
+    if (!options.engine.is_builder) fulltext::load_library();
     bool is_held = sandbox::limit_process(options.process_bytes);
     const bool has_files = sandbox::limit_files(
         {options.engine.spill_dir, options.engine.tables_dir, options.engine.columns_dir});

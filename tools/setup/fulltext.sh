@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# fulltext.sh DIRECTORY: builds the optional component `fulltext` from src/format/fulltext/crate, and collects the
+# licences of its crates. Cargo.lock pins their versions and checksums. The first build takes about 6 CPU-minutes.
+set -euo pipefail
+target=$(realpath -m "${1:?usage: fulltext.sh DIRECTORY}")
+cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../../src/format/fulltext/crate"
+
+mkdir -p "$target"
+exec 9>"$target.lock" # clones may share the cache
+flock 9
+stamp=$(cat Cargo.* src/*.rs | sha256sum)
+[ "$(cat "$target/stamp" 2>/dev/null)" = "$stamp" ] && exit 0
+
+# Debian 12 has a recent Rust as cargo-web. It conflicts with the rustc of the tests, so it is only unpacked.
+unpack_rust() { # DIRECTORY
+    local names package
+    names=$(apt-get --simulate --no-install-recommends install cargo-web | awk '$1 == "Inst" { print $2 }')
+    rm -rf "$1.partial" && mkdir "$1.partial"
+    (cd "$1.partial" && apt-get -qq download $names)
+    for package in "$1.partial"/*.deb; do
+        dpkg-deb --extract "$package" "$1.partial"
+        rm "$package"
+    done
+    mv "$1.partial" "$1"
+}
+
+needed=$(sed -n 's/^rust-version = "1\.\([0-9]*\)"/\1/p' Cargo.toml)
+minor=$(cargo --version 2>/dev/null | cut -d. -f2 || true)
+if ((${minor:-0} < needed)); then
+    rust=$target.rust
+    [ -d "$rust" ] || unpack_rust "$rust"
+    export PATH=$rust/usr/bin:$PATH LD_LIBRARY_PATH=$rust/usr/lib/x86_64-linux-gnu:$rust/usr/lib
+    export CARGO_ENCODED_RUSTFLAGS=--sysroot=$rust/usr$'\x1f'-Clinker=clang-19
+fi
+cargo build --release --locked --target-dir "$target.target"
+
+cargo metadata --locked --format-version 1 --filter-platform x86_64-unknown-linux-gnu | python3 -c '
+import json, pathlib, sys
+print("The Rust standard library\nLicense: MIT OR Apache-2.0")
+for crate in json.load(sys.stdin)["packages"]:
+    if crate["source"]:
+        print("\n---- {name} {version}\nLicense: {license}".format(**crate), *crate["authors"], sep="\n")
+        for file in sorted(pathlib.Path(crate["manifest_path"]).parent.iterdir()):
+            if file.is_file() and file.name.upper().startswith(("LICEN", "COPYING", "NOTICE")):
+                print("\n" + file.read_text(errors="replace"))
+' >"$target/LICENSES"
+# A running engine has the old file mapped, so it is replaced and not overwritten.
+cp "$target.target/release/libdlog_fulltext.so" "$target/partial"
+mv "$target/partial" "$target/libdlog_fulltext.so"
+echo "$stamp" >"$target/stamp"
