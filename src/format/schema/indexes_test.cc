@@ -38,8 +38,31 @@ TEST_CASE("a line that is no index is refused") {
 }
 
 TEST_CASE("a kind of a later version is read and kept, but cannot be set") {
-    CHECK(rewritten("a hnsw (x)") == "a hnsw (x)");
-    CHECK(rejection("a hnsw (x)").contains("has unknown kind hnsw"));
+    CHECK(rewritten("a ivfflat (x)") == "a ivfflat (x)");
+    CHECK(rejection("a ivfflat (x)").contains("has unknown kind ivfflat"));
+}
+
+TEST_CASE("a search index keeps its operator class and its parameters") {
+    const std::string text =
+        "a hnsw (x vector_ip_ops) WITH (ef_construction='20', m='8')\nb fulltext (y)";
+    CHECK(rewritten("a hnsw (x public.VECTOR_IP_OPS) with (M = 8, ef_construction = '20') "
+                    "b fulltext (y)") == text);
+    CHECK(rewritten(text) == text);
+    const HnswOptions options = hnsw_options(parse_indexes(text)->at(0)).value();
+    CHECK(options.metric == VectorMetric::kInnerProduct);
+    CHECK(options.m == 8);
+    CHECK(options.ef_construction == 20);
+    CHECK(fulltext_analyzer(parse_indexes(text)->at(1)) == "simple");
+}
+
+TEST_CASE("operator classes and parameters must suit the method") {
+    CHECK(rejection("a hnsw (x)").contains("operator classes"));
+    CHECK(rejection("a hnsw (x vector_l2_ops) WITH (m = 1)").contains("from 2 to 100"));
+    CHECK(rejection("a hnsw (x vector_l2_ops) WITH (m = 33)").contains("2 * m"));
+    CHECK(rejection("a fulltext (x, y)").contains("multicolumn"));
+    CHECK(rejection("a fulltext (x) WITH (m = 2)").contains("unrecognized parameter"));
+    CHECK(rejection("a btree (x) WITH (m = 2)").contains("cannot have parameters"));
+    CHECK_FALSE(parse_indexes("a hnsw (x vector_l2_ops) WITH (m = 2, m = 3)"));
 }
 
 }  // namespace
