@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "builtins/json_parts.h"
 #include "logql/extractors.h"
+#include "logql/indexed_words.h"
 #include "logql/pipeline.h"
 
 namespace dlog::logql {
@@ -397,7 +398,8 @@ Result<void> read_lines(api::Source& source, const LogQuery& query, TimeRange ra
     }
     LineReader reader(source, query, needed ? &*needed : nullptr,
                       [&take](Line& line, Position) { return take(line); });
-    return reader.read(range, condition_of(query.selector, query.stages, range).sql);
+    const std::string indexed = index_condition(source, query.stages);
+    return reader.read(range, condition_of(query.selector, query.stages, range).sql + indexed);
 }
 
 Result<std::vector<Entry>> read_entries(api::Source& source, const LogQuery& query, TimeRange range,
@@ -406,13 +408,14 @@ Result<std::vector<Entry>> read_entries(api::Source& source, const LogQuery& que
     BestEntries best(limit, is_backward);
     const Take take = [&best](Line& line, Position position) { return best.add(line, position); };
     const Condition whole = condition_of(query.selector, query.stages, range);
+    const std::string indexed = index_condition(source, query.stages);
     if (whole.is_exact) {
         // Read twice the limit, to allow for duplicates.
         const std::int64_t row_limit = 2 * limit;
         const char* const order = is_backward ? " ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC LIMIT "
                                               : " ORDER BY 1, 2, 3, 4 LIMIT ";
         LineReader sorted(source, query, nullptr, take);
-        DLOG_TRY(sorted.read(range, whole.sql + order + std::to_string(row_limit)));
+        DLOG_TRY(sorted.read(range, whole.sql + indexed + order + std::to_string(row_limit)));
         std::vector<Entry> entries = best.take();
         // If too many rows were duplicates or just outside the time range, the result is
         // incomplete, and the windowed scan below runs instead.
@@ -424,7 +427,8 @@ Result<std::vector<Entry>> read_entries(api::Source& source, const LogQuery& que
         TimeRange window = range;
         if (!is_last && is_backward) window.start_ns = range.end_ns -= window_ns;
         if (!is_last && !is_backward) window.end_ns = range.start_ns += window_ns;
-        DLOG_TRY(reader.read(window, condition_of(query.selector, query.stages, window).sql));
+        const Condition condition = condition_of(query.selector, query.stages, window);
+        DLOG_TRY(reader.read(window, condition.sql + indexed));
         if (is_last) break;
     }
     return best.take();
