@@ -9,6 +9,7 @@ from demo_shop import MARKUP, SETTINGS, add_people
 from node import Node
 from playwright.sync_api import expect
 from signals import attributes, gauge, log_line, point, send, span, span_id, trace_id
+from sql_clients import connect
 from waiting import eventually
 from web import path, time_text
 
@@ -285,3 +286,23 @@ def test_the_pages_say_what_fills_them_and_who_may_read_them(visit, node):
     for page in ("traces", "logs", "metrics"):
         window.go(page)
         window.shows(f"dlog acl add --allow bob --operation read --topic dlog_{page}")
+
+
+@pytest.mark.full
+def test_an_indexed_column_offers_a_full_text_search(visit, tmp_path):
+    with Node(tmp_path, SETTINGS) as node, connect(node) as sql:
+        now = signals.send_an_hour(node)
+        texts = ["disks are full", "a full disk", "ramdisk full"]
+        send(node, "logs", {"storage": [log_line(now - 60, 9, text) for text in texts]})
+        sql.execute("CREATE INDEX ON dlog_logs USING fulltext (message) WITH (analyzer = 'english')")
+        window = visit(node)
+        window.go("logs?find=disk")
+        counts(window, "3 lines")
+        choose(window, "Search mode", "Full text in message (english)")
+        counts(window, "2 lines")
+        find(window, '"full disks" OR nothing')
+        counts(window, "1 line")
+        window.go("topics/dlog_logs?tab=rows&find=disk")
+        window.shows("3 rows")
+        choose(window, "Search mode", "Full text in message (english)")
+        window.shows("2 rows")

@@ -2,6 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { SearchBox, useSought } from '../parts/SearchBox';
+import { SearchMode, useFullText } from '../parts/SearchMode';
 import { CloseButton, Empty, Json, type Level, State, Trouble } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
 import {
@@ -117,12 +118,14 @@ export default function Logs({ session }: PageProps) {
   const [service = '', severity = '', trace = '', span = ''] = ['service', 'severity', 'trace', 'span'].map(
     (name) => query.get(name) ?? '',
   );
+  const sought = useSought();
+  const fullText = useFullText(sought);
   const fits = every(
     service && `service = ${literal(service)}`,
     rankOf(severity) > 0 && `severity IN (${severities.slice(rankOf(severity)).map(quoted).join(', ')})`,
     trace && `trace_id = ${literal(trace)}`,
     span && `span_id = ${literal(span)}`,
-    ...useSought().split(/\s+/).filter(Boolean).map(conditionOf),
+    ...(fullText ? [fullText] : sought.split(/\s+/).filter(Boolean).map(conditionOf)),
   );
   const rest = `FROM dlog_logs\nWHERE ${within(range)}\n  AND ${fits}\nORDER BY _timestamp DESC LIMIT ${entriesMax}`;
   const found = useRows<Entry>(
@@ -145,6 +148,7 @@ export default function Logs({ session }: PageProps) {
         </a>
       </div>
       <SearchBox hint="Search by text, service or trace ID">
+        <SearchMode table="dlog_logs" />
         <ServiceChoice table="dlog_logs" range={range} hasRows={!found.isMissing} />
         <select
           aria-label="Severity"

@@ -7,6 +7,7 @@ import { type Answer, settled, useAnswer } from '../node';
 import { planOf, planOfColumns, RowChart } from '../parts/RowChart';
 import { OneRow, RowTable } from '../parts/RowTable';
 import { SearchBox, useSought } from '../parts/SearchBox';
+import { SearchMode, useFullText } from '../parts/SearchMode';
 import { Empty, State, Trouble } from '../parts/small';
 import { change, momentSeen, to, usePlace } from '../route';
 import type { Topic } from '../shapes';
@@ -25,6 +26,8 @@ interface Request {
   name: string;
   topic?: Topic;
   find: string;
+  /// The SQL condition of a full-text query, which replaces the substring search.
+  fullText: string;
   /// A column's name, after `-` for descending order and `+` for ascending order.
   sort: string;
 }
@@ -63,7 +66,8 @@ async function load(request: Request, signal: AbortSignal) {
   const { columns } = await ask('v1/sql', `${all} LIMIT 0`, { signal });
   const matches = columns.map(({ name }) => `contains(lower(${named(name)}::TEXT), lower(${quoted(request.find)}))`);
   const { keys, kept } = orderOf(request, columns);
-  const clauses = [all, request.find && `WHERE ${matches.join(' OR ')}`, keys.length && `ORDER BY ${keys.join(', ')}`];
+  const filter = request.fullText || matches.join(' OR ');
+  const clauses = [all, request.find && `WHERE ${filter}`, keys.length && `ORDER BY ${keys.join(', ')}`];
   // The first statement may have had to start an engine, so it is not measured.
   const startedMs = performance.now();
   const rows = await ask('v1/sql', `${clauses.filter(Boolean).join(' ')} LIMIT ${rowsMax + 1}`, { signal });
@@ -75,7 +79,7 @@ async function load(request: Request, signal: AbortSignal) {
 
 /// Repeats the query while the topic changes, unless `isPaused`.
 function useRows(request: Request, isPaused: boolean): Partial<Attempt> {
-  const key = JSON.stringify([request.find, request.sort, request.topic?.model]);
+  const key = JSON.stringify([request.find, request.fullText, request.sort, request.topic?.model]);
   const latest = useRef({ request, isPaused });
   latest.current = { request, isPaused };
   const last = useRef<Attempt>(undefined);
@@ -102,11 +106,13 @@ function useRows(request: Request, isPaused: boolean): Partial<Attempt> {
 export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
   const isPast = !!momentSeen();
   const find = useSought();
-  const sort = usePlace().query.get('sort') ?? '';
+  const fullText = useFullText(find);
+  const { query } = usePlace();
+  const sort = query.get('sort') ?? '';
   const [isPaused, setPaused] = useState(false);
   const [chosen, setChosen] = useState<{ answer: Rows; row: unknown[] }>();
-  const { value: answer, error, pauseMs = 0 } = useRows({ name, topic, find, sort }, isPaused || !!chosen);
-  useEffect(() => setChosen(undefined), [find, sort]);
+  const { value: answer, error, pauseMs = 0 } = useRows({ name, topic, find, fullText, sort }, isPaused || !!chosen);
+  useEffect(() => setChosen(undefined), [find, fullText, sort]);
 
   // In another order, the first rows would not be the newest or the highest ones.
   const plan = answer && topic?.model === 'live view' && (answer.end || !sort) && planOf(answer, true);
@@ -120,7 +126,8 @@ export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
   return (
     <>
       {plan && <RowChart answer={answer} plan={plan} isLive />}
-      <SearchBox hint="Search all columns">
+      <SearchBox hint={query.get('words') ? 'disk AND "out of space"' : 'Search all columns'}>
+        <SearchMode table={name} />
         {!isPast && (
           <button type="button" onClick={toggle}>
             {isStill ? 'Resume' : 'Pause'}
