@@ -63,6 +63,9 @@ nav:
           - actor-patterns.md
           - flink-and-streams.md
           - columns.md
+          - full-text-search.md
+          - vector-search.md
+          - hybrid-search.md
           - iceberg.md
           - spark.md
           - migration.md
