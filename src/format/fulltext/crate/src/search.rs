@@ -204,6 +204,9 @@ impl Segment {
         within: &Documents,
         mut visit: impl FnMut(DocId, u32),
     ) -> Result<()> {
+        if matches!(within, Documents::List(list) if list.is_empty()) {
+            return Ok(());
+        }
         if phrase.words.len() == 1 {
             return self.word_occurrences(phrase, 0, option, within, visit);
         }
