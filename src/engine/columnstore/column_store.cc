@@ -85,11 +85,12 @@ bool ColumnFile::is_intact() {
 }
 
 std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& files,
-                                             std::uint32_t columns) {
+                                             std::uint32_t columns, std::uint32_t clustering) {
     std::vector<columnar::KnownFile> known;
     for (const ColumnFilePtr& file : files)
         if (!file->is_sorted_copy())
-            known.push_back({file->name().offsets, file->bytes(), file->name().columns == columns});
+            known.push_back({file->name().offsets, file->bytes(), file->name().columns == columns,
+                             file->name().clustering == clustering});
     return known;
 }
 
@@ -132,7 +133,16 @@ std::vector<ColumnFilePtr> ColumnStore::files(const std::string& topic_id, std::
 std::vector<std::string> ColumnStore::topic_ids() {
     const std::lock_guard lock(mutex_);
     std::vector<std::string> ids;
-    for (const auto& [id, topic] : topics_) ids.push_back(id);
+    for (const auto& [id, topic] : topics_)
+        if (!id.contains('.')) ids.push_back(id);
+    return ids;
+}
+
+std::vector<std::string> ColumnStore::index_series_ids() {
+    const std::lock_guard lock(mutex_);
+    std::vector<std::string> ids;
+    for (const auto& [id, topic] : topics_)
+        if (id.contains('.')) ids.push_back(id);
     return ids;
 }
 
@@ -163,7 +173,7 @@ contract::Result<bool> ColumnStore::check_records(const ColumnFilePtr& file, con
 void ColumnStore::add(const ColumnFilePtr& file) {
     const FileName& name = file->name();
     const std::lock_guard lock(mutex_);
-    Partition& partition = topics_[name.topic_id].partitions[name.partition];
+    Partition& partition = topics_[name.series_id()].partitions[name.partition];
     const auto is_original = [&](const ColumnFilePtr& other) {
         return !other->is_sorted_copy() && has_same_rows(other->name(), name);
     };
@@ -198,7 +208,7 @@ void ColumnStore::remove_if(Partition& partition,
 
 void ColumnStore::remove_locked(const ColumnFile& file) {
     if (file.is_removed_) return;
-    Partition* const partition = find(file.name().topic_id, file.name().partition);
+    Partition* const partition = find(file.name().series_id(), file.name().partition);
     DLOG_ASSERT(partition != nullptr, file.path());
     remove_if(*partition, [&](const ColumnFile& other) {
         return file.is_sorted_copy() ? &other == &file : has_same_rows(other.name(), file.name());

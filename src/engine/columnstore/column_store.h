@@ -68,9 +68,10 @@ class ColumnFile {
 using ColumnFilePtr = std::shared_ptr<ColumnFile>;
 
 /// Describes a partition's files for `columnar/jobs.h`, omitting sorted copies. `columns` is the
-/// hash of the topic's current columns.
+/// hash of the topic's current columns, and `clustering` that of its clustering columns.
 [[nodiscard]] std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& files,
-                                                           std::uint32_t columns);
+                                                           std::uint32_t columns,
+                                                           std::uint32_t clustering = 0);
 
 /// The column files of one engine, by topic and partition. Thread-safe.
 class ColumnStore {
@@ -92,6 +93,9 @@ class ColumnStore {
                                                    std::int32_t partition);
     /// Returns the topics that have files or recorded demand.
     [[nodiscard]] std::vector<std::string> topic_ids();
+    /// Returns the `FileName::series_id` of each search index that has files. `files` and
+    /// `remove_topic` accept one in place of a topic id.
+    [[nodiscard]] std::vector<std::string> index_series_ids();
 
     /// Verifies the file's checksum, and removes the file if it is corrupt. Call this before each
     /// use; it reads the file only the first time and after a modification.

@@ -10,6 +10,7 @@ namespace dlog::columnar {
 namespace {
 
 constexpr std::string_view kSortedBy = "by-";
+constexpr std::string_view kSeriesMark = "index-";
 
 /// Consumes a number and the separator after it. Leaves `number` unchanged if there is none.
 template <class Number>
@@ -26,12 +27,19 @@ bool is_topic_id(std::string_view text) {
 
 }  // namespace
 
+std::string FileName::series_id() const {
+    return series == 0 ? topic_id : topic_id + '.' + hex(series, 16);
+}
+
 std::string FileName::text() const {
     std::string text = topic_id + '.' + std::to_string(partition) + '.' +
                        std::to_string(offsets.first) + '-' + std::to_string(offsets.end) + '.' +
                        std::to_string(epoch);
     if (generation != 0) text += '-' + std::to_string(generation);
-    text += '.' + hex(columns, 8) + '.' + hex(checksum, 8) + '.';
+    text += '.' + hex(columns, 8);
+    if (clustering != 0) text += '-' + hex(clustering, 8);
+    text += '.' + hex(checksum, 8) + '.';
+    if (series != 0) return text + std::string(kSeriesMark) + hex(series, 16) + ".segment";
     if (sorted_by == 0) return text + "parquet";
     return text + std::string(kSortedBy) + std::to_string(sorted_by) + ".sorted";
 }
@@ -47,11 +55,16 @@ std::optional<FileName> parse_file_name(std::string_view text) {
     const bool has_generation = rest.find('-') < rest.find('.');
     take_number(rest, name.epoch);
     if (has_generation) take_number(rest, name.generation);
+    const bool is_clustered = rest.find('-') < rest.find('.');
     take_number(rest, name.columns, 16);
+    if (is_clustered) take_number(rest, name.clustering, 16);
     take_number(rest, name.checksum, 16);
     if (rest.starts_with(kSortedBy)) {
         rest.remove_prefix(kSortedBy.size());
         take_number(rest, name.sorted_by);
+    } else if (rest.starts_with(kSeriesMark)) {
+        rest.remove_prefix(kSeriesMark.size());
+        take_number(rest, name.series, 16);
     }
     const bool is_possible = is_topic_id(name.topic_id) && name.partition >= 0 &&
                              name.offsets.first >= 0 && !name.offsets.is_empty() &&

@@ -33,7 +33,16 @@ struct FileName {
     std::int32_t sorted_by = 0;
     /// The `contract::Topic::cleanup_generation` in which the records were read.
     std::int64_t generation = 0;
+    /// A hash of the columns by which the rows are sorted, or 0 if they are in offset order. It is
+    /// appended to `columns` as `-<clustering>`, so that older versions do not take the file.
+    std::uint32_t clustering = 0;
+    /// If it is not 0, the file is a segment of the search index with this hash, and its name ends
+    /// in `index-<series>.segment`.
+    std::uint64_t series = 0;
 
+    /// Identifies the files of a partition that must not overlap: the topic id, followed by
+    /// `.<series>` for a segment.
+    [[nodiscard]] std::string series_id() const;
     [[nodiscard]] std::string text() const;
     bool operator==(const FileName&) const = default;
 };

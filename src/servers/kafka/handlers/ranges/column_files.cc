@@ -47,7 +47,7 @@ port::Task<void> count_column_files(node::Core* core, protocol::ListRangesRespon
     for (const node::ColumnDirectory& dir : dirs) {
         for (const std::string& text : dir.names) {
             const auto name = columnar::parse_file_name(text);
-            if (!name) continue;
+            if (!name || name->series != 0) continue;
             const auto found = partitions.find({name->topic_id, name->partition});
             if (found == partitions.end()) continue;
             const auto file = co_await disk.stat_path(dir.path + "/" + text);
