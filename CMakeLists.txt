@@ -41,6 +41,7 @@ target_include_directories(dlog_options INTERFACE ${CMAKE_SOURCE_DIR}/src ${dire
 enable_testing()
 include(cmake/modules.cmake)
 include(${CMAKE_SOURCE_DIR}/cmake/wasmtime.cmake)
+include(${CMAKE_SOURCE_DIR}/cmake/fulltext.cmake)
 add_subdirectory(src)
 include(cmake/install.cmake)
 foreach(directory tests/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale

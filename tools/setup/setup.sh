@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# setup.sh build|functions|clouds|package|test|sanitize|full|bench|ml|kubernetes: installs dependencies on Debian 12.
+# setup.sh build|functions|clouds|fulltext|package|test|sanitize|full|bench|ml|kubernetes: installs dependencies on
+# Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
@@ -7,15 +8,18 @@
 # console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt, minio.txt and
 # pgvector.txt have packages of conda-forge (into .cache/NAME). A stamp in .cache/setup holds a hash of those lists and
 # of the machine's id: while it is unchanged a call costs a few milliseconds.
+# Every level also runs usearch.sh (into .cache/usearch).
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
 # clouds adds arrow.sh (into .cache/arrow) to build, for `./run --with clouds`.
+# fulltext adds fulltext.sh (into .cache/fulltext) to build, for `./run --with fulltext`; package, full, bench and ml
+# include it.
 # package and test include functions and clouds; all others include test; full includes all but bench, ml and
 # kubernetes.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|functions|clouds|package|test|sanitize|full|bench|ml|kubernetes}
+level=${1:?usage: setup.sh build|functions|clouds|fulltext|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -24,6 +28,7 @@ die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 stamp_of() {
     local machine=(/etc/machine-id /etc/hostname)
     local lists=("$setup"/*.sh "$setup"/*.txt "$setup"/*.xml "$root/console/package-lock.json")
+    lists+=("$root"/src/format/fulltext/crate/{Cargo.*,src/*.rs})
     { cat "${lists[@]}" "${machine[@]}" 2>/dev/null || true; } | sha256sum
 }
 
@@ -160,7 +165,7 @@ exec 8>"$stamps/lock"
 flock -n 8 || step "waiting for another setup" flock 8
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 case $level in
-build | functions | clouds) install_apt build ;;
+build | functions | clouds | fulltext) install_apt build ;;
 package | test) install_apt build "$level" ;;
 ml | kubernetes) install_apt build test ;;
 sanitize | bench) install_apt build test "$level" ;;
@@ -169,16 +174,21 @@ full) install_apt build package test sanitize full ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
 step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
-if [[ ! $level =~ build|clouds ]]; then
+step "fetching USearch" "$setup/usearch.sh" "$root/.cache/usearch" || die "npm could not fetch USearch"
+if [[ ! $level =~ build|clouds|fulltext ]]; then
     step "fetching wasmtime" "$setup/wasmtime.sh" "$root/.cache/wasmtime" || die "pip could not fetch wasmtime"
 fi
-if [[ ! $level =~ build|functions ]]; then
+if [[ ! $level =~ build|functions|fulltext ]]; then
     step "fetching Apache Arrow" "$setup/arrow.sh" "$root/.cache/arrow" || die "pip could not fetch pyarrow"
 fi
-if [[ $level =~ package|full ]]; then
+if [[ $level =~ fulltext|package|full|bench|ml ]]; then
+    step "building the component fulltext" "$setup/fulltext.sh" "$root/.cache/fulltext" ||
+        die "could not build the component fulltext. If apt's lists are old, run as root: apt-get update"
+fi
+if [[ $level =~ package|full$ ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
-[[ $level =~ build|functions|clouds|package ]] && packages=build || packages=test
+[[ $level =~ build|functions|clouds|fulltext|package ]] && packages=build || packages=test
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then
@@ -194,7 +204,7 @@ full | bench)
 esac
 [ "$level" != full ] || install_jars unpack keycloak
 [ "$level" != full ] || install_jars copy spark sql-frameworks debezium tck
-[[ ! $level =~ full|bench ]] || install_npm
+[[ ! $level =~ full$|bench ]] || install_npm
 [ "$level" != bench ] || install_jars copy models tiered-storage
 if [ "$level" = ml ]; then
     step "installing the wheels of ml-requirements.txt" install_frameworks ||
@@ -202,7 +212,7 @@ if [ "$level" = ml ]; then
     fetch_model .cache/ml sentence-transformers/all-MiniLM-L6-v2 \
         config.json model.safetensors tokenizer.json tokenizer_config.json
 fi
-[[ ! $level =~ full|bench ]] || fetch_model .venv Xenova/all-MiniLM-L6-v2 onnx/model.onnx tokenizer.json
+[[ ! $level =~ full$|bench ]] || fetch_model .venv Xenova/all-MiniLM-L6-v2 onnx/model.onnx tokenizer.json
 case $level in
 kubernetes) conda_lists=(kubernetes) ;;
 full) conda_lists=(minio pgvector) ;;

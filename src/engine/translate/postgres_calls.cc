@@ -391,8 +391,8 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
     if (name == "@?" || name == "@@")
         raise({.sqlstate = sqlstate::kUndefinedFunction,
                .message = "operator does not exist: " + name,
-               .hint = "Use jsonpath_exists(document, path) with an RFC 9535 path. Full-text "
-                       "search is not supported."},
+               .hint = "Use jsonpath_exists(document, path) with an RFC 9535 path. For full-text "
+                       "search, use matches(text, query)."},
               call.GetQueryLocation());
     if (name == "regexp_full_match") return translate_match(expression, text);
     if (count >= 2 && (name.ends_with("like_escape") || name.contains("~~")) && name != "~~~")

@@ -14,7 +14,7 @@ struct Family {
 constexpr Family kFamilies[] = {
     {"ts_* *_tsvector *tsquery tsvector_* tsquery_* setweight strip numnode querytree "
      "get_current_ts_config",
-     "Full-text search is not supported. Use ILIKE, ~* or jaro_winkler_similarity()."},
+     "For full-text search, use matches(text, query), bm25() and highlight()."},
     {"tumble* hop hop_* session session_start session_end",
      "Put the window in GROUP BY, as TUMBLE(time, INTERVAL '1' MINUTE). Select window_start and "
      "window_end."},
