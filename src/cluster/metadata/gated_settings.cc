@@ -5,17 +5,28 @@
 #include <string_view>
 
 #include "access/caller_text.h"
+#include "base/ascii.h"
 #include "metadata/features.h"
 #include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/value_rules.h"
 #include "rules/topic_rules.h"
 #include "schema/columns.h"
+#include "schema/generated.h"
+#include "schema/indexes.h"
 #include "schema/live.h"
 
 namespace dlog::metadata {
 
 namespace {
+
+/// Older nodes cannot parse the operator classes and parameters of these indexes.
+constexpr std::int16_t kSearchIndexLevel = kLakehouseLevel;
+
+/// Older nodes would read a column of this type as text, and store any value in it.
+constexpr std::int16_t kVectorTypeLevel = kLakehouseLevel;
+
+constexpr std::int16_t kGeneratedColumnsLevel = kLakehouseLevel;
 
 struct NewSetting {
     std::string_view name;
@@ -48,6 +59,13 @@ constexpr NewSetting kNewSettings[] = {
 std::string_view live_setting(const ConfigMap& topic, std::string_view name) {
     const auto found = topic.find(name);
     return found == topic.end() ? std::string_view() : found->second;
+}
+
+bool has_vector_column(const ConfigMap& topic) {
+    const auto columns = schema::parse_columns(live_setting(topic, schema::kSetting));
+    return columns && std::ranges::any_of(*columns, [](const schema::Column& column) {
+               return lower_ascii(column.type).contains("vector");
+           });
 }
 
 /// The author may have further claims, which only conditions that are newer than the view read.
@@ -112,10 +130,23 @@ std::string fault_of_new_settings(const State& state, const ConfigMap& present,
         schema::split_live_query(live_setting(next, schema::kLiveQuerySetting))
             .options.starts_with("envelope"))
         return feature_level_error(state, kRulesLevel, "A changefeed");
+    if (state.feature_level() < kSearchIndexLevel) {
+        const auto indexes = schema::parse_indexes(live_setting(next, schema::kIndexesSetting));
+        if (indexes && std::ranges::any_of(*indexes, &schema::Index::is_search))
+            return feature_level_error(state, kSearchIndexLevel, "A fulltext or hnsw index");
+    }
+    if (state.feature_level() < kVectorTypeLevel && has_vector_column(next) &&
+        !has_vector_column(present))
+        return feature_level_error(state, kVectorTypeLevel, "A column of type vector");
     const auto columns = next.find(schema::kSetting);
     if (state.feature_level() < kCommitTimesLevel && columns != next.end() &&
         schema::has_member_clauses(columns->second))
         return feature_level_error(state, kCommitTimesLevel, "A schema with a MEMBER clause");
+    if (state.feature_level() < kGeneratedColumnsLevel && columns != next.end()) {
+        const auto parsed = schema::parse_columns(columns->second);
+        if (parsed && std::ranges::any_of(*parsed, schema::is_generated))
+            return feature_level_error(state, kGeneratedColumnsLevel, "A generated column");
+    }
     return {};
 }
 

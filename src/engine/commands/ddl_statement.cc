@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "commands/index_statement.h"
+#include "commands/search_index_ddl.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
 #include "ddl/statement.h"
@@ -171,7 +172,9 @@ class SessionDatabase : public ddl::Database {
         auto name = in_transaction([&] {
             return duckdb::TransformStringToLogicalType(std::string(type), context_).ToString();
         });
-        if (name || name.error().sqlstate == sqlstate::kFeatureNotSupported) return name;
+        if (name || name.error().sqlstate == sqlstate::kFeatureNotSupported ||
+            name.error().sqlstate == sqlstate::kInvalidParameterValue)
+            return name;
         return ddl::fail(sqlstate::kUndefinedObject,
                          "type " + ddl::quoted(type.substr(0, 200)) + " does not exist");
     }
@@ -192,8 +195,12 @@ class SessionDatabase : public ddl::Database {
                caught([&] { return may_view_read(context_, view, table); }).value_or(true);
     }
     Done check_index(const contract::Topic& topic, schema::Index& index) override {
-        return in_transaction([&] { duck::check_index(context_, topic, index); });
+        DLOG_TRY(in_transaction([&] { duck::check_index(context_, topic, index); }));
+        if (index.is_search()) search_index_ = {topic.name, index};
+        return {};
     }
+    /// The table and the definition of the search index that the statement has added, if any.
+    const auto& search_index() const { return search_index_; }
     void notice(std::string message) override {
         if (contract::Client* const client = session_.state().client)
             client->notice(
@@ -305,6 +312,7 @@ class SessionDatabase : public ddl::Database {
     DuckSession& session_;
     duckdb::ClientContext& context_;
     bool has_reported_drop_ = false;
+    std::optional<std::pair<std::string, schema::Index>> search_index_;
 };
 
 class DdlStatement : public contract::Statement {
@@ -395,10 +403,15 @@ Done run_ddl(DuckSession& session, const ddl::Kind& kind,
         session.expect_no_failure();
         if (kind.is_writing) session.expect_writable(std::string(kind.tag));
         session.context().ClearInterrupt();
+        std::optional<std::pair<std::string, schema::Index>> search_index;
         run_in_transaction(session, [&] {
             SessionDatabase database(session);
             value_or_raise(run(database));
+            search_index = database.search_index();
         });
+        // In a transaction block the index is not committed yet, so it is built in the background.
+        if (search_index && !session.block().is_open())
+            return wait_for_search_index(session, search_index->first, search_index->second);
         return {};
     } catch (const std::exception& thrown) {
         session.note_failure();

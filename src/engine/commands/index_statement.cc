@@ -12,6 +12,7 @@
 #include "columnstore/column_layout.h"
 #include "commands/ddl_statement.h"
 #include "commands/index_command.h"
+#include "commands/search_index_ddl.h"
 #include "ddl/constraints.h"
 #include "ddl/indexes.h"
 #include "ddl/syntax.h"
@@ -25,7 +26,7 @@ namespace {
 
 /// Throws if the column cannot be indexed. Normalizes its name to the table's spelling.
 void check_column(duckdb::ClientContext& context, const contract::Topic& topic,
-                  schema::IndexColumn& column) {
+                  const schema::Index& index, schema::IndexColumn& column) {
     const contract::Field* const field = topic.find_field(column.name);
     if (field == nullptr && column.name.starts_with('_'))
         reject("cannot index column \"" + column.name + "\": it is not a declared column",
@@ -33,6 +34,7 @@ void check_column(duckdb::ClientContext& context, const contract::Topic& topic,
     if (field == nullptr)
         raise(sqlstate::kUndefinedColumn, "column \"" + column.name + "\" does not exist");
     column.name = field->name;
+    if (index.is_search()) return check_search_index(context, *field, index);
     const duckdb::LogicalType type = type_of(context, *field);
     if (is_sortable(type) && !topic.is_keyed() && !fits_file(type))
         reject(
@@ -182,11 +184,12 @@ void check_index(duckdb::ClientContext& context, const contract::Topic& topic,
         reject("cannot index a topic without declared columns",
                "Declare them with: dlog topic infer TOPIC --apply. Filters on _partition, _offset "
                "and _timestamp need no index.");
-    if (!topic.is_keyed() && !may_have_files(topic))
+    const bool needs_sorted_files = !topic.is_keyed() && !index.is_search();
+    if (needs_sorted_files && !may_have_files(topic))
         reject("cannot index this topic: it has no column files",
                "It needs a PRIMARY KEY if it is compacted or encrypted, has columns=never, or more "
                "than 1,000 columns.");
-    if (!topic.is_keyed() && sorted_columns(topic).size() >= kSortedMax)
+    if (needs_sorted_files && sorted_columns(topic).size() >= kSortedMax)
         raise(sqlstate::kProgramLimitExceeded,
               "a topic without a PRIMARY KEY can have indexes on at most " +
                   std::to_string(kSortedMax) + " columns",
@@ -196,7 +199,8 @@ void check_index(duckdb::ClientContext& context, const contract::Topic& topic,
                                              std::to_string(schema::kIndexColumnsMax) +
                                              " columns in an index");
     if (index.kind != schema::kPropertyIndex) {
-        for (schema::IndexColumn& column : index.columns) check_column(context, topic, column);
+        for (schema::IndexColumn& column : index.columns)
+            check_column(context, topic, index, column);
     } else if (topic.model != "graph") {
         raise(sqlstate::kWrongObjectType,
               '"' + topic.name + "\" is not a graph created by CREATE GRAPH");

@@ -48,8 +48,8 @@ TEST_CASE("an index is a line in the topic's setting, named as in PostgreSQL") {
 
 TEST_CASE("an index that serves no statement is kept apart from those that do") {
     Shop shop;
-    for (const char* const rest : {"(city) WHERE id > 0", "(lower(city))", "((id + 1))",
-                                   "(city gin_trgm_ops)", "USING gin (tags)"}) {
+    for (const char* const rest :
+         {"(city) WHERE id > 0", "(lower(city))", "((id + 1))", "(city gin_trgm_ops)"}) {
         CAPTURE(rest);
         CHECK(shop.sql("CREATE INDEX kept ON sales " + std::string(rest)) == "");
         CHECK(shop.setting("sales").empty());
@@ -76,6 +76,7 @@ TEST_CASE("an index that a topic cannot have is refused, with a hint") {
     for (const auto& [text, sqlstate] : {
              std::pair("CREATE INDEX ON nothing (city)", "42P01"),
              std::pair("CREATE INDEX ON sales (nothing)", "42703"),
+             std::pair("CREATE INDEX ON sales USING gin (tags)", "42704"),
              std::pair("CREATE INDEX events ON sales (city)", "42P07"),
              std::pair("CREATE INDEX sales_pkey ON sales (city)", "42P07"),
              std::pair("CREATE INDEX ON sales (city", "42601"),
@@ -106,7 +107,8 @@ TEST_CASE("the catalog lists indexes as PostgreSQL does") {
 TEST_CASE("lines that name no column, or are of an unknown kind, harm nothing and are kept") {
     Shop shop;
     REQUIRE(shop.sql("INSERT INTO sales (id, city) VALUES (1, 'Oslo'), (2, 'Rome')") == "");
-    const std::string lines = "gone btree (city, nothing)\nlists btree (tags)\nlater hnsw (city)";
+    const std::string lines =
+        "gone btree (city, nothing)\nlists btree (tags)\nlater ivfflat (city)";
     for (const std::string& text :
          {std::string("no (index"), std::string("\xFF btree (city)"), lines}) {
         shop.log->set_indexes(*shop.log->find("sales"), text).value();

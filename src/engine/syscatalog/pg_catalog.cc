@@ -50,12 +50,18 @@ constexpr std::string_view kColumnGrants = R"(SELECT 'dlog' AS grantor, grantee,
     FROM dlog_table_grants() JOIN information_schema.columns USING (table_name)
     WHERE table_schema = 'public' AND privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'REFERENCES'))";
 
-constexpr std::array<Derived, 19> kDerived = {{
+constexpr std::array<Derived, 20> kDerived = {{
     {"pg_settings", "pg_show_all_settings"},
     {"pg_prepared_statements", "pg_prepared_statement"},
     {"pg_cursors", "pg_cursor"},
     {"pg_stat_activity", "dlog_activity"},
     {"pg_locks", "dlog_locks"},
+    {"pg_stat_progress_create_index", "dlog_index_builds", R"(SELECT pid, oid AS datid, datname,
+        relid, index_relid, 'CREATE INDEX' AS command, 'building index' AS phase,
+        0 AS lockers_total, 0 AS lockers_done, 0 AS current_locker_pid,
+        tuples_total AS blocks_total, tuples_done AS blocks_done, tuples_total, tuples_done,
+        0 AS partitions_total, 0 AS partitions_done
+        FROM dlog_index_builds(), pg_catalog.pg_database)"},
     {"pg_roles", "dlog_roles"},
     {"pg_authid", "dlog_roles", "SELECT * EXCLUDE (rolconfig) FROM dlog_roles()"},
     {"pg_user", "dlog_roles", kUsers},

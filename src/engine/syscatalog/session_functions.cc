@@ -15,6 +15,7 @@
 #include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "pgcatalog/catalog.h"
+#include "syscatalog/index_progress.h"
 #include "syscatalog/node_calls.h"
 #include "syscatalog/session_catalog.h"
 #include "tables/catalog.h"
@@ -423,6 +424,7 @@ void add_session_tables(duckdb::DatabaseInstance& database) {
                                {"query", text},
                                {"backend_type", text}},
                               activity_rows});
+    add_index_progress_table(database);
     add_node_table(database, {"dlog_locks",
                               {{"locktype", text},
                                {"database", oid},

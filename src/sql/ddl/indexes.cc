@@ -35,8 +35,43 @@ std::optional<schema::Index> served_index(const Constraint& read) {
     return index;
 }
 
+/// Recording an index of another method would let users believe that it speeds up their queries.
+Done check_method(const std::string& method) {
+    for (const std::string_view known :
+         {schema::kBtreeIndex, schema::kHashIndex, schema::kPropertyIndex, schema::kFulltextIndex,
+          schema::kHnswIndex})
+        if (method == known) return {};
+    return fail(sqlstate::kUndefinedObject, "access method " + quoted(method) + " does not exist",
+                "Use btree for comparisons, fulltext for words in text, or hnsw for vectors.");
+}
+
+/// Reads `(column [operator class]) [WITH (...)]` of a fulltext or hnsw index.
+Done read_search_index(SqlReader& reader, schema::Index& index, bool is_unique) {
+    const std::string lacks = "access method " + quoted(index.kind) + " does not support ";
+    if (is_unique) return reject(lacks + "unique indexes");
+    if (!reader.take_sign('(')) return syntax_error(reader);
+    do {
+        auto name = reader.take_name();
+        if (name) {
+            schema::IndexColumn& column = index.columns.emplace_back(*std::move(name));
+            schema::read_operator_class(reader, column);
+            schema::read_index_order(reader, column);
+        }
+        if (reader.is_at_end() || (!name && !reader.peek().is_sign('(')))
+            return syntax_error(reader);
+        if (!reader.peek().is_sign(',') && !reader.peek().is_sign(')'))
+            return reject(lacks + "expressions", "Index a generated column instead.");
+    } while (reader.take_sign(','));
+    reader.skip();
+    if (reader.peek().is("include")) return reject(lacks + "included columns");
+    if (!schema::read_index_options(reader, index)) return syntax_error(reader);
+    if (reader.peek().is("where"))
+        return reject(lacks + "partial indexes",
+                      "Remove WHERE. Queries with a filter use the index.");
+    return {};
+}
+
 Done add_read_index(Database& database, Table& table, Constraint read, std::string label) {
-    DLOG_TRY(check_not_external(*table.topic, "create an index on"));
     auto served = served_index(read);
     if (served && !read.is_unique) {
         served->label = std::move(label);
@@ -110,24 +145,35 @@ Done create_index(Database& database, SqlReader& reader, bool is_unique, const s
     if (!reader.take({"on"})) return syntax_error(reader);
     reader.take({"only"});
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    if (database.is_temporary(name)) {
-        DLOG_TRY(database.ask(text));
-        return {};
-    }
     if (reader.take({"using"})) {
         DLOG_TRY_ASSIGN(read.method, read_name(reader));
     }
+    if (database.is_temporary(name)) {
+        if (schema::Index{.kind = read.method}.is_search())
+            return reject("a temporary table cannot have an index of method " + quoted(read.method),
+                          "Queries on the table work without it.");
+        DLOG_TRY(database.ask(text));
+        return {};
+    }
     const bool has_label = read.method == schema::kPropertyIndex;
     std::string label = has_label ? reader.take_name().value_or("") : "";
-    if ((has_label && label.empty()) || !schema::read_index_keys(reader, read))
+    DLOG_TRY(check_method(read.method));
+    schema::Index search{.name = read.name, .kind = read.method};
+    if (search.is_search()) {
+        DLOG_TRY(read_search_index(reader, search, is_unique));
+    } else if ((has_label && label.empty()) || !schema::read_index_keys(reader, read)) {
         return syntax_error(reader);
+    }
     DLOG_TRY(expect_end(reader));
     DLOG_TRY_ASSIGN(Table table, load_table(database, name));
     if (const Done is_free = check_free(database, read.name); is_optional && !is_free) {
         database.notice(is_free.error().message + ", skipping");
         return {};
     }
-    DLOG_TRY(add_read_index(database, table, std::move(read), std::move(label)));
+    DLOG_TRY(check_not_external(*table.topic, "create an index on"));
+    DLOG_TRY(search.is_search()
+                 ? add_index(database, table, std::move(search))
+                 : add_read_index(database, table, std::move(read), std::move(label)));
     return save_table(database, table);
 }
 

@@ -162,6 +162,10 @@ Done change_type(Database& database, Table& table, const std::string& column,
     std::ranges::find(fields, column, &contract::Field::name)->type = field.type = type;
     if (is_rewritten) DLOG_TRY(move(name, kSpare, kSpare));
     DLOG_TRY(save_table(database, table));
+    for (schema::Index& index : table.indexes) {
+        if (!index.is_search() || !equal_ignoring_case(index.columns[0].name, column)) continue;
+        DLOG_TRY(database.check_index(*table.topic, index));
+    }
     if (!is_rewritten) return {};
     for (const Constraint& constraint : table.constraints)
         DLOG_TRY(check_rows(database, table, constraint));

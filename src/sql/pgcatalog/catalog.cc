@@ -246,15 +246,22 @@ class CatalogMaker {
                 .is_required = field.is_key || field.is_required,
                 .default_value = default_text(
                     schema::self_contained(field.default_value).value_or(""), known->second)};
+            if (field.is_generated()) {
+                // Before version 18, pg_dump and psql would print a 'v' column as a DEFAULT.
+                column.generated = 's';
+                column.default_value =
+                    expression_text(schema::self_contained(field.generation).value_or("NULL"));
+            }
             if (!column.default_value.empty())
                 column.default_oid = new_oid(relation.oid, "default", field.name);
-            for (const std::string* text : {&field.name, &field.type, &field.default_value})
+            for (const std::string* text :
+                 {&field.name, &field.type, &field.default_value, &field.generation})
                 version_ = hash_of(*text, version_ + (column.is_required ? 1 : 0));
             relation.columns.push_back(std::move(column));
         }
     }
 
-    Oid add_index(Relation& table, const std::string& name, Index index) {
+    Oid add_index(Relation& table, const std::string& name, Index index, Texts options = {}) {
         index.table = table.oid;
         table.has_index = true;
         Relation relation{.oid = new_oid(table.oid, "index", name),
@@ -267,6 +274,7 @@ class CatalogMaker {
             relation.columns.push_back({.name = column != nullptr ? column->name : "expr",
                                         .type = column != nullptr ? column->type : Type()});
         }
+        relation.options = std::move(options);
         relation.index = std::move(index);
         return add(std::move(relation)).oid;
     }
@@ -335,10 +343,13 @@ class CatalogMaker {
             index.keys.push_back({.column = number,
                                   .text = schema::quoted_name(
                                       number == 0 ? column.name : table.column(number)->name),
+                                  .operators = column.operator_class,
                                   .is_descending = column.is_descending,
                                   .has_nulls_first = column.has_nulls_first});
         }
-        add_index(table, line.name, std::move(index));
+        Texts options;
+        for (const auto& [name, value] : line.options) options.push_back(name + '=' + value);
+        add_index(table, line.name, std::move(index), std::move(options));
     }
 
     void add_rules(Relation& table, const contract::Topic& topic) {

@@ -9,6 +9,7 @@
 #include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
 #include "pgcatalog/tables.h"
+#include "schema/indexes.h"
 
 namespace dlog::pgcatalog {
 namespace {
@@ -24,6 +25,10 @@ constexpr Oid kSchemas = 2615;
 constexpr Oid kRules = 2618;
 
 constexpr Oid kHeapMethod = 2;
+constexpr Oid kFulltextMethod = 16200;
+constexpr Oid kHnswMethod = 16201;
+/// The OIDs of `schema::kVectorOperatorClasses` are consecutive.
+constexpr Oid kFirstVectorClass = 16202;
 constexpr Oid kDefaultTablespace = 1663;
 constexpr int kUtf8 = 6;
 /// The bits of `pg_index.indoption`.
@@ -36,6 +41,8 @@ Fact type_fact(Oid type) {
 
 Oid method_of(const Relation& relation) {
     if (!relation.index) return relation.kind == Kind::kTable ? kHeapMethod : 0;
+    if (relation.index->method == schema::kFulltextIndex) return kFulltextMethod;
+    if (relation.index->method == schema::kHnswIndex) return kHnswMethod;
     const auto method = find_fact("pg_am", "amname", relation.index->method);
     return method ? (*method)["oid"].number() : kPropertyMethod;
 }
@@ -69,7 +76,7 @@ Rows classes(const Catalog& catalog) {
 Rows attributes(const Catalog& catalog) {
     Rows rows(
         "attrelid attname atttypid attnum attndims atttypmod attnotnull atthasdef attidentity "
-        "attlen attbyval attalign attstorage attcollation");
+        "attlen attbyval attalign attstorage attcollation attgenerated");
     std::map<Oid, std::array<Cell, 6>> types;
     for (const Relation* relation : catalog.relations()) {
         int number = 0;
@@ -84,7 +91,8 @@ Rows attributes(const Catalog& catalog) {
             const auto& [length, is_value, alignment, storage, collation, is_array] = known->second;
             rows.add({relation->oid, column.name, column.type.oid, ++number, is_array,
                       column.type.modifier, column.is_required, column.default_oid != 0,
-                      column.identity, length, is_value, alignment, storage, collation});
+                      column.identity, length, is_value, alignment, storage, collation,
+                      column.generated});
         }
     }
     rows.fill("attstattarget attcacheoff", -1);
@@ -144,6 +152,11 @@ Rows rules(const Catalog& catalog) {
 
 /// Returns the named operator class, or else the default one for the type.
 Oid operator_class(Oid method, Oid type, std::string_view named) {
+    Oid vector_class = kFirstVectorClass;
+    for (const std::string_view name : schema::kVectorOperatorClasses) {
+        if (method == kHnswMethod && name == named) return vector_class;
+        ++vector_class;
+    }
     constexpr Oid kAnyArray = 2277;
     const Oid wanted = type == kVarChar ? Oid{kText} : element_of(type) != 0 ? kAnyArray : type;
     const Rows& rows = fixed_rows("pg_opclass");
@@ -238,8 +251,29 @@ void add_index_dependencies(const Relation& relation, Rows& rows) {
         rows.add({kClasses, relation.oid, kClasses, index.table, key.column, 'a'});
 }
 
+/// `pg_dump` omits an extension whose OID is below 16384, so only dumps that need pgvector create
+/// it.
+Oid vector_extension(const Catalog& catalog) {
+    for (const Relation* each : catalog.relations())
+        for (const Attribute& column : each->columns)
+            if (column.type.oid == kVector || column.type.oid == kVectorArray) return 16385;
+    return 16102;
+}
+
+/// Serves `pg_extension` and `pg_available_extensions`.
+Rows extensions(const Catalog& catalog) {
+    Rows rows("oid extowner extnamespace");
+    rows.add({vector_extension(catalog), kOwnerOid, kPublicSchema});
+    rows.fill("extname name", "vector");
+    rows.fill("extversion default_version installed_version", "0.8.1");
+    return rows;
+}
+
 Rows dependencies(const Catalog& catalog) {
+    constexpr Oid kExtensions = 3079;
     Rows rows("classid objid refclassid refobjid refobjsubid deptype");
+    for (const Oid type : {kVector, kVectorArray})
+        rows.add({kTypes, type, kExtensions, vector_extension(catalog), 0, 'e'});
     for (const Relation* each : catalog.relations()) {
         if (each->is_system()) continue;
         if (each->index)
@@ -291,6 +325,18 @@ Rows schemas(const Catalog& catalog) {
 Rows methods(const Catalog& /*catalog*/) {
     Rows rows("oid amname amtype");
     rows.add({kPropertyMethod, "property", 'i'});
+    rows.add({kFulltextMethod, schema::kFulltextIndex, 'i'});
+    rows.add({kHnswMethod, schema::kHnswIndex, 'i'});
+    return rows;
+}
+
+Rows operator_classes(const Catalog& /*catalog*/) {
+    Rows rows("oid opcname");
+    Oid oid = kFirstVectorClass;
+    for (const std::string_view name : schema::kVectorOperatorClasses) rows.add({oid++, name});
+    rows.fill("opcmethod", kHnswMethod);
+    rows.fill("opcnamespace", kCatalogSchema);
+    rows.fill("opcowner", kOwnerOid);
     return rows;
 }
 
@@ -401,7 +447,9 @@ Rows foreign_servers(const Catalog& catalog) {
     return rows;
 }
 
-constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 23> kTables = {{
+constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 26> kTables = {{
+    {"pg_extension", extensions},
+    {"pg_available_extensions", extensions},
     {"pg_foreign_table", foreign_tables},
     {"pg_foreign_server", foreign_servers},
     {"pg_foreign_data_wrapper", foreign_servers},
@@ -416,6 +464,7 @@ constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 23> 
     {"pg_description", descriptions},
     {"pg_namespace", schemas},
     {"pg_am", methods},
+    {"pg_opclass", operator_classes},
     {"pg_database", databases},
     {"pg_sequence", sequences},
     {"pg_sequences", sequences},

@@ -165,6 +165,13 @@ std::string index_text(const Viewer& viewer, const Relation& relation, bool is_p
     if (!index.label.empty()) text += ' ' + schema::quoted_name(index.label);
     text += " (" + joined(index.keys, ", ", key_text) + ')';
     if (index.has_equal_nulls) text += " NULLS NOT DISTINCT";
+    const auto option_text = [](std::string_view option) {
+        const std::size_t equals = option.find('=');
+        return schema::quoted_name(option.substr(0, equals)) + '=' +
+               in_quotes(option.substr(equals + 1), '\'');
+    };
+    if (!relation.options.empty())
+        text += " WITH (" + joined(relation.options, ", ", option_text) + ')';
     if (!index.condition.empty()) text += " WHERE " + expression_text(index.condition, is_pretty);
     return text;
 }

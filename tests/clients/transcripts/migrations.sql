@@ -59,7 +59,7 @@ CREATE INDEX by_price ON items (price DESC)
 -- CREATE INDEX
 CREATE INDEX by_price ON items (number)
 -- ERROR 42P07
-CREATE INDEX by_tags ON items USING gin (tags)
+CREATE INDEX by_tags ON items (tags) WHERE price > 0
 -- CREATE INDEX
 ALTER INDEX by_price RENAME TO price_order
 -- ALTER INDEX

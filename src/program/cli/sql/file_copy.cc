@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "cli/sql/file_statement.h"
+#include "cli/sql/index_progress.h"
 #include "cli/sql/transfer.h"
 
 namespace dlog::cli {
@@ -85,7 +86,7 @@ port::Task<client::Result<Transfer>> export_file(Session* session, client::SqlSe
 port::Task<client::Result<bool>> run_statement(Session* session, client::SqlSession* sql,
                                                std::string text, ResultStyle style) {
     const auto copy = parse_file_statement(text);
-    if (!copy) co_return co_await run_sql(sql, text, style);
+    if (!copy) co_return co_await run_sql_with_progress(session, sql, text, style);
     auto running = copy->is_import ? import_files(sql, *copy) : export_file(session, sql, *copy);
     DLOG_CO_TRY_ASSIGN(const Transfer transfer, co_await std::move(running));
     if (transfer.failure) {
@@ -105,7 +106,8 @@ port::Task<client::Result<bool>> run_sql_with_files(Session* session, client::Sq
         statements, [](std::string_view each) { return parse_file_statement(each).has_value(); });
     // Statements sent in one query would share a transaction. Send them separately, as psql does
     // for a script.
-    if (!names_files && statements.size() < 2) co_return co_await run_sql(sql, text, style);
+    if (!names_files && statements.size() < 2)
+        co_return co_await run_sql_with_progress(session, sql, text, style);
     for (const std::string_view statement : statements) {
         DLOG_CO_TRY_ASSIGN(const bool is_good,
                            co_await run_statement(session, sql, std::string(statement), style));

@@ -180,7 +180,8 @@ bool has_subscription(std::string_view text) {
 }  // namespace
 
 port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::string text,
-                                         ResultStyle style, RowWatcher watcher) {
+                                         ResultStyle style, RowWatcher watcher,
+                                         std::function<void()> on_message) {
     DLOG_CO_TRY(co_await session->ask(text));
     const bool is_endless = has_subscription(text);
     if (is_endless) style.has_pager = false;
@@ -189,6 +190,7 @@ port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::strin
         // The broker cancels the statement when this process exits.
         if (is_endless && !session->has_input() && !answer.flush()) co_return true;
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
+        if (on_message) on_message();
         std::visit([&](const auto& part) { answer.take(part); }, message);
         if (std::holds_alternative<client::SqlCopyWanted>(message)) {
             DLOG_CO_TRY(co_await session->copy_fail(

@@ -1,6 +1,7 @@
 /// Runs SQL statements and prints their results.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,10 +26,12 @@ struct ResultStyle {
 
 /// Runs `text` and waits until the broker is ready for the next query. Returns whether all
 /// statements succeeded, or an error if the connection is lost. Prints SQL errors to standard
-/// error, and passes each row to the optional `watcher`.
+/// error, and passes each row to the optional `watcher`. Calls `on_message` before it prints a
+/// message.
 [[nodiscard]] port::Task<client::Result<bool>> run_sql(client::SqlSession* session,
                                                        std::string text, ResultStyle style,
-                                                       RowWatcher watcher = {});
+                                                       RowWatcher watcher = {},
+                                                       std::function<void()> on_message = {});
 
 /// Formats an error as psql does: the message, the SQL line with a caret at the error position, the
 /// detail and the hint.
