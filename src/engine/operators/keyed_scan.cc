@@ -14,7 +14,6 @@
 #include <duckdb/planner/operator/logical_materialized_cte.hpp>
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
-#include <duckdb/planner/planner_extension.hpp>
 
 #include "base/assert.h"
 #include "base/sorted.h"
@@ -141,29 +140,6 @@ std::string rows_for(ClientContext& context, const KeyedScanData& scan,
            " WHERE NOT gone";
 }
 
-/// Returns the position of a scan column in `KeyedRows::types`, or nothing for a constant column.
-std::optional<duckdb::idx_t> keyed_column_place(const KeyedTable& table, duckdb::column_t column) {
-    const std::size_t own = table.sources().size();
-    if (column < own) return column;
-    const auto part = [&](RowPart which) { return own + static_cast<std::size_t>(which); };
-    switch (table.source(column)) {
-        case Source::kKey:
-            return part(RowPart::kKey);
-        case Source::kRest:
-            return part(RowPart::kRest);
-        case Source::kError:
-            return part(RowPart::kError);
-        case Source::kTimestamp:
-            return part(RowPart::kTimestamp);
-        case Source::kOffset:
-            return part(RowPart::kOffset);
-        case Source::kPartition:
-            return part(RowPart::kPartition);
-        default:
-            return std::nullopt;
-    }
-}
-
 std::vector<duckdb::idx_t> places_of(const KeyedTable& table, const duckdb::LogicalGet& get) {
     std::vector<duckdb::idx_t> places;
     for (const auto& id : get.GetColumnIds())
@@ -283,6 +259,10 @@ class BoundTable {
     SessionState& session_;
 };
 
+const SearchPasses& passes_of(duckdb::PlannerExtensionInput& input) {
+    return static_cast<const SearchPasses&>(*input.info);
+}
+
 /// Returns the plan that replaces the table's placeholder scan. `above` lists the operators from
 /// the plan's root to the scan's parent.
 duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInput& input,
@@ -297,6 +277,7 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
     const std::vector<std::int32_t> partitions = partitions_for(input.context, get, filter);
     auto result = filter == nullptr ? nullptr : find_by_hash_index(input, get, *filter, partitions);
     if (!result) result = find_by_order(input, get, above, partitions);
+    if (!result) result = passes_of(input).replace_scan(input.context, get, above);
     if (result) return result;
     duckdb::Parser parser;
     parser.ParseQuery(rows_for(input.context, scan, partitions, conditions.is_one_key()));
@@ -360,6 +341,11 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
         plan = rows_in_place_of(input, plan->Cast<duckdb::LogicalGet>(), above);
         return;
     }
+    if (plan->type == duckdb::LogicalOperatorType::LOGICAL_GET) {
+        auto& get = plan->Cast<duckdb::LogicalGet>();
+        if (auto rows = passes_of(input).replace_scan(input.context, get, above))
+            plan = std::move(rows);
+    }
     above.push_back(plan.get());
     for (auto& child : plan->children) put_rows(input, child, above);
     above.pop_back();
@@ -387,6 +373,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     correct_json_order(input.context, *statement.plan);
     correct_sort_key_aggregates(input.context, *statement.plan);
     correct_text_casts(input.context, *statement.plan);
+    passes_of(input).prepare(input.context, *statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
     // This comes last, because it puts an operator between filters and their scans.
@@ -434,6 +421,28 @@ RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckd
 }
 
 }  // namespace
+
+std::optional<duckdb::idx_t> keyed_column_place(const KeyedTable& table, duckdb::column_t column) {
+    const std::size_t own = table.sources().size();
+    if (column < own) return column;
+    const auto part = [&](RowPart which) { return own + static_cast<std::size_t>(which); };
+    switch (table.source(column)) {
+        case Source::kKey:
+            return part(RowPart::kKey);
+        case Source::kRest:
+            return part(RowPart::kRest);
+        case Source::kError:
+            return part(RowPart::kError);
+        case Source::kTimestamp:
+            return part(RowPart::kTimestamp);
+        case Source::kOffset:
+            return part(RowPart::kOffset);
+        case Source::kPartition:
+            return part(RowPart::kPartition);
+        default:
+            return std::nullopt;
+    }
+}
 
 std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
     const auto columns = table.key_columns();
@@ -551,9 +560,10 @@ void add_changes_function(duckdb::DatabaseInstance& database) {
     add_table_function(database, std::move(function));
 }
 
-void register_keyed_tables(duckdb::DBConfig& config) {
+void register_keyed_tables(duckdb::DBConfig& config, SearchPasses search) {
     duckdb::PlannerExtension extension;
     extension.post_bind_function = after_bind;
+    extension.planner_info = duckdb::make_shared_ptr<SearchPasses>(std::move(search));
     duckdb::PlannerExtension::Register(config, std::move(extension));
 }
 

@@ -8,15 +8,29 @@
 #include <string>
 #include <vector>
 
+#include <duckdb/planner/planner_extension.hpp>
+
 #include "duck/duckdb.h"
 #include "rowstore/row_lookup.h"
 #include "tables/keyed_table.h"
 
 namespace dlog::duck {
 
+/// The passes of a higher module, which run while keyed tables still have placeholder scans.
+struct SearchPasses : duckdb::PlannerExtensionInfo {
+    /// Runs once, before any scan is replaced.
+    std::function<void(duckdb::ClientContext&, duckdb::LogicalOperator& plan)> prepare;
+    /// Runs for each scan that no other index serves. It may modify the scan of a log, and returns
+    /// its replacement or null. `above` lists the operators from the root to the scan's parent.
+    std::function<duckdb::unique_ptr<duckdb::LogicalOperator>(
+        duckdb::ClientContext&, duckdb::LogicalGet& scan,
+        std::span<duckdb::LogicalOperator* const> above)>
+        replace_scan;
+};
+
 /// Registers a planner hook that replaces each placeholder scan of a keyed table by a query of its
 /// rows as of the statement's snapshot.
-void register_keyed_tables(duckdb::DBConfig& config);
+void register_keyed_tables(duckdb::DBConfig& config, SearchPasses search);
 /// Call this after the disallowed functions have been removed from the catalog.
 void add_changes_function(duckdb::DatabaseInstance& database);
 
@@ -26,6 +40,9 @@ LogTable* find_log_table(duckdb::ClientContext& context, const std::string& sche
 /// Like `find_log_table`, but also returns null for a table without a PRIMARY KEY.
 KeyedTable* find_keyed_table(duckdb::ClientContext& context, const std::string& schema,
                              const std::string& name);
+
+/// Returns the position of a scan column in `KeyedRows::types`, or nothing for a constant column.
+std::optional<duckdb::idx_t> keyed_column_place(const KeyedTable& table, duckdb::column_t column);
 
 /// Returns the record key of the row with these primary key values, which have the columns' types.
 std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key);

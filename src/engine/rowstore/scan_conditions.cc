@@ -66,19 +66,6 @@ bool casts_nested_value(const Expression& expression) {
     return is_found;
 }
 
-/// Whether a filter on `child`'s columns above `join` can be pushed down to `child`.
-bool passes_rows_on(const LogicalOperator& join, const LogicalOperator& child) {
-    if (join.type == Operator::LOGICAL_CROSS_PRODUCT) return true;
-    const bool is_dependent = join.type == Operator::LOGICAL_DEPENDENT_JOIN;
-    if (join.type != Operator::LOGICAL_COMPARISON_JOIN && join.type != Operator::LOGICAL_ANY_JOIN &&
-        !is_dependent)
-        return false;
-    const JoinType type = join.Cast<duckdb::LogicalJoin>().join_type;
-    if (join.children.at(0).get() != &child) return type == JoinType::INNER && !is_dependent;
-    return type == JoinType::INNER || type == JoinType::LEFT || type == JoinType::SEMI ||
-           type == JoinType::ANTI || type == JoinType::MARK || type == JoinType::SINGLE;
-}
-
 /// One field of a row inequality: `a < x OR (a = x AND rest)`, or a plain inequality for the last.
 struct FieldInequality {
     const duckdb::BoundComparisonExpression* comparison = nullptr;
@@ -393,6 +380,18 @@ class ConditionReader {
 };
 
 }  // namespace
+
+bool passes_rows_on(const LogicalOperator& join, const LogicalOperator& child) {
+    if (join.type == Operator::LOGICAL_CROSS_PRODUCT) return true;
+    const bool is_dependent = join.type == Operator::LOGICAL_DEPENDENT_JOIN;
+    if (join.type != Operator::LOGICAL_COMPARISON_JOIN && join.type != Operator::LOGICAL_ANY_JOIN &&
+        !is_dependent)
+        return false;
+    const JoinType type = join.Cast<duckdb::LogicalJoin>().join_type;
+    if (join.children.at(0).get() != &child) return type == JoinType::INNER && !is_dependent;
+    return type == JoinType::INNER || type == JoinType::LEFT || type == JoinType::SEMI ||
+           type == JoinType::ANTI || type == JoinType::MARK || type == JoinType::SINGLE;
+}
 
 ScanConditions find_conditions(duckdb::ClientContext& context, const duckdb::LogicalGet& scan,
                                std::span<LogicalOperator* const> above,

@@ -46,6 +46,10 @@ struct ScanConditions {
     std::vector<duckdb::unique_ptr<duckdb::Expression>> filters;
 };
 
+/// Whether a filter on `child`'s columns above `join` can be pushed down to `child`.
+[[nodiscard]] bool passes_rows_on(const duckdb::LogicalOperator& join,
+                                  const duckdb::LogicalOperator& child);
+
 /// `above` lists the operators from the plan's root to the scan's parent. `places` are positions in
 /// `KeyedRows::types`, and must include all table columns that the scan outputs.
 [[nodiscard]] ScanConditions find_conditions(duckdb::ClientContext& context,

@@ -1,6 +1,7 @@
 #include "rowstore/store_part.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "base/assert.h"
 #include "base/sorted.h"
@@ -55,6 +56,21 @@ void StorePart::read(std::vector<std::int64_t> places, std::vector<idx_t> column
             if (!version.is_gone()) places.push_back(version.place);
     }
     if (places.empty()) return;
+    const StoreTable::Use use_seen = keep_seen(columns, use);
+    fetch(places, columns, use_seen);
+}
+
+void StorePart::scan(std::vector<idx_t> columns, const UseSeen& use) {
+    if (is_tail()) {
+        std::vector<std::int64_t> places(static_cast<std::size_t>(tail().count()));
+        std::iota(places.begin(), places.end(), 0);
+        return read(std::move(places), std::move(columns), use);
+    }
+    const StoreTable::Use use_seen = keep_seen(columns, use);
+    table().scan(columns, use_seen);
+}
+
+StoreTable::Use StorePart::keep_seen(std::vector<idx_t>& columns, const UseSeen& use) const {
     const std::int64_t end = store_.end;
     const bool is_past = !is_tail() && end < store_.view->merged;
     const std::vector<TailAt> above = is_tail() ? std::vector<TailAt>() : TailAt::all(store_);
@@ -65,7 +81,7 @@ void StorePart::read(std::vector<std::int64_t> places, std::vector<idx_t> column
     const std::size_t offset = add_if(is_past, RowPart::kOffset);
     // The `ended` column of `hist` has the same position as the `gone` column of `tail`.
     const std::size_t ended = add_if(kind_ == Kind::kHistory, RowPart::kGone);
-    const auto is_seen = [&](duckdb::DataChunk& rows, idx_t row) {
+    const auto is_seen = [=, this](duckdb::DataChunk& rows, idx_t row) {
         const auto number = [&](std::size_t at) {
             return duckdb::FlatVector::GetData<std::int64_t>(rows.data[at])[row];
         };
@@ -75,13 +91,12 @@ void StorePart::read(std::vector<std::int64_t> places, std::vector<idx_t> column
             return tail.find(bytes_at(rows.data[key], row)).has_value();
         });
     };
-    std::vector<idx_t> seen;
-    fetch(places, columns, [&](duckdb::DataChunk& rows) {
-        seen.clear();
+    return [is_seen, &use](duckdb::DataChunk& rows) {
+        std::vector<idx_t> seen;
         for (idx_t row = 0; row < rows.size(); ++row)
             if (is_seen(rows, row)) seen.push_back(row);
         use(rows, seen);
-    });
+    };
 }
 
 }  // namespace dlog::duck

@@ -44,6 +44,9 @@ class StorePart {
     /// Reads the rows at these positions, which may repeat. The rows begin with `columns`.
     void read(std::vector<std::int64_t> places, std::vector<duckdb::idx_t> columns,
               const UseSeen& use);
+    /// Like `read`, for all rows.
+    void scan(std::vector<duckdb::idx_t> columns, const UseSeen& use);
+    [[nodiscard]] const StoreAt& store() const { return store_; }
 
   private:
     enum class Kind : std::uint8_t { kBase, kHistory, kTail };
@@ -51,6 +54,10 @@ class StorePart {
     StorePart(duckdb::ClientContext& context, StoreAt store, Kind kind,
               std::optional<TailAt> tail = {})
         : context_(context), store_(std::move(store)), kind_(kind), tail_(std::move(tail)) {}
+
+    /// Returns a callback that passes the visible rows to `use`, and adds the `columns` it needs.
+    [[nodiscard]] StoreTable::Use keep_seen(std::vector<duckdb::idx_t>& columns,
+                                            const UseSeen& use) const;
 
     duckdb::ClientContext& context_;
     StoreAt store_;

@@ -235,6 +235,7 @@ std::optional<TextCall> text_call_of(duckdb::ClientContext& context,
         return std::nullopt;
     TextCall call = text_call_from(context, bound.children);
     call.is_score = name == kBm25Name;
+    if (bound.bind_info) call.statistics = &bound.bind_info->Cast<Bm25Statistics>().statistics;
     return call;
 }
 

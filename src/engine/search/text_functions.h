@@ -20,6 +20,8 @@ struct TextCall {
     std::shared_ptr<const fulltext::Query> query;
     std::string query_text;
     std::string analyzer;
+    /// The result of `set_statistics`, which the expression owns. Null before that.
+    const fulltext::Statistics* statistics = nullptr;
 };
 
 /// Returns nullopt for any other expression. Throws if a constant query is invalid.

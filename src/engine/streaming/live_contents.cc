@@ -36,6 +36,9 @@ void add_contents(const duckdb::Expression& expression, QueryContents& contents)
         const auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
         if (is_user_function(call.function))
             reject_user_function("a live query", call.function.name);
+        if (call.function.name == "bm25")
+            reject("a live query cannot call bm25()",
+                   "Every change of a table changes the scores of all its rows. Use matches().");
         contents.is_timed |= depends_on_time(call);
         contents.has_time_window |= call.function.name == "dlog_window";
     }

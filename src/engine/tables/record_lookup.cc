@@ -53,8 +53,9 @@ class CopiedRecords : public contract::Records {
 
 class FoundCursor : public contract::Cursor {
   public:
-    FoundCursor(contract::Log& log, contract::Scan scan, std::vector<std::int64_t> offsets)
-        : log_(log), scan_(std::move(scan)), offsets_(std::move(offsets)) {
+    FoundCursor(contract::Log& log, contract::Scan scan, std::vector<std::int64_t> offsets,
+                std::int64_t gap_max)
+        : log_(log), scan_(std::move(scan)), offsets_(std::move(offsets)), gap_max_(gap_max) {
         DLOG_ASSERT(std::ranges::is_sorted(offsets_));
     }
 
@@ -83,7 +84,7 @@ class FoundCursor : public contract::Cursor {
     void open_run() {
         run_end_ = next_ + 1;
         while (run_end_ < offsets_.size() &&
-               offsets_[run_end_] - offsets_[run_end_ - 1] <= kReadGapMax)
+               offsets_[run_end_] - offsets_[run_end_ - 1] <= gap_max_)
             ++run_end_;
         contract::Scan run = scan_;
         run.range = scan_.range.part(offsets_[next_], offsets_[run_end_ - 1] + 1);
@@ -93,6 +94,7 @@ class FoundCursor : public contract::Cursor {
     contract::Log& log_;
     const contract::Scan scan_;
     const std::vector<std::int64_t> offsets_;
+    const std::int64_t gap_max_;
     std::size_t next_ = 0;     ///< the index of the next offset to find
     std::size_t run_end_ = 0;  ///< the index of the first offset that `run_` does not cover
     std::unique_ptr<contract::Cursor> run_;
@@ -149,8 +151,9 @@ std::unique_ptr<contract::Cursor> keep_with_id(std::unique_ptr<contract::Cursor>
 }
 
 std::unique_ptr<contract::Cursor> read_found(contract::Log& log, contract::Scan scan,
-                                             std::vector<std::int64_t> offsets) {
-    return std::make_unique<FoundCursor>(log, std::move(scan), std::move(offsets));
+                                             std::vector<std::int64_t> offsets,
+                                             std::int64_t gap_max) {
+    return std::make_unique<FoundCursor>(log, std::move(scan), std::move(offsets), gap_max);
 }
 
 }  // namespace dlog::duck

@@ -17,9 +17,10 @@ namespace dlog::duck {
 inline constexpr std::int64_t kReadGapMax = 4096;
 
 /// `offsets` must be sorted, and the range of `scan` must show them. The log must outlive the
-/// cursor.
+/// cursor. One read of the log spans the offsets that are at most `gap_max` apart.
 [[nodiscard]] std::unique_ptr<contract::Cursor> read_found(contract::Log& log, contract::Scan scan,
-                                                           std::vector<std::int64_t> offsets);
+                                                           std::vector<std::int64_t> offsets,
+                                                           std::int64_t gap_max = kReadGapMax);
 
 /// Whether any JSON value that decodes to this string must contain it byte for byte, unless it uses
 /// a \u escape. This holds for long ids such as trace ids.
