@@ -12,12 +12,12 @@ MODEL = "Xenova/all-MiniLM-L6-v2"
 VOCABULARY = np.array([f"w{i}x" for i in range(20_000)], dtype=object)
 
 
-def log_lines(start: int, end: int) -> Iterator[list[str]]:
-    """Yields the lines with numbers in [start, end), in batches. A line has 12 words and a unique id."""
-    rng = np.random.default_rng(start)
+def log_lines(count: int) -> Iterator[list[str]]:
+    """Yields the lines in batches. A line has 12 words and a unique id."""
+    rng = np.random.default_rng(0)
     weights = 1 / np.arange(1, len(VOCABULARY) + 1)
-    for first in range(start, end, 100_000):
-        words = rng.choice(VOCABULARY, (min(100_000, end - first), 12), p=weights / weights.sum())
+    for first in range(0, count, 100_000):
+        words = rng.choice(VOCABULARY, (min(100_000, count - first), 12), p=weights / weights.sum())
         yield [f"{' '.join(line)} id{first + i}x" for i, line in enumerate(words)]
 
 

@@ -85,8 +85,9 @@ class Server:
         peak_kib = max(int(status.split("VmHWM:")[1].split()[0]) for status in statuses)
         return f"largest process peaked at {peak_kib >> 10} MiB"
 
-    def load_lines(self, start: int, end: int) -> None:
-        for batch in corpus.log_lines(start, end):
+    def load_lines(self, count: int) -> None:
+        self.sql.execute("CREATE TABLE lines (message TEXT)")
+        for batch in corpus.log_lines(count):
             with self.sql.cursor().copy("COPY lines FROM STDIN") as copy:
                 copy.write("\n".join(batch) + "\n")
 
@@ -133,7 +134,7 @@ def postgresql() -> Iterator[Server]:
 def tantivy_alone(rows: int, rounds: int) -> list[int]:
     import tantivy
 
-    batches, counts = list(corpus.log_lines(0, rows)), []
+    batches, counts = list(corpus.log_lines(rows)), []
     with tempfile.TemporaryDirectory() as folder:
         index = tantivy.Index(tantivy.SchemaBuilder().add_text_field("message").build(), folder)
 
@@ -165,23 +166,19 @@ def text(arguments: argparse.Namespace) -> None:
     gin = "CREATE INDEX ON lines USING gin (to_tsvector('simple', message)); ANALYZE lines"
     for start, statement in (postgresql, gin), (dlog, FULLTEXT_INDEX):
         with start() as server:
-            server.sql.execute("CREATE TABLE lines (message TEXT)")
-            server.load_lines(0, rows)
+            server.load_lines(rows)
             server.build(statement)
             assert server.query_lines(arguments.rounds) == expected, f"{server.name} and tantivy count differently"
 
 
 def growth(arguments: argparse.Namespace) -> None:
-    rows, loaded = arguments.rows or 50_000_000, 0
-    with dlog() as server:
-        server.sql.execute("CREATE TABLE lines (message TEXT)")
-        for size in rows // 50, rows // 10, rows // 3, rows:
-            print(f"{size} lines")
-            server.load_lines(loaded, size)
-            server.build(FULLTEXT_INDEX.replace("words", f"words_{size}"))
+    rows = arguments.rows or 50_000_000
+    for size in rows // 50, rows // 10, rows // 3, rows:
+        print(f"{size} lines")
+        with dlog() as server:
+            server.load_lines(size)
+            server.build(FULLTEXT_INDEX)
             server.query_lines(arguments.rounds)
-            server.sql.execute(f"DROP INDEX words_{size}")
-            loaded = size
 
 
 def report_nearest(system: str, cpu_s: Callable[[], float], search_with: Callable, queries, truth) -> None:
