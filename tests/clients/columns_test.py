@@ -72,7 +72,8 @@ def test_a_topic_that_is_read_gets_files_without_aborted_records(node):
 
 
 def test_kills_while_files_are_made_change_no_answer(node):
-    fill(node, 400_000, ", columns = 'always', \"clustering.columns\" = 'id'")
+    fill(node, 400_000, ", columns = 'always', \"clustering.columns\" = 'word'")
+    ask(node, "CREATE INDEX ON events (id)")
     wanted = ask(node, SUMS)
     chance = random.Random(1)
     for victim in ("engine", "node", "engine", "node"):

@@ -9,10 +9,12 @@
 #include "base/bytes.h"
 #include "base/trim.h"
 #include "codec/crc32c.h"
+#include "generation/generation.h"
 #include "iceberg/schema.h"
 #include "tables/table_indexes.h"
 #include "types/json_fields.h"
 #include "types/jsonb_type.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -37,9 +39,9 @@ std::int32_t hashed_id(const std::string& text) {
     return static_cast<std::int32_t>(kHashedMin + codec::crc32c(as_bytes(text)) % kHashedCount);
 }
 
-std::string describe_field(const contract::Field& field) {
+std::string describe_field(const contract::Topic& topic, const contract::Field& field) {
     return std::string(kColumnFormat) + '\t' + field.member() + '\t' + field.type +
-           decoding_revision(field.type);
+           decoding_revision(field.type) + generation_version(topic, field);
 }
 
 /// A new schema version can change how older records are read, through defaults and aliases.
@@ -79,6 +81,7 @@ Value ids_of(const LogicalType& type, std::int32_t id) {
 LogicalType export_type(const LogicalType& type, int depth) {
     using enum LogicalTypeId;
     if (type.IsNested() && depth == 0) return LogicalType::JSON();
+    if (is_vector(type)) return with_plain_vectors(type);
     const auto child = [&](const LogicalType& part) { return export_type(part, depth - 1); };
     switch (type.id()) {
         case UTINYINT:
@@ -124,7 +127,7 @@ LogicalType export_type(const LogicalType& type, int depth) {
 std::int32_t field_id(const contract::Topic& topic, Source source) {
     const std::string decoding = describe_decoding(topic);
     if (source >= Source::kField)
-        return hashed_id(describe_field(topic.fields.at(field_index(source))) + decoding);
+        return hashed_id(describe_field(topic, topic.fields.at(field_index(source))) + decoding);
     const bool is_decoded = source == Source::kKey || source == Source::kValue ||
                             source == Source::kError || source == Source::kRest;
     if (is_decoded && !decoding.empty())
@@ -154,8 +157,8 @@ std::uint32_t hash_of_columns(const contract::Topic& topic) {
     std::string all = std::string(kColumnFormat) + describe_decoding(topic);
     // The hash is also Iceberg's schema id, so it covers the names.
     for (const contract::Field& field : topic.fields)
-        all +=
-            '\n' + describe_field(field) + (field.member_clause.empty() ? "" : '\t' + field.name);
+        all += '\n' + describe_field(topic, field) +
+               (field.member_clause.empty() ? "" : '\t' + field.name);
     return codec::crc32c(as_bytes(all));
 }
 
@@ -229,7 +232,7 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const contr
         if (fits_file(type) && !is_reserved(stored) && names.insert(lower_ascii(stored)).second &&
             take_ids(type, id, ids))
             columns.push_back({.name = name,
-                               .type = with_plain_json(type),
+                               .type = with_plain_vectors(with_plain_json(type)),
                                .id = id,
                                .source = source,
                                .stored_name = stored});
@@ -291,11 +294,32 @@ std::vector<Source> sorted_columns(const contract::Topic& topic) {
         if (field != nullptr && sources.size() < kSortedMax)
             sources.insert(source_of_field(static_cast<std::size_t>(field - topic.fields.data())));
     };
-    for (const std::string& name : duckdb::StringUtil::Split(topic.clustering, ','))
-        add(trim(name));
     for (const schema::Index& index : declared_indexes(topic))
-        if (!index.columns.empty()) add(index.columns.front().name);
+        if (!index.is_search() && !index.columns.empty()) add(index.columns.front().name);
     return {sources.begin(), sources.end()};
+}
+
+std::vector<Source> clustering_columns(const contract::Topic& topic) {
+    std::vector<Source> sources;
+    const auto add = [&](Source source) {
+        if (sources.size() < kSortedMax && std::ranges::count(sources, source) == 0)
+            sources.push_back(source);
+    };
+    for (const std::string& item : duckdb::StringUtil::Split(topic.clustering, ',')) {
+        const std::string_view name = trim(item);
+        if (const contract::Field* const field = topic.find_field(name))
+            add(source_of_field(static_cast<std::size_t>(field - topic.fields.data())));
+        else if (name == "_key" || name == "_timestamp")
+            add(name == "_key" ? Source::kKey : Source::kTimestamp);
+    }
+    return sources;
+}
+
+std::uint32_t hash_of_clustering(const contract::Topic& topic) {
+    std::string ids;
+    for (const Source source : clustering_columns(topic))
+        ids += std::to_string(field_id(topic, source)) + ',';
+    return ids.empty() ? 0 : std::max(codec::crc32c(as_bytes(ids)), 1U);
 }
 
 Value field_ids_option(const std::vector<FileColumn>& columns) {

@@ -67,9 +67,15 @@ inline constexpr std::int64_t kUsualWidth = 16;
 /// Limits the sorted copies per file. Each takes 12 bytes per record, which can exceed the size of
 /// the column file.
 inline constexpr std::size_t kSortedMax = 8;
-/// Returns the declared columns that get sorted copies: those in `clustering.columns`, and the
-/// first column of each index. The result has no duplicates and at most kSortedMax entries.
+/// Returns the declared columns that get sorted copies: the first column of each index. The result
+/// has no duplicates and at most kSortedMax entries.
 [[nodiscard]] std::vector<Source> sorted_columns(const contract::Topic& topic);
+
+/// Returns the columns by which merged files are sorted: the declared columns, `_key` and
+/// `_timestamp` that `clustering.columns` names, in its order, and at most kSortedMax.
+[[nodiscard]] std::vector<Source> clustering_columns(const contract::Topic& topic);
+/// Hashes the clustering columns, for `FileName::clustering`. Returns 0 only if there are none.
+[[nodiscard]] std::uint32_t hash_of_clustering(const contract::Topic& topic);
 
 /// Returns the value of the FIELD_IDS option for DuckDB's Parquet writer.
 [[nodiscard]] duckdb::Value field_ids_option(const std::vector<FileColumn>& columns);

@@ -1,13 +1,17 @@
 #include "columnstore/column_writer.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/assert.h"
+#include "columnstore/bloom_filters.h"
+#include "columnstore/row_sorter.h"
 #include "columnstore/sorted_copy.h"
 #include "duck/errors.h"
 #include "duck/parquet_file.h"
 #include "tables/record_columns.h"
+#include "tables/table_indexes.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,7 +24,7 @@ constexpr std::size_t kGroupBytesMax = 24 << 20;
 /// A file built from records ends soon after its rows total this much memory, so that other topics
 /// are not starved.
 constexpr std::size_t kMadeBytesMax = 512 << 20;
-/// A sorted copy is written and fsynced in pieces of this size.
+/// Sorted copies and Bloom filters are written and fsynced in pieces of this size.
 constexpr std::size_t kSyncPieceBytes = 2 << 20;
 
 /// A row group's columns share these limits, because DuckDB preallocates each dictionary.
@@ -53,7 +57,7 @@ GroupWriter::Append append_to(NewColumnFile& file) {
     return [&file](std::string_view bytes) { value_or_raise(file.append(bytes)); };
 }
 
-/// Passes `columns` of the file's rows within `offsets` to `take`, in offset order.
+/// Passes `columns` of the file's rows within `offsets` to `take`, in the file's order.
 void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, OffsetSpan offsets,
                const std::vector<FileColumn>& columns,
                const std::function<void(duckdb::DataChunk&)>& take) {
@@ -71,11 +75,27 @@ void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, OffsetS
     for (ParquetFile::Reader reader(context, file); !reader.has_ended();) take(reader.read());
 }
 
+/// Returns the positions in `columns` by which a merged file is sorted.
+std::vector<duckdb::idx_t> merge_keys(const contract::Topic& topic,
+                                      const std::vector<FileColumn>& columns) {
+    std::vector<Source> sources = clustering_columns(topic);
+    sources.push_back(Source::kOffset);
+    std::vector<duckdb::idx_t> keys;
+    for (const Source source : sources) {
+        const auto column = std::ranges::find(columns, source, &FileColumn::source);
+        if (column != columns.end() && is_sortable(column->type))
+            keys.push_back(static_cast<duckdb::idx_t>(column - columns.begin()));
+    }
+    return keys;
+}
+
 }  // namespace
 
 GroupWriter::GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns,
                          FileUse use, std::int64_t group_rows, Append append, Pause pause)
     : context_(context),
+      columns_(columns),
+      use_(use),
       writer_(make_writer(context, columns, use)),
       group_rows_(static_cast<duckdb::idx_t>(group_rows)),
       append_(std::move(append)),
@@ -102,15 +122,36 @@ void GroupWriter::add(duckdb::DataChunk& rows) {
     row_count_ += static_cast<std::int64_t>(rows.size());
     if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMax) return;
     row_bytes_ += group_->SizeInBytes();
-    writer_->write(std::move(group_));
-    append_(writer_->take());
+    write_group();
     if (!pause_()) throw duckdb::InterruptException();
 }
 
+void GroupWriter::write_group() {
+    if (use_ == FileUse::kColumnFile)
+        for (iceberg::ChunkFilter& filter : make_bloom_filters(columns_, *group_, group_count_))
+            filters_.push_back(std::move(filter));
+    ++group_count_;
+    writer_->write(std::move(group_));
+    const std::string bytes = writer_->take();
+    appended_bytes_ += std::ssize(bytes);
+    append_(bytes);
+}
+
 void GroupWriter::finish() {
-    if (group_) writer_->write(std::move(group_));
+    if (group_) write_group();
     writer_->finish();
-    append_(writer_->take());
+    const std::string rest = writer_->take();
+    if (filters_.empty()) return append_(rest);
+    const std::string_view tail = rest;
+    const std::size_t end = tail.size() - iceberg::kTrailerBytes;
+    const std::size_t start = end - iceberg::footer_bytes(tail.substr(end)).value_or(0);
+    auto ending = iceberg::with_bloom_filters(tail.substr(start, end - start),
+                                              appended_bytes_ + static_cast<std::int64_t>(start),
+                                              std::exchange(filters_, {}));
+    if (!ending) throw duckdb::IOException("cannot add Bloom filters to a column file");
+    ending->insert(0, tail.substr(0, start));
+    for (std::size_t at = 0; at < ending->size(); at += kSyncPieceBytes)
+        append_(std::string_view(*ending).substr(at, kSyncPieceBytes));
 }
 
 BuiltFile ColumnWriter::make(contract::Log& log, FileUse use) const {
@@ -151,19 +192,36 @@ BuiltFile ColumnWriter::merge(const std::vector<ColumnFilePtr>& files) const {
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     NewColumnFile file(store, target, replaced_bytes);
     GroupWriter writer(context, columns, FileUse::kColumnFile, group_rows, append_to(file), pause);
+    const auto is_clustered = [](const auto& each) { return each->name().clustering != 0; };
+    std::optional<RowSorter> sorter;
+    if (target.clustering != 0 || std::ranges::any_of(files, is_clustered))
+        sorter.emplace(context, writer.types(), merge_keys(*topic, columns));
+    std::int64_t unpaused_rows = 0;
+    const auto take = [&](duckdb::DataChunk& rows) {
+        if (!sorter) return writer.add(rows);
+        sorter->add(rows);
+        unpaused_rows += static_cast<std::int64_t>(rows.size());
+        if (unpaused_rows < group_rows) return;
+        unpaused_rows = 0;
+        if (!pause()) throw duckdb::InterruptException();
+    };
     std::int64_t next = offsets.first;
     for (const ColumnFilePtr& each : files) {
         const OffsetSpan part = each->name().offsets.within(offsets);
         DLOG_ASSERT(part.first == next && each->name().columns == file.name().columns,
                     each->path());
-        read_rows(context, *each, part, columns,
-                  [&](duckdb::DataChunk& rows) { writer.add(rows); });
+        read_rows(context, *each, part, columns, take);
         // Verify the input again: if it changed while it was read, the new file would have corrupt
         // rows and a valid checksum.
         if (!each->is_intact()) throw duckdb::IOException("a column file is corrupt");
         next = part.end;
     }
     DLOG_ASSERT(next == offsets.end, next, offsets.end);
+    while (sorter) {
+        duckdb::DataChunk& rows = sorter->next();
+        writer.add(rows);
+        if (rows.size() == 0) sorter.reset();
+    }
     writer.finish();
     return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
 }

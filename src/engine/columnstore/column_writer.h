@@ -11,14 +11,15 @@
 #include "columnstore/result_file.h"
 #include "contract/log.h"
 #include "duck/duckdb.h"
+#include "iceberg/parquet_footer.h"
 
 namespace dlog::duck {
 
 /// A callback that throttles the writer; false cancels it. See `ColumnMaintainer::Turn::pause`.
 using Pause = std::function<bool()>;
 
-/// A column file uses the encodings of Parquet 2, which are smaller. An export has `export_columns`
-/// and the encodings of Parquet 1, which all Iceberg readers support.
+/// A column file uses the encodings of Parquet 2, which are smaller, and has Bloom filters. An
+/// export has `export_columns` and the encodings of Parquet 1, which all Iceberg readers support.
 enum class FileUse : std::uint8_t { kColumnFile, kExport };
 
 /// Encodes rows as a Parquet file (zstd, with field ids). Throws DuckDB's exceptions, including an
@@ -36,11 +37,15 @@ class GroupWriter {
     /// The total in-memory size of the row groups written so far.
     [[nodiscard]] std::size_t row_bytes() const { return row_bytes_; }
     void add(duckdb::DataChunk& rows);
-    /// Appends the last row group and the footer.
+    /// Appends the last row group, the Bloom filters and the footer.
     void finish();
 
   private:
+    void write_group();
+
     duckdb::ClientContext& context_;
+    const std::vector<FileColumn> columns_;
+    const FileUse use_;
     const std::unique_ptr<FileWriter> writer_;
     duckdb::vector<duckdb::LogicalType> types_;
     const duckdb::idx_t group_rows_;
@@ -49,6 +54,9 @@ class GroupWriter {
     duckdb::unique_ptr<duckdb::ColumnDataCollection> group_;
     std::int64_t row_count_ = 0;
     std::size_t row_bytes_ = 0;
+    std::size_t group_count_ = 0;
+    std::int64_t appended_bytes_ = 0;
+    std::vector<iceberg::ChunkFilter> filters_;
 };
 
 struct BuiltFile {
@@ -74,7 +82,8 @@ struct ColumnWriter {
     /// Builds the file from records. It covers fewer offsets than `target` if the records are
     /// large.
     BuiltFile make(contract::Log& log, FileUse use = FileUse::kColumnFile) const;
-    /// `files` must have the topic's current columns and cover the target's offsets, in order.
+    /// `files` must have the topic's current columns and cover the target's offsets, in order. The
+    /// rows are sorted by the topic's clustering columns, and then by offset.
     BuiltFile merge(const std::vector<ColumnFilePtr>& files) const;
     /// Builds a sorted copy of `file`, which must have the topic's current columns.
     BuiltFile sort(const ColumnFile& file) const;

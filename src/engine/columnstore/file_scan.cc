@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/planner/filter/in_filter.hpp>
 #include <duckdb/planner/filter/optional_filter.hpp>
 
 #include "base/assert.h"
+#include "columnstore/bloom_filters.h"
 #include "columnstore/column_layout.h"
 #include "columnstore/sorted_copy.h"
 #include "types/jsonb_type.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -43,6 +46,7 @@ bool are_records_cheaper(const Offsets& found, std::size_t column_count) {
 }
 
 void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
+    if (rows.size() == 0) return;
     duckdb::Vector& vector = rows.data[0];
     vector.Flatten(rows.size());
     const auto* const first = duckdb::FlatVector::GetData<std::int64_t>(vector);
@@ -91,7 +95,8 @@ std::optional<idx_t> find_file_column(const ParquetFile& file, const columnar::F
     const auto column = file.find(field_id(topic, source));
     // The file stores JSONB as unnormalized JSON, so filters on it cannot be pushed down.
     const bool is_json = is_jsonb(request.types[place]) && request.filter_at(place) == nullptr;
-    const duckdb::LogicalType type = is_json ? duckdb::LogicalType::JSON() : request.types[place];
+    duckdb::LogicalType type = is_json ? duckdb::LogicalType::JSON() : request.types[place];
+    if (request.filter_at(place) == nullptr) type = with_plain_vectors(type);
     return column && file.types()[*column] == type ? column : std::nullopt;
 }
 
@@ -102,7 +107,8 @@ bool is_null_throughout(duckdb::ClientContext& context, const ParquetFile& file,
     const contract::Topic& topic = *request.data.table.topic();
     const Source source = request.sources[place];
     if (source < Source::kField || request.filter_at(place) != nullptr) return false;
-    if (file.has_name(topic.fields[field_index(source)].member())) return false;
+    const contract::Field& field = topic.fields[field_index(source)];
+    if (field.is_generated() || file.has_name(field.member())) return false;
     const auto rest = file.find(field_id(topic, Source::kRest));
     return rest && file.is_all_null(context, *rest);
 }
@@ -188,10 +194,14 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
         const auto& column = columns[place];
         if (has_all) scan->places_.push_back(column ? file.select(*column) : column);
         if (column && request.filter_at(place) != nullptr)
-            file.filter(*column, request.filter_at(place)->Copy());
+            file.filter(*column,
+                        with_bloom_probes(*request.filter_at(place), request.types[place]));
     }
     add_bounds(file, request.data, stored.name().offsets, offsets);
     if (found) file.filter(offset_column, groups_with(*found));
+    // Records are always read from the log in offset order.
+    if (stored.name().clustering != 0 && (!has_all || request.data.order != ScanOrder::kAny))
+        scan->sort_key_ = file.select(offset_column);
     file.start(context);
 
     std::int64_t rows = offsets.size();
@@ -203,10 +213,13 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
 
 void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {
     DLOG_ASSERT(places_.size() == out.ColumnCount(), places_.size(), out.ColumnCount());
+    if (read.size() == 0) return;
     for (std::size_t i = 0; i < places_.size(); ++i) {
         const auto& place = places_[i];
         if (place && is_jsonb(out.data[i].GetType()))
             read_as_jsonb(read.data[*place], out.data[i], read.size());
+        else if (place && duckdb::TypeVisitor::Contains(out.data[i].GetType(), is_vector))
+            duckdb::VectorOperations::DefaultCast(read.data[*place], out.data[i], read.size());
         else if (place)
             out.data[i].Reference(read.data[*place]);
         else
@@ -215,7 +228,31 @@ void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {
     out.SetCardinality(read.size());
 }
 
-Offsets FileScan::read_offsets(ParquetFile::Reader& reader) {
+FileScan::Reader::Reader(duckdb::ClientContext& context, const FileScan& scan)
+    : context_(context), sort_key_(scan.sort_key_), stored_(context, *scan.file_) {}
+
+idx_t FileScan::Reader::group() const {
+    return sort_key_ ? static_cast<idx_t>(sorted_count_ / columnar::Sizes().group)
+                     : stored_.group();
+}
+
+duckdb::DataChunk& FileScan::Reader::read() {
+    if (!sort_key_) return stored_.read();
+    while (!stored_.has_ended()) {
+        duckdb::DataChunk& rows = stored_.read();
+        if (rows.size() == 0) continue;
+        if (!sorter_) sorter_.emplace(context_, rows.GetTypes(), std::vector{*sort_key_});
+        sorter_->add(rows);
+    }
+    if (!sorter_) return no_rows_;
+    duckdb::DataChunk& rows = sorter_->next();
+    sorted_count_ += static_cast<std::int64_t>(rows.size());
+    if (rows.size() > 0) return rows;
+    sorter_.reset();
+    return no_rows_;
+}
+
+Offsets FileScan::read_offsets(Reader& reader) {
     Offsets offsets;
     for (const idx_t group = reader.group(); !reader.has_ended() && reader.group() == group;)
         append_offsets(reader.read(), offsets);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "columnstore/column_store.h"
+#include "columnstore/row_sorter.h"
 #include "duck/duckdb.h"
 #include "duck/parquet_file.h"
 #include "tables/scan_plan.h"
@@ -29,9 +30,30 @@ struct ScanRequest {
     [[nodiscard]] bool benefits_from_files() const;
 };
 
-/// A scan of one column file. Threads may share it, each with its own `ParquetFile::Reader`.
+/// A scan of one column file. Threads may share it, each with its own `Reader`, unless `sorts`.
 class FileScan {
   public:
+    /// Like `ParquetFile::Reader`, but it restores the log order of a clustered file if necessary.
+    class Reader {
+      public:
+        /// Requires `scan.file()`. The scan must outlive the reader.
+        Reader(duckdb::ClientContext& context, const FileScan& scan);
+
+        [[nodiscard]] bool has_ended() const { return !sorter_ && stored_.has_ended(); }
+        /// The index of the row group, or of an equally long run of sorted rows, that is next.
+        [[nodiscard]] duckdb::idx_t group() const;
+        duckdb::DataChunk& read();
+        [[nodiscard]] const ParquetFile::Reader& stored() const { return stored_; }
+
+      private:
+        duckdb::ClientContext& context_;
+        const std::optional<duckdb::idx_t> sort_key_;
+        ParquetFile::Reader stored_;
+        std::optional<RowSorter> sorter_;
+        std::int64_t sorted_count_ = 0;
+        duckdb::DataChunk no_rows_;
+    };
+
     /// `files` are a verified column file and its sorted copies. Returns null if the file lacks a
     /// requested column and has no filtered column either. Throws if it cannot be read.
     static std::unique_ptr<FileScan> open(duckdb::ClientContext& context, ColumnStore& store,
@@ -47,6 +69,8 @@ class FileScan {
     [[nodiscard]] bool has_rows() const { return !places_.empty(); }
     /// Whether a sorted copy (a column's index) has reduced the rows to scan.
     [[nodiscard]] bool is_narrowed() const { return is_narrowed_; }
+    /// Whether the rows are sorted by offset after they are read, which one thread must do.
+    [[nodiscard]] bool sorts() const { return sort_key_.has_value(); }
     /// An estimate of the bytes that the scan reads, for the user's quota.
     [[nodiscard]] std::int64_t bytes() const { return bytes_; }
 
@@ -54,13 +78,15 @@ class FileScan {
     void show(duckdb::DataChunk& read, duckdb::DataChunk& out) const;
     /// Reads one row group, and returns the offsets of the rows that pass the filters, in order.
     /// Requires `!has_rows()`.
-    [[nodiscard]] static std::vector<std::int64_t> read_offsets(ParquetFile::Reader& reader);
+    [[nodiscard]] static std::vector<std::int64_t> read_offsets(Reader& reader);
 
   private:
     std::unique_ptr<ParquetFile> file_;
     /// The position of each requested column in the chunks that are read. Unset for a NULL column.
     std::vector<std::optional<duckdb::idx_t>> places_;
     std::vector<std::int64_t> found_;
+    /// The position of `_offset` in the chunks that are read, if they must be sorted by it.
+    std::optional<duckdb::idx_t> sort_key_;
     bool is_narrowed_ = false;
     std::int64_t bytes_ = 0;
 };

@@ -124,8 +124,19 @@ duckdb::DataChunk& ParquetFile::Reader::read() {
     scan_function().function(context_, input, rows_);
     const auto result = input.async_result.GetResultType();
     if (result == duckdb::AsyncResultType::BLOCKED) input.async_result.ExecuteTasksSynchronously();
-    if (result == duckdb::AsyncResultType::FINISHED) state_.reset();
+    if (result == duckdb::AsyncResultType::FINISHED) end();
     return rows_;
+}
+
+void ParquetFile::Reader::end() {
+    constexpr auto kRead = duckdb::MetricType::OPERATOR_ROW_GROUPS_SCANNED;
+    constexpr auto kAll = duckdb::MetricType::OPERATOR_TOTAL_ROW_GROUPS_TO_SCAN;
+    duckdb::profiler_metrics_t metrics;
+    scan_function().get_metrics(context_, file_.bound_.get(), *file_.state_, *state_, {kRead, kAll},
+                                metrics);
+    groups_read_ = metrics.at(kRead).GetValue<std::int64_t>();
+    group_count_ = metrics.at(kAll).GetValue<std::int64_t>();
+    state_.reset();
 }
 
 duckdb::unique_ptr<duckdb::TableFilter> between_filter(duckdb::Value from, duckdb::Value to) {

@@ -43,12 +43,20 @@ class ParquetFile {
         [[nodiscard]] duckdb::idx_t group() const;
         /// Returns the next chunk, valid until the next call. It may be empty before the end.
         duckdb::DataChunk& read();
+        /// The row groups that this reader has read rather than skipped, and all of the file's.
+        /// Both are 0 until the reader has ended.
+        [[nodiscard]] std::int64_t groups_read() const { return groups_read_; }
+        [[nodiscard]] std::int64_t group_count() const { return group_count_; }
 
       private:
+        void end();
+
         duckdb::ClientContext& context_;
         ParquetFile& file_;
         duckdb::unique_ptr<duckdb::LocalTableFunctionState> state_;
         duckdb::DataChunk rows_;
+        std::int64_t groups_read_ = 0;
+        std::int64_t group_count_ = 0;
     };
 
   private:

@@ -49,10 +49,13 @@ BuiltFile request_build(const ColumnJob& job, ColumnStore& store, contract::Log&
 }
 
 /// Whether the topic still has the definition for which the file was requested.
-bool is_target_current(const columnar::FileName& target, const contract::Topic& topic) {
+bool is_target_current(const columnar::FileName& target, const contract::Topic& topic,
+                       bool is_merge) {
     if (topic.id != target.topic_id || !topic.secrecy.empty()) return false;
     if (target.partition == kRowsPartition)
         return topic.is_keyed() && target.columns == hash_of_table(topic);
+    if (target.sorted_by == 0 && is_merge && target.clustering != hash_of_clustering(topic))
+        return false;
     return may_have_files(topic) && target.columns == hash_of_columns(topic);
 }
 
@@ -86,7 +89,7 @@ std::unique_ptr<contract::TableCopy> ColumnBuilder::serve(std::string_view reque
     try {
         if (exported) return serve_export(*exported, *connect_(log), log, options_, pause);
         ColumnJob job{.topic = value_or_raise(log.find(parsed->topic)), .target = parsed->target};
-        if (!job.topic || !is_target_current(job.target, *job.topic))
+        if (!job.topic || !is_target_current(job.target, *job.topic, !parsed->inputs.empty()))
             return stream_file("the topic changed after the job was planned", nullptr);
         for (const columnar::FileName& name : parsed->inputs)
             job.inputs.push_back(std::make_shared<ColumnFile>(options_.columns_dir, name));

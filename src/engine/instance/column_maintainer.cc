@@ -40,7 +40,8 @@ constexpr std::int64_t kFailedPauseMaxMs = 300'000;
 
 /// Whether all records of the topic belong in column files, however rarely they are read.
 bool needs_all_records(const contract::Topic& topic) {
-    return topic.columns == contract::ColumnPolicy::kAlways || !sorted_columns(topic).empty();
+    return topic.columns == contract::ColumnPolicy::kAlways || !sorted_columns(topic).empty() ||
+           !clustering_columns(topic).empty();
 }
 
 /// The column files that a topic's settings require.
@@ -48,12 +49,14 @@ struct WantedFiles {
     WantedFiles() = default;
     explicit WantedFiles(const contract::Topic& topic)
         : columns(hash_of_columns(topic)),
+          clustering(hash_of_clustering(topic)),
           sorted(sorted_columns(topic)),
           is_all(needs_all_records(topic)) {
         for (const Source source : sorted) sorted_ids.push_back(field_id(topic, source));
     }
 
     std::uint32_t columns = 0;  ///< see `FileName::columns`
+    std::uint32_t clustering = 0;
     std::vector<Source> sorted;
     std::vector<std::int32_t> sorted_ids;
     bool is_all = false;  ///< see `needs_all_records`
@@ -283,7 +286,8 @@ class Refresher final : public contract::ColumnMaintainer {
                                   const std::vector<ColumnFilePtr>& files) {
         const contract::Topic& topic = *place.visits.topic;
         const bool wants_all = place.visits.wanted.is_all;
-        const auto known = known_files(files, place.visits.wanted.columns);
+        const auto known =
+            known_files(files, place.visits.wanted.columns, place.visits.wanted.clustering);
         const std::vector<OffsetSpan> wanted =
             wants_all ? std::vector{place.offsets()}
                       : store_->read_at_least(topic.id, place.partition, kReadsForFile);
@@ -364,9 +368,11 @@ class Refresher final : public contract::ColumnMaintainer {
         // If the first file has records that the log has deleted, remove it now, so that they are
         // gone even if writing its replacement fails.
         if (files.front()->name().offsets.first < place.range.first) store_->remove(files.front());
+        columnar::FileName target = place.name_for(job->offsets);
+        target.clustering = wanted.clustering;
         // `check_bytes` removes a corrupt file, and the next job rebuilds it.
         if (std::ranges::all_of(files, [&](const auto& file) { return store_->check_bytes(file); }))
-            merged_rows_ += build(place, place.name_for(job->offsets), files);
+            merged_rows_ += build(place, std::move(target), files);
         return true;
     }
 

@@ -8,6 +8,7 @@
 
 #include "base/sqlstate.h"
 #include "columnstore/column_copies.h"
+#include "columnstore/scan_order.h"
 #include "commands/copied_rows.h"
 #include "commands/ddl_statement.h"
 #include "commands/index_statement.h"
@@ -43,6 +44,10 @@
 #include "operators/writable_catalog.h"
 #include "rowstore/row_stores.h"
 #include "rowstore/tail_scan.h"
+#include "search/search_plan.h"
+#include "search/search_scan.h"
+#include "search/text_functions.h"
+#include "searchstore/segment_maintainer.h"
 #include "session/client_functions.h"
 #include "session/sequences.h"
 #include "session/session.h"
@@ -100,8 +105,10 @@ class DuckEngine : public contract::Engine {
         columns_ = std::make_shared<ColumnStore>(options.columns_dir, options.columns_bytes);
         columns_->make_room();
         if (options.columns_bytes == 0) return;
-        column_maintainer_ = make_column_maintainer(
-            options, columns_, [this](contract::Log& log) { return connect_maintainer(log); });
+        const auto connect = [this](contract::Log& log) { return connect_maintainer(log); };
+        segments_ = duckdb::make_shared_ptr<SegmentStore>(columns_, options.memory_bytes, connect);
+        column_maintainer_ =
+            with_segment_maintenance(make_column_maintainer(options, columns_, connect), segments_);
     }
 
     std::unique_ptr<contract::Session> connect(std::shared_ptr<contract::Log> log,
@@ -112,6 +119,7 @@ class DuckEngine : public contract::Engine {
         auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
                                                      std::move(log), user);
         if (column_maintainer_) session->state().columns = columns_;
+        if (segments_) session->context().registered_state->Insert(SegmentStore::kName, segments_);
         // A bulk load is a commit that fills a row group.
         session->state().on_written = [this, log = session->state().log](const std::string& id,
                                                                          std::int64_t count) {
@@ -269,11 +277,13 @@ class DuckEngine : public contract::Engine {
         });
         add_number_casts(database);
         add_document_functions(database);
+        add_text_functions(database);
         add_cypher_functions(database);
         add_changes_function(database);
         add_view_function(database);
         add_tail_function(database);
         add_index_scan_function(database);
+        add_search_scan_function(database);
         add_import_functions(database);
         add_external_scan(database);
         add_offered_function(database);
@@ -314,8 +324,11 @@ class DuckEngine : public contract::Engine {
         register_asof_joins(config);
         register_nested_bounds(config);
         register_shortcuts(config);
+        register_scan_orders(config);
         register_record_guards(config);
-        register_keyed_tables(config);
+        register_keyed_tables(config, search_passes([](contract::Log& log) {
+                                  return dynamic_cast<PinnedLog*>(&log) != nullptr;
+                              }));
         config.options.load_extensions = false;
         auto database =
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);
@@ -356,6 +369,7 @@ class DuckEngine : public contract::Engine {
     /// By id: the keyed tables whose row stores `refresh_table` has yet to open after a bulk load.
     std::map<std::string, contract::TopicPtr> loaded_tables_;
     std::shared_ptr<ColumnStore> columns_;
+    duckdb::shared_ptr<SegmentStore> segments_;
     std::unique_ptr<contract::ColumnMaintainer> column_maintainer_;
 };
 

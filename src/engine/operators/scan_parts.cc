@@ -23,13 +23,18 @@ constexpr std::int64_t kSeatSize = std::int64_t{1} << 17;
 /// Fewer records than this are cheaper to read from the log than to extract from a row group.
 constexpr std::int64_t kCutMin = 2000;
 
-std::vector<DeclaredColumn> declared_columns(const LogTable& table) {
-    std::vector<DeclaredColumn> columns;
-    for (std::size_t i = 0; i < table.sources().size(); ++i)
-        if (table.sources()[i] >= Source::kField)
-            columns.push_back(
-                {table.sources()[i], table.GetColumns().GetColumn(duckdb::LogicalIndex(i)).Type()});
-    return columns;
+/// Reading a record from the log costs about as much as scanning this many rows of a file.
+constexpr std::int64_t kRowsPerRecord = 32;
+
+/// Whether the file is cheaper to read than the records at its offsets `covered`. Any range of
+/// offsets is spread over all row groups of a clustered file.
+bool is_file_cheaper(const ScanRequest& request, const columnar::FileName& name,
+                     OffsetSpan covered) {
+    if (covered != name.offsets && covered.size() < kCutMin) return false;
+    if (name.clustering == 0 || (request.filters && !request.filters->filters.empty())) return true;
+    const bool ends_soon =
+        request.data.order == ScanOrder::kFirstRows && request.data.timestamps.has_all();
+    return !ends_soon && covered.size() * kRowsPerRecord >= name.offsets.size();
 }
 
 /// Whether the error indicates a corrupt file, rather than a cancellation or lack of memory.
@@ -70,6 +75,15 @@ Needs needs_of(const ScanRequest& request) {
 }
 
 }  // namespace
+
+std::vector<DeclaredColumn> declared_columns(const LogTable& table) {
+    std::vector<DeclaredColumn> columns;
+    for (std::size_t i = 0; i < table.sources().size(); ++i)
+        if (table.sources()[i] >= Source::kField)
+            columns.push_back(
+                {table.sources()[i], table.GetColumns().GetColumn(duckdb::LogicalIndex(i)).Type()});
+    return columns;
+}
 
 ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
     : request_(std::move(request)),
@@ -114,7 +128,7 @@ void ScanParts::add_partition(const Piece& partition) {
                                            [](const auto& each) { return each->is_sorted_copy(); });
         const OffsetSpan in_file = (*file)->name().offsets;
         const OffsetSpan covered = left.within(in_file).within(stable);
-        if (covered == in_file || covered.size() >= kCutMin) {
+        if (is_file_cheaper(request_, (*file)->name(), covered)) {
             add_part(partition, {left.first, covered.first});
             add_part(partition, covered, {file, next});
             left.first = covered.end;
@@ -143,6 +157,7 @@ std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, c
     log_.charge(scan->bytes());
     ++file_count_;
     if (scan->is_narrowed()) ++narrowed_count_;
+    if (scan->sorts()) ++resorted_count_;
     // This file lacks a needed column. Record demand for a new file with the topic's current
     // columns, which might avoid reading the log.
     if (scan->file() != nullptr && !scan->has_rows() &&
@@ -161,6 +176,9 @@ duckdb::InsertionOrderPreservingMap<std::string> ScanParts::describe() const {
     duckdb::InsertionOrderPreservingMap<std::string> lines;
     lines["Column files"] = std::to_string(file_count_);
     if (narrowed_count_ > 0) lines["Sorted copies"] = std::to_string(narrowed_count_);
+    if (resorted_count_ > 0) lines["Resorted files"] = std::to_string(resorted_count_);
+    if (group_count_ > 0)
+        lines["Row groups"] = std::to_string(groups_read_) + " of " + std::to_string(group_count_);
     lines["Records"] = std::to_string(record_count_);
     return lines;
 }
@@ -188,11 +206,15 @@ ScanParts::Worker::Read ScanParts::Worker::read(duckdb::DataChunk& out) {
 ScanParts::Worker::Read ScanParts::Worker::read_file(duckdb::DataChunk& out) {
     Part& part = parts_.parts_[part_];
     if (reader_->has_ended()) {
+        const std::int64_t group_count = reader_->stored().group_count();
+        parts_.groups_read_ += reader_->stored().groups_read();
         reader_.reset();
         scan_.reset();
         // This closes the file once the other threads have read their last row groups.
         const std::lock_guard lock(part.mutex);
         part.scan.reset();
+        if (group_count > 0 && !std::exchange(part.is_counted, true))
+            parts_.group_count_ += group_count;
         return Read::kFiltered;
     }
     step_ = reader_->group();
@@ -233,8 +255,9 @@ bool ScanParts::Worker::take_work() {
         }
         if (part.scan) {
             scan_ = part.scan;
+            if (scan_->sorts()) part.scan.reset();
             lock.unlock();
-            reader_.emplace(context_, *scan_->file());
+            reader_.emplace(context_, *scan_);
             return true;
         }
         if (part.next_offset == range.end) continue;

@@ -18,6 +18,9 @@
 
 namespace dlog::duck {
 
+/// Returns the table's declared columns, for `RecordColumns`.
+[[nodiscard]] std::vector<DeclaredColumn> declared_columns(const LogTable& table);
+
 /// The first thread to reach a column file verifies and opens it. If the file is unusable, that
 /// part is read from the log.
 class ScanParts {
@@ -65,7 +68,7 @@ class ScanParts {
         bool has_records_ = false;
         columnar::OffsetSpan piece_;  ///< the range being read, unless a file supplied the offsets
         std::shared_ptr<FileScan> scan_;
-        std::optional<ParquetFile::Reader> reader_;
+        std::optional<FileScan::Reader> reader_;
     };
 
   private:
@@ -79,6 +82,7 @@ class ScanParts {
 
         std::mutex mutex;
         bool is_opened = false;
+        bool is_counted = false;  ///< whether `group_count_` includes the file's row groups
         std::shared_ptr<FileScan> scan;
         std::int64_t next_offset = 0;  ///< the first offset that no thread has claimed
     };
@@ -105,6 +109,9 @@ class ScanParts {
     std::size_t threads_max_ = 0;
     std::atomic<std::int64_t> file_count_ = 0;
     std::atomic<std::int64_t> narrowed_count_ = 0;
+    std::atomic<std::int64_t> resorted_count_ = 0;
+    std::atomic<std::int64_t> group_count_ = 0;
+    std::atomic<std::int64_t> groups_read_ = 0;
     std::atomic<std::int64_t> record_count_ = 0;
 };
 

@@ -34,6 +34,13 @@ struct Ends {
     bool operator==(const Ends&) const = default;
 };
 
+/// The order in which a plan needs the rows of a scan. It matters only for clustered column files.
+enum class ScanOrder : std::uint8_t {
+    kLog,
+    kFirstRows,  ///< log order, and a small LIMIT ends the scan
+    kAny,
+};
+
 /// The name of a topic's scan in plans.
 constexpr const char* kScanName = "dlog_scan";
 
@@ -47,6 +54,7 @@ struct ScanData : duckdb::TableFunctionData {
     Bounds timestamps;  ///< in microseconds
     std::optional<PointInTime> at;
     std::optional<Ends> ends;
+    ScanOrder order = ScanOrder::kLog;
 
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<ScanData>(*this);

@@ -14,6 +14,9 @@ TEST_CASE("a name reads back as it was written") {
                   .checksum = 0xffffffff};
     CHECK(name.text() == "a-b_9.3.10-20.4.000000ab.ffffffff.parquet");
     CHECK(parse_file_name(name.text()) == name);
+    name.clustering = 0xcd;
+    CHECK(name.text() == "a-b_9.3.10-20.4.000000ab-000000cd.ffffffff.parquet");
+    CHECK(parse_file_name(name.text()) == name);
     name.sorted_by = 77;
     CHECK(parse_file_name(name.text()) == name);
 }

@@ -86,6 +86,9 @@ std::optional<Job> next_job(const Partition& partition, const Sizes& sizes) {
     if (!job) job = next_make(partition, sizes);
     for (std::size_t i = 0; !job && i < partition.files.size(); ++i)
         job = merge_from(partition.files.subspan(i), sizes);
+    for (const KnownFile& file : partition.files)
+        if (!job && file.is_current && !file.is_ordered && file.offsets.size() >= sizes.group)
+            job = Job{Job::Kind::kMerge, file.offsets};
     DLOG_ASSERT(!job || !job->offsets.is_empty());
     return job;
 }

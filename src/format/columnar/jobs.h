@@ -30,6 +30,8 @@ struct KnownFile {
     std::int64_t bytes = 0;
     /// True if the file was written for the topic's current columns.
     bool is_current = true;
+    /// True if its rows are in the order that the topic's `clustering.columns` requires.
+    bool is_ordered = true;
 };
 
 struct Partition {
@@ -47,7 +49,7 @@ struct Partition {
 struct Job {
     enum class Kind : std::uint8_t {
         kMake,   ///< builds from log records, and replaces overlapping files
-        kMerge,  ///< merges the overlapping current files, or trims a single file
+        kMerge,  ///< merges the overlapping current files, or rewrites a single file
     };
     Kind kind = Kind::kMake;
     OffsetSpan offsets;
@@ -59,7 +61,8 @@ struct Job {
 [[nodiscard]] std::vector<OffsetSpan> find_gaps(const Partition& partition);
 
 /// Priority: first a file with records that the log has deleted, then the oldest gap, then a merge.
-/// Returns nothing if there is no work.
+/// Last, a file of at least one row group is rewritten if its rows are in the wrong order. Returns
+/// nothing if there is no work.
 [[nodiscard]] std::optional<Job> next_job(const Partition& partition, const Sizes& sizes);
 
 }  // namespace dlog::columnar

@@ -31,6 +31,13 @@ TEST_CASE("a file for other columns is made again, and one that the log has cut 
     CHECK(job_for({4, 5000}, {{{0, 10}}}) == Job{Job::Kind::kMerge, {4, 10}});
 }
 
+TEST_CASE("a file in the wrong order is rewritten last, and only if it has a whole row group") {
+    const KnownFile unordered{.offsets = {0, 1000}, .is_ordered = false};
+    CHECK(job_for({0, 1000}, {unordered}) == Job{Job::Kind::kMerge, {0, 1000}});
+    CHECK(job_for({0, 2000}, {unordered}) == Job{Job::Kind::kMake, {1000, 2000}});
+    CHECK(!job_for({0, 999}, {{.offsets = {0, 999}, .is_ordered = false}}));
+}
+
 TEST_CASE("however a partition grows, it has few files, and a record is written a few times") {
     for (const std::int64_t step_max : {40, 1000, 5000}) {
         Random random(1);

@@ -35,7 +35,7 @@ constexpr int kElementLogicalType = 10;
 constexpr int kLogicalTime = 7, kLogicalTimestamp = 8, kTimeUnit = 2, kUnitNanoseconds = 3;
 constexpr int kGroupColumns = 1;
 constexpr int kChunkMetadata = 3;
-constexpr int kMetadataStatistics = 12;
+constexpr int kMetadataStatistics = 12, kMetadataFilterOffset = 14, kMetadataFilterLength = 15;
 constexpr int kStatisticsMax = 5, kStatisticsMin = 6;
 // Parquet physical types.
 constexpr int kInt32 = 1, kInt64 = 2, kInt96 = 3, kFixedBytes = 7;
@@ -193,6 +193,34 @@ std::string raw_element(const Node& element) {
     return bytes + std::string(element[kElementName].bytes) + '\0';
 }
 
+void append_signed(std::string& bytes, std::int64_t number) {
+    std::array<std::uint8_t, codec::kVarlongBytesMax> digits{};
+    bytes.append(digits.data(),
+                 codec::write_unsigned_varlong(digits.data(), codec::zig_zag(number)));
+}
+
+/// Uses the long form of a field header, which does not depend on the preceding field.
+void append_field(std::string& bytes, Kind kind, int field, std::int64_t number) {
+    bytes += static_cast<char>(kind);
+    append_signed(bytes, field);
+    append_signed(bytes, number);
+}
+
+/// Appends a BloomFilterHeader and the bitset.
+void append_filter(std::string& bytes, std::string_view bitset) {
+    append_field(bytes, Kind::kI32, 1, std::ssize(bitset));
+    // The algorithm, the hash and the compression are unions, whose first member is an empty
+    // struct: BLOCK, XXHASH and UNCOMPRESSED.
+    for (int i = 0; i < 3; ++i) bytes.append("\x1c\x1c\0\0", 4);
+    bytes.append(1, '\0').append(bitset);
+}
+
+std::string with_trailer(std::string footer) {
+    std::array<std::uint8_t, sizeof(std::uint32_t)> size{};
+    store_little_endian(size.data(), static_cast<std::uint32_t>(footer.size()));
+    return footer.append(size.begin(), size.end()).append("PAR1");
+}
+
 }  // namespace
 
 std::optional<std::uint32_t> footer_bytes(std::string_view trailer) {
@@ -243,9 +271,34 @@ std::string with_raw_nanoseconds(std::string_view footer, std::span<const Schema
         copied = element.bytes.data() + element.bytes.size();
     }
     changed.append(copied, footer.data() + footer.size());
-    std::array<std::uint8_t, sizeof(std::uint32_t)> size{};
-    store_little_endian(size.data(), static_cast<std::uint32_t>(changed.size()));
-    return changed.append(size.begin(), size.end()).append("PAR1");
+    return with_trailer(std::move(changed));
+}
+
+std::optional<std::string> with_bloom_filters(std::string_view footer, std::int64_t position,
+                                              std::span<const ChunkFilter> filters) {
+    ThriftReader reader(footer);
+    const Node file = reader.read(Kind::kStruct, 0);
+    if (reader.has_failed()) return std::nullopt;
+    const std::vector<Node>& groups = file[kFileRowGroups].parts;
+    std::string bytes;
+    std::string changed;
+    const char* copied = footer.data();
+    for (const ChunkFilter& filter : filters) {
+        if (filter.group >= groups.size()) return std::nullopt;
+        const std::vector<Node>& chunks = groups[filter.group][kGroupColumns].parts;
+        if (filter.leaf >= chunks.size()) return std::nullopt;
+        const std::string_view metadata = chunks[filter.leaf][kChunkMetadata].bytes;
+        if (metadata.empty() || metadata.data() < copied) return std::nullopt;
+        // A struct has no length, so fields can be inserted before its stop byte.
+        changed.append(copied, &metadata.back());
+        copied = &metadata.back();
+        const std::int64_t start = std::ssize(bytes);
+        append_filter(bytes, filter.bitset);
+        append_field(changed, Kind::kI64, kMetadataFilterOffset, position + start);
+        append_field(changed, Kind::kI32, kMetadataFilterLength, std::ssize(bytes) - start);
+    }
+    changed.append(copied, footer.data() + footer.size());
+    return std::move(bytes) + with_trailer(std::move(changed));
 }
 
 }  // namespace dlog::iceberg

@@ -35,6 +35,13 @@ struct SchemaElement {
     std::string raw = {};
 };
 
+/// The Bloom filter of one column chunk. `group` and `leaf` count from 0.
+struct ChunkFilter {
+    std::size_t group = 0;
+    std::size_t leaf = 0;
+    std::string bitset;  ///< see `BloomFilter::finish`
+};
+
 /// The size of the trailer that follows the footer at the end of the file.
 inline constexpr std::size_t kTrailerBytes = 8;
 
@@ -48,5 +55,11 @@ inline constexpr std::size_t kTrailerBytes = 8;
 /// then returns the stored values of these columns, instead of rounding them.
 [[nodiscard]] std::string with_raw_nanoseconds(std::string_view footer,
                                                std::span<const SchemaElement> schema);
+/// Returns the bytes that replace `footer`, which begins at byte `position` of its file: the
+/// filters, a footer that refers to them, and a trailer. `filters` must be sorted by group and
+/// leaf. Returns nothing if the footer is malformed or lacks one of the chunks.
+[[nodiscard]] std::optional<std::string> with_bloom_filters(std::string_view footer,
+                                                            std::int64_t position,
+                                                            std::span<const ChunkFilter> filters);
 
 }  // namespace dlog::iceberg

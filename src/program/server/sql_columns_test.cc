@@ -181,7 +181,7 @@ TEST_CASE("an engine runs without sessions as long as a topic always has column 
     SUBCASE("by its setting") {
         node.set("columns", "always");
     }
-    SUBCASE("for sorted copies") {
+    SUBCASE("for clustering") {
         node.set("clustering.columns", "id");
     }
     node.wait(1000);
