@@ -11,6 +11,7 @@
 
 #include "columnstore/arrow_stream.h"
 #include "types/jsonb_type.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -21,6 +22,7 @@ using Types = duckdb::vector<LogicalType>;
 
 /// Replaces a type that some or all file readers do not support.
 LogicalType plain_type(const LogicalType& type) {
+    if (is_vector(type)) return with_plain_vectors(type);
     switch (type.id()) {
         // DuckDB would write 128-bit integers to Parquet as floating-point numbers.
         case LogicalTypeId::HUGEINT:

@@ -10,15 +10,18 @@
 #include "base/sqlstate.h"
 #include "contract/copied_rows.h"
 #include "ddl/column_types.h"
+#include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "import/import_functions.h"
 #include "session/constraint_checks.h"
+#include "session/generated_targets.h"
 #include "session/session.h"
 #include "session/statement.h"
 #include "translate/type_modifiers.h"
 #include "types/postgres_casts.h"
 #include "types/values.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -41,8 +44,10 @@ struct CopiedValues {
 LogicalType copied_type(const contract::Column& column, const LogicalType& type) {
     if (column.type == contract::Type::kJson)
         return column.is_list || !type.IsNested() ? type : LogicalType::JSON();
-    // Only the INSERT's casts accept all forms of decimals and arrays.
-    return column.is_list || column.type == contract::Type::kNumeric ? LogicalType::VARCHAR : type;
+    // Only the INSERT's casts accept all forms of decimals and arrays, and parse vectors in bulk.
+    const bool is_late =
+        column.is_list || column.type == contract::Type::kNumeric || is_vector(type);
+    return is_late ? LogicalType::VARCHAR : type;
 }
 
 /// Whether DuckDB's strict cast would accept other strings than PostgreSQL, or misread them.
@@ -238,16 +243,40 @@ class CopiedRowsStatement final : public contract::Statement {
     std::unique_ptr<DuckStatement> insert_;
 };
 
+/// Returns the list of the table's columns that are not generated. Empty if none is generated.
+std::string ungenerated_columns(ClientContext& context, std::string_view table) {
+    SqlReader reader(table);
+    const auto name = ddl::read_relation(reader);
+    const auto topic =
+        name ? find_generating_table(context, table.contains('.') ? "public" : "", *name) : nullptr;
+    std::string list;
+    for (std::size_t i = 0; topic && i < topic->fields.size(); ++i)
+        if (!topic->fields[i].is_generated())
+            list += (list.empty() ? "" : ", ") + ddl::quoted(topic->fields[i].name);
+    return list;
+}
+
+/// Returns null unless the text has `kCopiedTableAlias`, and its table has generated columns.
+std::unique_ptr<contract::Statement> prepare_copied_table(DuckSession& session,
+                                                          std::string_view text) {
+    constexpr std::string_view kStart = "SELECT * FROM ";
+    if (!text.starts_with(kStart) || !text.ends_with(contract::kCopiedTableAlias)) return nullptr;
+    text.remove_prefix(kStart.size());
+    const std::string list = ungenerated_columns(session.context(), text);
+    if (list.empty()) return nullptr;
+    return DuckStatement::prepare(session, "SELECT " + list + " FROM " + std::string(text));
+}
+
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
                                                          const std::string& text) {
     std::string_view target = text;
-    if (!target.starts_with(contract::kCopiedRowsStart)) return nullptr;
+    if (!target.starts_with(contract::kCopiedRowsStart)) return prepare_copied_table(session, text);
     target.remove_prefix(contract::kCopiedRowsStart.size());
     if (!target.ends_with(contract::kCopiedRowsEnd)) return nullptr;
     target.remove_suffix(contract::kCopiedRowsEnd.size());
-    const std::string insert = ImportedRows::insert_text(target);
+    std::string insert = ImportedRows::insert_text(target);
     SqlLexer lexer(target);
     SqlToken name;
     SqlToken token = lexer.next();
@@ -258,6 +287,9 @@ std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
         const auto list = static_cast<std::size_t>(token.text.data() - target.data());
         columns = target.substr(list + 1, target.size() - list - 2);
         target = target.substr(0, list);
+    } else if (auto list = ungenerated_columns(session.context(), target); !list.empty()) {
+        columns = std::move(list);
+        insert = ImportedRows::insert_text(std::string(target) + " (" + columns + ')');
     }
     const auto select =
         DuckStatement::prepare(session, "SELECT " + columns + " FROM " + std::string(target));

@@ -18,6 +18,7 @@
 #include "functions/builtin_signature.h"
 #include "functions/corrected_functions.h"
 #include "functions/float_errors.h"
+#include "functions/vector_functions.h"
 #include "types/json_comparisons.h"
 #include "types/jsonb_type.h"
 #include "types/postgres_text.h"
@@ -305,6 +306,7 @@ void add_builtins(ClientContext& context) {
     correct_functions(context);
     add_float_errors(context);
     add_jsonb_type(context);
+    add_vector_functions(context);
     add_sort_keys(context);
     add_json_number_check(context);
 }

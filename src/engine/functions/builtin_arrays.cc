@@ -10,6 +10,7 @@
 #include "functions/builtin.h"
 #include "types/postgres_text.h"
 #include "types/sort_key.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,7 +21,7 @@ using duckdb::Value;
 using ArrayElements = duckdb::vector<Value>;
 
 bool is_array(const Value& value) {
-    return !value.IsNull() && value.type().id() == LogicalTypeId::LIST;
+    return !value.IsNull() && value.type().id() == LogicalTypeId::LIST && !is_vector(value.type());
 }
 
 ArrayElements array_elements(const Call& call, std::size_t i) {
@@ -222,8 +223,12 @@ const char* unless_array_subscript(BoundArguments& arguments) {
 
 /// unnest() returns the elements of all dimensions.
 const char* flatten_dimensions(BoundArguments& arguments) {
+    if (is_vector(arguments[0]->return_type))
+        raise(sqlstate::kUndefinedFunction, "function unnest(vector) does not exist",
+              "Cast the vector to real[].");
     std::size_t count = 0;
-    for (const auto* type = &arguments[0]->return_type; type->id() == LogicalTypeId::LIST;
+    for (const auto* type = &arguments[0]->return_type;
+         type->id() == LogicalTypeId::LIST && !is_vector(*type);
          type = &duckdb::ListType::GetChildType(*type))
         ++count;
     if (count > 2)

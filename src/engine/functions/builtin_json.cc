@@ -14,6 +14,7 @@
 #include "types/postgres_text.h"
 #include "types/sort_key.h"
 #include "types/values.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -64,6 +65,8 @@ void append_json(std::string& to, duckdb::ClientContext& context, const Value& v
         to += "null";
     } else if (holds_json(type)) {
         to += duckdb::StringValue::Get(value);
+    } else if (is_vector(type)) {
+        builtins::append_string(to, postgres_text(context, value));
     } else if (type.id() == LogicalTypeId::LIST) {
         to += '[';
         for (const Value& element : duckdb::ListValue::GetChildren(value)) {

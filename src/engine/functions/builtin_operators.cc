@@ -13,8 +13,10 @@
 #include "functions/builtin.h"
 #include "functions/float_errors.h"
 #include "functions/numeric_operators.h"
+#include "functions/vector_functions.h"
 #include "types/jsonb_type.h"
 #include "types/values.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -62,7 +64,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_division(ClientContext& context,
 }
 
 bool is_list(const duckdb::Expression& operand) {
-    return operand.return_type.id() == LogicalTypeId::LIST ||
+    return (operand.return_type.id() == LogicalTypeId::LIST && !is_vector(operand.return_type)) ||
            operand.return_type.id() == LogicalTypeId::ARRAY;
 }
 
@@ -88,6 +90,8 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_joining(ClientContext& context,
         auto& other = operands.at(1 - i);
         if (is_jsonb(one.return_type) && (holds_json(other->return_type) || is_untyped(*other)))
             return bind_builtin(context, *find_builtin("jsonb_concat"), function, operands);
+        if (is_vector(one.return_type) && (is_vector(other->return_type) || is_untyped(*other)))
+            return bind_vector_concat(context, function, operands);
         if (const auto* literal = literal_in(*other);
             literal && one.return_type == LogicalType::BLOB)
             other = duckdb::make_uniq<duckdb::BoundConstantExpression>(

@@ -8,6 +8,7 @@
 #include "types/numeric.h"
 #include "types/type_names.h"
 #include "types/values.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -45,6 +46,7 @@ std::optional<int> cost_as(std::string_view parameter, const duckdb::Expression&
     const Id id = type.id();
     if (is_untyped(argument)) return parameter == "text" ? kUntypedAsText : kUntyped;
     if (parameter == "any" || parameter == "element") return kNear;
+    if (is_vector(type)) return std::nullopt;
     if (parameter.ends_with("[]") && id == Id::LIST &&
         duckdb::ListType::GetChildType(type).IsNested())
         return std::nullopt;

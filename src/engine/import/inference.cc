@@ -13,6 +13,7 @@
 #include "import/value_text.h"
 #include "schema/text_cast.h"
 #include "types/json_values.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -235,6 +236,7 @@ LogicalType TypeInference::type_of(duckdb::ClientContext& context,
 
 std::string column_type_text(const LogicalType& type) {
     if (type.IsJSONType()) return "JSON";
+    if (is_vector(type)) return type.ToString();
     switch (type.id()) {
         case LogicalTypeId::SQLNULL:
         case LogicalTypeId::VARCHAR:

@@ -13,6 +13,7 @@
 #include "session/group_by.h"
 #include "types/jsonb_type.h"
 #include "types/sort_key.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -155,7 +156,8 @@ class MergePlanner {
     [[nodiscard]] bool has_real_sum(const MergePlan& plan) const {
         for (std::size_t i = 0; i < states_.size(); ++i)
             if (plain_call(*states_[i]) == "sum" &&
-                plan.state_types[i] == duckdb::LogicalType::FLOAT)
+                (plan.state_types[i] == duckdb::LogicalType::FLOAT ||
+                 is_vector(plan.state_types[i])))
                 return true;
         return false;
     }

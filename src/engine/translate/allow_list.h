@@ -27,7 +27,7 @@ constexpr bool is_listed(Names names, std::string_view name) {
 /// meaning of stored defaults and constraints.
 inline constexpr std::string_view kSettings[] = {
     "as_of calendar default_null_order default_order default_transaction_read_only "
-    "ieee_floating_point_ops null_order scalar_subquery_error_on_multiple_rows "
+    "hnsw.ef_search ieee_floating_point_ops null_order scalar_subquery_error_on_multiple_rows "
     "schema search_path time_travel_by timezone",
 };
 

@@ -55,6 +55,7 @@ constexpr Formula kFormulas[] = {
     {"|/", 1, "sqrt($1)"},
     {"||/", 1, "cbrt($1)"},
     {"#", 2, "xor($1, $2)"},
+    {"<#>", 2, "vector_negative_inner_product($1, $2)"},
     {"age", 1, "age(current_date::TIMESTAMP, $1)"},  // DuckDB would use the UTC date.
     {"timeofday", 0,
      R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY ') || )"
@@ -388,6 +389,9 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         reject("VARIADIC is not supported", "Pass the elements as separate arguments.");
     if (name == builtins::kOperatorPlaceholder)
         name = builtins::operator_at(text, location_of(call));
+    // The parser takes the schema in pg_dump's OPERATOR(public.<=>) for the operator's name.
+    if (call.is_operator && name == "public")
+        name = call.function_name = builtins::operator_at(text, location_of(call));
     if (name == "@?" || name == "@@")
         raise({.sqlstate = sqlstate::kUndefinedFunction,
                .message = "operator does not exist: " + name,

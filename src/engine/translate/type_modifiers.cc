@@ -311,6 +311,18 @@ std::optional<CastTarget> cast_target(const duckdb::CastExpression& cast, std::s
     return target.modifier->type().IsIntegral() ? std::optional(target) : std::nullopt;
 }
 
+/// pg_dump writes `::public.vector`, but DuckDB has the type in its system catalog.
+void leave_out_public_schema(duckdb::CastExpression& cast) {
+    if (cast.cast_type.id() != LogicalTypeId::UNBOUND) return;
+    auto written = duckdb::UnboundType::GetTypeExpression(cast.cast_type)->Copy();
+    std::size_t dimension_count = 0;
+    const auto* const type = written_element_type(*written, dimension_count);
+    if (type == nullptr || type->GetSchema() != "public" || type->GetTypeName() != "vector") return;
+    // The class has no setter, and `written` is a private copy.
+    const_cast<std::string&>(type->GetSchema()).clear();
+    cast.cast_type = duckdb::LogicalType::UNBOUND(std::move(written));
+}
+
 template <class... Constants>
 void wrap_operand(duckdb::CastExpression& cast, std::string_view function, Constants... constants) {
     cast.child = make_call(builtin_name(function), std::move(cast.child),
@@ -388,6 +400,7 @@ bool is_part_of_cast(std::string_view function) {
 }
 
 bool translate_cast(duckdb::CastExpression& cast, std::string_view text) {
+    leave_out_public_schema(cast);
     const auto target = cast_target(cast, text);
     if (!target) return false;
     const std::string& name = target->name;

@@ -23,6 +23,7 @@
 #include "types/literals.h"
 #include "types/numeric.h"
 #include "types/postgres_text.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -353,10 +354,10 @@ Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
     duckdb::Value to;
     std::string reason;
     // When casting from JSON, DuckDB would not unescape a BLOB, would round the numbers of nested
-    // documents, and cannot read a BIT. These types are read as strings first.
+    // documents, cannot read a BIT, and would not check a vector. These types are read as strings.
     const auto is_read_as_text = [](const LogicalType& part) {
         return part.id() == LogicalTypeId::BLOB || part.id() == LogicalTypeId::BIT ||
-               holds_json(part);
+               holds_json(part) || is_vector(part);
     };
     if (duckdb::TypeVisitor::Contains(type, is_read_as_text)) {
         const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [&](const auto& part) {
@@ -397,6 +398,11 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
 Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
               std::size_t row) {
     try {
+        if (is_vector(to.type)) {
+            const std::string text =
+                yyjson_is_str(value) ? std::string(text_of(value)) : written(value);
+            return store_vector(text, *to.vector, row) ? Fit::kComplete : Fit::kMisfit;
+        }
         if (to.type.IsNested()) return store_nested(context, value, to, row);
         return store_scalar(value, to, row) ? Fit::kComplete : Fit::kMisfit;
     } catch (const std::exception& thrown) {
@@ -470,7 +476,8 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
-        const Fit fit = fill(target, value, row, error);
+        // A target without a vector only excludes its member from `rest`.
+        const Fit fit = target.vector == nullptr ? Fit::kComplete : fill(target, value, row, error);
         if (rest == nullptr || value == nullptr || target.in_rest == InRest::kAlways) continue;
         if (fit == Fit::kComplete || (fit == Fit::kMisfit && target.in_rest == InRest::kIfPartial))
             taken_.push_back(target.name);

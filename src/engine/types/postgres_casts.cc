@@ -25,6 +25,7 @@
 #include "types/session_client.h"
 #include "types/time_zones.h"
 #include "types/type_names.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -279,7 +280,7 @@ void add_postgres_casts(duckdb::DatabaseInstance& database) {
 }
 
 bool has_postgres_input(const LogicalType& type) {
-    return find_session_cast(LogicalTypeId::VARCHAR, type.id()) != nullptr;
+    return find_session_cast(LogicalTypeId::VARCHAR, type.id()) != nullptr || is_vector(type);
 }
 
 bool is_float_out_of_range(double number, std::string_view text) {

@@ -8,6 +8,7 @@
 #include "pgtypes/numbers.h"
 #include "types/numeric.h"
 #include "types/time_zones.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -26,7 +27,7 @@ std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list
         if (text.size() > 1) text += delimiter;
         if (element.IsNull()) {
             text += "NULL";
-        } else if (element.type().id() == LogicalTypeId::LIST) {
+        } else if (element.type().id() == LogicalTypeId::LIST && !is_vector(element.type())) {
             text += array_text(context, element, element_text);
         } else {
             pgtypes::append_array_element(text, element_text(context, element), delimiter);
@@ -41,7 +42,8 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
     char text[pgtypes::kPrintedBytesMax];
     switch (value.type().id()) {
         case LogicalTypeId::LIST:
-            return array_text(context, value, postgres_text);
+            if (!is_vector(value.type())) return array_text(context, value, postgres_text);
+            return value.CastAs(context, duckdb::LogicalType::VARCHAR).ToString();
         case LogicalTypeId::INTERVAL: {
             const auto interval = value.GetValue<duckdb::interval_t>();
             return {text, pgtypes::print_interval(
@@ -80,7 +82,8 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
 }
 
 std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& value) {
-    if (value.type().id() == LogicalTypeId::LIST) return array_text(context, value, composite_text);
+    if (value.type().id() == LogicalTypeId::LIST && !is_vector(value.type()))
+        return array_text(context, value, composite_text);
     if (value.type().id() != LogicalTypeId::STRUCT) return postgres_text(context, value);
     std::string text;
     for (const duckdb::Value& field : duckdb::StructValue::GetChildren(value)) {

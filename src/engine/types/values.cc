@@ -19,6 +19,7 @@
 #include "types/postgres_casts.h"
 #include "types/postgres_text.h"
 #include "types/type_names.h"
+#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -46,6 +47,7 @@ const pgtypes::PgType* named_type(const LogicalType& type) {
 std::int32_t oid_of(const LogicalType& type) {
     if (type.id() == LogicalTypeId::TIME_TZ) return pgtypes::find_type("timetz")->oid;
     if (type.id() == LogicalTypeId::BIGINT && type.GetAlias() == "oid") return pgcatalog::kOid;
+    if (is_vector(type)) return pgtypes::find_type("vector")->oid;
     if (type.id() == LogicalTypeId::BIT) return pgtypes::find_type("varbit")->oid;
     const pgtypes::PgType* const named = type.IsJSONType() ? nullptr : named_type(type);
     return named == nullptr ? 0 : named->oid;
@@ -53,7 +55,7 @@ std::int32_t oid_of(const LogicalType& type) {
 
 Shape shape_of(const LogicalType& type) {
     if (type.IsJSONType()) return {Type::kJson, type};
-    if (is_output_as_text(type)) return {};
+    if (is_output_as_text(type) || is_vector(type)) return {};
     if (const pgtypes::PgType* const named = named_type(type)) return {named->stored, type};
     switch (type.id()) {
         case LogicalTypeId::BOOLEAN:
@@ -114,9 +116,10 @@ const LogicalType* shown_element_type(const LogicalType& type, DeepLists deep_li
     if (is_output_as_text(type)) return nullptr;
     const LogicalType* element = &type;
     std::size_t depth = 0;
-    for (; element->id() == LogicalTypeId::LIST; ++depth)
+    for (; element->id() == LogicalTypeId::LIST && !is_vector(*element); ++depth)
         element = &duckdb::ListType::GetChildType(*element);
-    if (depth == 0 || depth > pgtypes::kDimensionsMax || element->IsNested()) return nullptr;
+    if (depth == 0 || depth > pgtypes::kDimensionsMax) return nullptr;
+    if (element->IsNested() && !is_vector(*element)) return nullptr;
     const bool is_deep = depth > 1 || shape_of(*element).type == Type::kJson;
     return is_deep && deep_lists == DeepLists::kJson ? nullptr : element;
 }
@@ -276,7 +279,7 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
     }
     if (type.id() == LogicalTypeId::DECIMAL)
         if (auto number = decimal_of(*text)) return *std::move(number);
-    if (type.id() == LogicalTypeId::LIST && is_array_text(*text))
+    if (type.id() == LogicalTypeId::LIST && !is_vector(type) && is_array_text(*text))
         return parse_list(context, *text, type);
     duckdb::Value value;
     std::string reason;

@@ -146,7 +146,7 @@ class Speller {
             return false;
         }
         if (sign == "?" || sign == "#") return ends_operand(previous_);
-        constexpr std::array kAlways = {"->", "->>", "#>", "#>>", "#-", "?|", "?&", "@?"};
+        constexpr std::array kAlways = {"->", "->>", "#>", "#>>", "#-", "?|", "?&", "@?", "<#>"};
         return std::ranges::find(kAlways, sign) != kAlways.end();
     }
 

@@ -102,6 +102,8 @@ Parts parts_of(std::string_view type) {
 }  // namespace
 
 Result<std::string> declared_type(Database& database, std::string_view written) {
+    // pg_dump qualifies the type of an extension with its schema.
+    if (written.starts_with("public.vector")) written.remove_prefix(written.find('.') + 1);
     auto [kept, number, brackets] = parts_of(written);
     if (kept == nullptr) return database.type_name(written);
     if (number && (*number < kept->least || *number > kept->most || kept->most == 0))

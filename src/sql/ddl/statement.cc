@@ -101,6 +101,7 @@ Done maintain(const Call& call) {
 Done create_extension(const Call& call) {
     call.reader.take({"if", "not", "exists"});
     DLOG_TRY_ASSIGN(const std::string name, read_name(call.reader));
+    if (name == "vector") return {};  // It is always installed.
     // Every schema that Rails dumps from PostgreSQL requests plpgsql.
     if (name == "plpgsql") {
         call.database.notice("extension \"plpgsql\" is ignored: procedures are not supported");
@@ -108,7 +109,7 @@ Done create_extension(const Call& call) {
     }
     if (name != "uuid-ossp" && name != "pgcrypto")
         return reject("extension " + quoted(name) + " is not available",
-                      "DLog does not support PostgreSQL extensions.");
+                      "The only PostgreSQL extension in DLog is vector.");
     call.database.notice("extension " + quoted(name) + " provides only " +
                          (name == "pgcrypto" ? "gen_random_uuid()" : "uuid_generate_v4()") +
                          ", which needs no CREATE EXTENSION");

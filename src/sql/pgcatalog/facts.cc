@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include "base/parse_number.h"
@@ -43,8 +44,9 @@ Cell cell_of(std::string_view text, Form form) {
 }
 
 /// tools/postgres_facts.py describes the format.
-Rows parse(std::string_view text) {
-    const auto lines = parts_of(text.substr(0, text.size() - 1), '\n');
+Rows parse(std::string_view text, std::span<const std::string_view> added) {
+    auto lines = parts_of(text.substr(0, text.size() - 1), '\n');
+    lines.insert(lines.end(), added.begin(), added.end());
     Rows rows(lines.at(0));
     std::vector<Form> forms;
     std::vector<Cell> common;
@@ -67,10 +69,18 @@ constexpr std::array<std::string_view, 17> kFiles = {
     "pg_am",       "pg_aggregate", "pg_amop",  "pg_amproc",     "pg_cast",    "pg_collation",
     "pg_language", "pg_opfamily",  "pg_range", "pg_tablespace", "keywords"};
 
+/// pgvector's types, which continue the file of `pg_type`.
+constexpr std::array<std::string_view, 2> kVectorTypeRows = {
+    "16100\tvector\t2200\t\t\t\t\tU\t\t\t\t\t\t\t16101\t0\t0\t0\t0\t\t\t\ti\te\t\t\t\t\t\t\tvector",
+    "16101\t_"
+    "vector\t2200\t\t\t\t\t\t\t\t\t\t6179\t16100\t\t\t\t\t\t\t\t3816\ti\t\t\t\t\t\t\t\tvector[]"};
+
 /// Each file has its own static variable, initialized on first use.
 template <std::size_t kFile>
 const Rows& parsed() {
-    static const Rows& rows = *new Rows(parse(fact_text(kFiles[kFile])));
+    static const Rows& rows = *new Rows(
+        parse(fact_text(kFiles[kFile]),
+              kFiles[kFile] == "pg_type" ? kVectorTypeRows : std::span<const std::string_view>()));
     return rows;
 }
 

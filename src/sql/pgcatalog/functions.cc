@@ -8,6 +8,7 @@
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
+#include "pgcatalog/types.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
@@ -184,6 +185,8 @@ CellResult table_is_visible(const Viewer& viewer, Arguments given) {
 }
 
 CellResult type_is_visible(const Viewer& viewer, Arguments given) {
+    if (given[0].number() == kVector || given[0].number() == kVectorArray)
+        return viewer.sees_public;
     if (const Relation* const table = viewer.catalog.owner_of(given[0].number()))
         return is_visible(viewer, *table);
     const auto type = find_fact("pg_type", given[0].number());

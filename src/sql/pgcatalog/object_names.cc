@@ -8,6 +8,7 @@
 #include "base/parse_number.h"
 #include "base/sqlstate.h"
 #include "pgcatalog/facts.h"
+#include "pgcatalog/types.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
@@ -235,6 +236,8 @@ std::string qualified_name(const Relation& relation) {
 
 std::optional<std::string> format_type(const Viewer& viewer, Oid type,
                                        std::optional<std::int64_t> modifier) {
+    if ((type == kVector || type == kVectorArray) && !viewer.sees_public)
+        return "public." + type_name(type, modifier).value();
     const Relation* const table = viewer.catalog.owner_of(type);
     if (table == nullptr || type == table->rule) return type_name(type, modifier);
     return relation_name(viewer, *table) + (type == table->array_type ? "[]" : "");

@@ -104,7 +104,10 @@ std::optional<Written> read(std::string_view text) {
             if (!reader.take_sign(']')) return std::nullopt;
             ++written.dimensions;
         } else if (reader.take_sign('.')) {
-            if (written.words != "pg_catalog" && written.words != "information_schema")
+            const bool is_vector =
+                written.words == "public" && reader.peek().value().ends_with("vector");
+            if (written.words != "pg_catalog" && written.words != "information_schema" &&
+                !is_vector)
                 return std::nullopt;
             written.words.clear();
         } else if (!written.words.empty() && reader.take({"array"})) {
@@ -143,6 +146,7 @@ std::int64_t modifier_of(Oid oid, const Numbers& numbers) {
         }
         case kBit:
         case kVarBit:
+        case kVector:
             return numbers[0];
         case kInterval:
             return kAllFields + std::min(numbers[0], kFractionDigits);
@@ -166,6 +170,7 @@ std::optional<Type> type_of(Oid oid, const Written& written) {
 
 std::string modifier_text(Oid oid, std::int64_t modifier) {
     const Type type{oid, modifier};
+    if (oid == kVector) return std::to_string(modifier);
     if (oid == kNumeric)
         return std::to_string(numeric_precision(type).number()) + ',' +
                std::to_string(numeric_scale(type).number());

@@ -39,6 +39,8 @@ enum TypeOid : std::uint16_t {
     kVarBit = 1562,
     kNumeric = 1700,
     kRegType = 2206,
+    kVector = 16100,
+    kVectorArray = 16101,
 };
 
 struct Type {

@@ -15,6 +15,7 @@
 #include "pgtypes/numbers.h"
 #include "pgtypes/ranges.h"
 #include "pgtypes/time_input.h"
+#include "pgtypes/vectors.h"
 
 namespace dlog::pgtypes {
 
@@ -224,6 +225,8 @@ std::optional<std::string> read_text(const PgType& type, FieldReader& bytes) {
             return time_with_zone_text(bytes);
         case Form::kBits:
             return bits_text(bytes);
+        case Form::kVector:
+            return vector_text(bytes);
         case Form::kInet:
         case Form::kCidr:
             return address_text(bytes, type.form == Form::kCidr);
@@ -274,6 +277,8 @@ bool append_binary(std::string& to, const PgType& type, std::string_view text, c
             return append_time_with_zone(to, text);
         case Form::kBits:
             return append_bits(to, text);
+        case Form::kVector:
+            return append_vector(to, text);
         case Form::kInet:
         case Form::kCidr:
             return append_address(to, text, type.form == Form::kCidr);

@@ -14,9 +14,11 @@ constexpr SettingInfo kSettings[] = {
 #include "pgtypes/setting_facts.inc"
 };
 
-/// Not a PostgreSQL setting, so `pg_settings` does not list it.
-constexpr SettingInfo kTimeTravelBy{
-    "time_travel_by", "enum", "user", "commit_time", "", "", "", "commit_time,record_time", ""};
+/// These are not PostgreSQL's own settings, so `pg_settings` does not list them.
+constexpr SettingInfo kAddedSettings[] = {
+    {"time_travel_by", "enum", "user", "commit_time", "", "", "", "commit_time,record_time", ""},
+    {"hnsw.ef_search", "integer", "user", "40", "", "1", "1000", "", ""},
+};
 
 constexpr bool is_before(std::string_view one, std::string_view other) {
     return std::ranges::lexicographical_compare(
@@ -49,7 +51,8 @@ std::span<const SettingInfo> all_settings() {
 }
 
 const SettingInfo* find_setting(std::string_view name) {
-    if (equal_ignoring_case(name, kTimeTravelBy.name)) return &kTimeTravelBy;
+    for (const SettingInfo& added : kAddedSettings)
+        if (equal_ignoring_case(name, added.name)) return &added;
     const auto* const found =
         std::ranges::lower_bound(kSettings, name, is_before, &SettingInfo::name);
     return found != std::end(kSettings) && equal_ignoring_case(found->name, name) ? found : nullptr;

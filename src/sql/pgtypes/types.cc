@@ -43,6 +43,8 @@ constexpr PgType kTypes[] = {
     {"timetz", 1266, 1270, 12, Type::kText, Form::kTimeTz},
     {"bit", 1560, 1561, -1, Type::kText, Form::kBits},
     {"varbit", 1562, 1563, -1, Type::kText, Form::kBits},
+    // In PostgreSQL the OIDs of an extension vary, so clients look them up in `pg_type`.
+    {"vector", 16100, 16101, -1, Type::kText, Form::kVector},
 
     {"void", 2278, -1, 4, Type::kText, Form::kText},
     {"xml", 142, 143, -1, Type::kText, Form::kText},

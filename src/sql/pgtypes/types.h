@@ -17,6 +17,7 @@ enum class Form : std::uint8_t {
     kJsonb,
     kTimeTz,
     kBits,
+    kVector,
     // The engine stores types with the following formats as text, under their PostgreSQL type name.
     kText,
     kInet,
