@@ -18,6 +18,7 @@
 #include "schema/comments.h"
 #include "schema/constraints.h"
 #include "schema/external.h"
+#include "schema/generated.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
@@ -145,6 +146,12 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Confi
             "PRIMARY KEY.");
     }
     const std::string_view model = model_of(topic);
+    for (const schema::Column& column : columns)
+        if (schema::is_generated(column) && (column.is_key || !column.default_value.empty() ||
+                                             (model != "log" && model != "table")))
+            return std::unexpected("The generated column " + column.name +
+                                   " needs model=log or model=table, and can have neither a "
+                                   "DEFAULT nor a PRIMARY KEY.");
     // The rows of a materialized view are identified by their record keys alone.
     const bool is_materialized = model == "table" && topic.contains(schema::kLiveQuerySetting);
     if ((model != "log") != has_key && !is_materialized) {

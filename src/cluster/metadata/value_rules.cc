@@ -9,6 +9,7 @@
 #include "metadata/topic_config.h"
 #include "rules/topic_rules.h"
 #include "schema/columns.h"
+#include "schema/generated.h"
 
 namespace dlog::metadata {
 
@@ -50,8 +51,8 @@ std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
 
 std::vector<schema::Column> rule_columns_of(const ConfigMap& topic) {
     if (model_of(topic) == "document") return {};
-    return schema::parse_columns(rule_input(topic, schema::kSetting))
-        .value_or(std::vector<schema::Column>());
+    return schema::without_generated(schema::parse_columns(rule_input(topic, schema::kSetting))
+                                         .value_or(std::vector<schema::Column>()));
 }
 
 std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic) {

@@ -12,7 +12,7 @@ namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null unless `text` is a `contract::copied_rows_text`.
+/// Returns null unless `text` is a `contract::copied_rows_text`, or needs `kCopiedTableAlias`.
 std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
                                                          const std::string& text);
 

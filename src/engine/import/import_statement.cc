@@ -159,6 +159,7 @@ class ImportRun {
         std::vector<std::string> key;
         for (const contract::Field& field : fields) {
             if (field.is_key) key.push_back(field.name);
+            if (field.is_generated()) std::erase(target_.declared, field.name);
             if (TableColumn* const column = find_column(field.name)) {
                 column->type_text = field.type;
                 column->is_required = field.is_key || field.is_required;

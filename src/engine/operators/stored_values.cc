@@ -113,7 +113,7 @@ std::string StoredValues::merged(std::string_view stored, std::string_view row) 
         const contract::Field& field = table_.topic()->fields[field_index(table_.sources()[i])];
         auto member = written.extract(field.member());
         const auto old = members.find(field.member());
-        if (old != members.end() && !field.is_key) {
+        if (old != members.end() && !field.is_key && !field.is_stored) {
             if (member && member.mapped() == old->second) continue;
             const duckdb::Value before = rows_.chunk().GetValue(i, 0);
             const duckdb::Value after = rows_.chunk().GetValue(i, 1);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <mutex>
+#include <numeric>
 #include <utility>
 
 #include <duckdb/function/create_sort_key.hpp>
@@ -10,6 +11,7 @@
 #include <duckdb/main/prepared_statement_data.hpp>
 #include <duckdb/parser/statement/execute_statement.hpp>
 #include <duckdb/planner/expression/bound_case_expression.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/expression/bound_window_expression.hpp>
 #include <duckdb/planner/expression_binder.hpp>
@@ -18,12 +20,15 @@
 #include <duckdb/planner/operator/logical_window.hpp>
 
 #include "base/sqlstate.h"
+#include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "duck/key_set.h"
 #include "duck/plan_expressions.h"
 #include "duck/vectors.h"
 #include "operators/keyed_write.h"
+#include "tables/char_padding.h"
 #include "tables/keyed_table.h"
+#include "tables/table_expressions.h"
 
 namespace dlog::duck {
 namespace {
@@ -70,6 +75,42 @@ void keep_source_order(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::Logica
     auto sorted = duckdb::make_uniq<duckdb::LogicalOrder>(std::move(order));
     sorted->AddChild(std::move(join));
     join = std::move(sorted);
+}
+
+/// Computes the generated columns of `excluded`, whose first expressions are the proposed row.
+/// ON CONFLICT compares and reads them before the writer does.
+void generate_proposed(duckdb::ClientContext& context, const LogTable& table,
+                       duckdb::LogicalOperator& excluded) {
+    const contract::Topic& topic = *table.topic();
+    const auto types = table.GetTypes();
+    for (idx_t i = 0; i < topic.fields.size(); ++i) {
+        if (!topic.fields[i].is_generated()) continue;
+        const GenerationPtr generation = generation_of(context, topic, i);
+        duckdb::ScalarFunction function(
+            "dlog_generate", {}, types[i],
+            [generation, count = types.size()](duckdb::DataChunk& input, duckdb::ExpressionState&,
+                                               duckdb::Vector& result) {
+                std::vector<duckdb::Vector*> fields(count);
+                for (idx_t place = 0; place < generation->inputs().size(); ++place)
+                    fields[generation->inputs()[place]] = &input.data[place];
+                std::vector<duckdb::sel_t> rows(input.size());
+                std::iota(rows.begin(), rows.end(), 0);
+                generation->compute(fields, rows, result, nullptr);
+            });
+        function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+        function.SetStability(duckdb::FunctionStability::VOLATILE);
+        function.SetFallible();
+        BoundArguments inputs;
+        for (const std::size_t input : generation->inputs()) {
+            inputs.push_back(duckdb::BoundCastExpression::AddCastToType(
+                context, excluded.expressions.at(input)->Copy(), types[input]));
+            if (ddl::has_modifier(topic.fields[input].type))
+                fit_expression(context, inputs.back(), topic.fields[input].type);
+            function.arguments.push_back(types[input]);
+        }
+        excluded.expressions.at(i) = duckdb::make_uniq<duckdb::BoundFunctionExpression>(
+            types[i], std::move(function), std::move(inputs), nullptr);
+    }
 }
 
 /// The keys of the rows that a statement has written so far. Each execution binds a new plan, and
@@ -258,6 +299,8 @@ void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merg
     for (std::size_t i = 0; i < keys.size(); ++i) {
         auto& join = merge.children[0]->children[0];
         auto* const source = remove_distinct(join);
+        if (i == 0 && source != nullptr && is_keyed(merge.table))
+            generate_proposed(binder.context, merge.table.Cast<LogTable>(), **source);
         // If several new rows have the same key, DO NOTHING inserts the first.
         if (i == 0 && source != nullptr && clause.action == OnConflictAction::NOTHING)
             keep_source_order(binder, *source, join);

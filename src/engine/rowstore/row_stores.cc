@@ -11,6 +11,7 @@
 #include "base/sqlstate.h"
 #include "cdc/table_format.h"
 #include "duck/errors.h"
+#include "generation/generation.h"
 #include "rowstore/store_files.h"
 #include "types/json_fields.h"
 
@@ -33,7 +34,7 @@ std::string version_of(const contract::Topic& topic) {
     if (topic.cdc) described += "\tcdc " + topic.cdc->version;
     for (const auto& field : topic.fields)
         described += '\n' + field.name + '\t' + field.type + decoding_revision(field.type) +
-                     (field.is_key ? "\tkey" : "") +
+                     generation_version(topic, field) + (field.is_key ? "\tkey" : "") +
                      (field.member_clause.empty() ? "" : "\tmember " + field.member_clause);
     std::array<char, 17> version{};
     (void)std::snprintf(

@@ -8,14 +8,17 @@
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
 #include "duck/errors.h"
+#include "generation/assignments.h"
 #include "operators/row_locks.h"
 #include "operators/upserts.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
+#include "session/generated_targets.h"
 #include "session/group_by_key.h"
 #include "session/postgres_names.h"
 #include "session/running_query.h"
 #include "session/session.h"
+#include "session/transaction_block.h"
 #include "tables/catalog.h"
 #include "tables/char_padding.h"
 #include "tables/declared_types.h"
@@ -227,6 +230,9 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
         check_kind(only());
     }
     statement->parsed_ = std::move(parser.statements[0]);
+    check_generated_assignments(*statement->parsed_, [&](const auto& schema, const auto& name) {
+        return find_generating_table(context, schema, name);
+    });
     statement->has_locking_clause_ = read_row_locks(context, *statement->parsed_);
     if (!is_transaction && statement->describe_point()) return statement;
     if (text.contains('\'')) infer_literal_types(*statement->parsed_);

@@ -16,6 +16,7 @@
 #include "ddl/views.h"
 #include "digest/hash.h"
 #include "duck/errors.h"
+#include "generation/generation.h"
 #include "live/progress.h"
 #include "session/group_by.h"
 #include "session/statement.h"
@@ -492,7 +493,7 @@ class LivePlanner {
             for (const contract::Field& field : topic->fields)
                 if (!first.clock || field.is_key || ddl::mentions(text_, field.name))
                     described += '\t' + field.name + ' ' + field.type + field.member_clause +
-                                 (field.is_key ? " key" : "") +
+                                 generation_version(*topic, field) + (field.is_key ? " key" : "") +
                                  (first.clock ? "" : decoding_revision(field.type));
         }
         // An earlier release reruns such a query, and stores other keys.

@@ -247,7 +247,8 @@ Result<TopicPtr> PinnedLog::find_at(std::string_view name, std::int64_t time_ns)
     if (!then) return nullptr;
     const auto has_same_type = [&](const contract::Field& field) {
         const contract::Field* const was = then->find_member(field.member());
-        return was == nullptr || was->type == field.type;
+        return was == nullptr ||
+               (was->type == field.type && was->is_generated() == field.is_generated());
     };
     if (now->id == then->id && now->is_keyed() == then->is_keyed() && now->view == then->view &&
         now->start_offsets == then->start_offsets &&

@@ -6,6 +6,7 @@
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/hash.hpp>
 
+#include "base/assert.h"
 #include "base/key_partition.h"
 #include "base/row_key.h"
 #include "base/sqlstate.h"
@@ -16,6 +17,7 @@
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"
 #include "tables/row_records.h"
+#include "tables/table_expressions.h"
 #include "types/jsonb_type.h"
 #include "types/sort_key.h"
 
@@ -173,10 +175,27 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
     chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), shape.types, capacity);
     for (std::size_t i = 0; i < own_count_; ++i) {
         const contract::Field& field = shape.fields[i];
+        if (field.is_generated()) {
+            if (field.is_stored) fields_.push_back({field.member(), chunk_.data[i].GetType()});
+            continue;
+        }
         fields_.push_back({field.member(), chunk_.data[i].GetType(), &chunk_.data[i]});
         fields_.back().is_padded = ddl::is_padded(field.type);
         if (field.is_key) key_.push_back(fields_.back());
     }
+    if (std::ranges::none_of(shape.fields, &contract::Field::is_generated)) return;
+    DLOG_ASSERT(shape.fields == topic_->fields, topic_->name);
+    generations_ = generations_of(context, *topic_);
+    for (std::size_t i = 0; i < own_count_; ++i) vectors_.push_back(&chunk_.data[i]);
+}
+
+duckdb::DataChunk& KeyedRows::chunk() {
+    Vector& errors = chunk_.data[own_count_ + static_cast<std::size_t>(RowPart::kError)];
+    for (std::size_t i = 0; i < generations_.size(); ++i)
+        if (generations_[i])
+            generations_[i]->compute(vectors_, ungenerated_, *vectors_[i], &errors);
+    ungenerated_.clear();
+    return chunk_;
 }
 
 void KeyedRows::add(const contract::Record& record, std::optional<std::int32_t> misplaced) {
@@ -210,6 +229,9 @@ void KeyedRows::add(const contract::Record& record, std::optional<std::int32_t> 
         microseconds(record.timestamp_ms);
     FlatVector::GetData<std::int64_t>(part(RowPart::kOffset))[row] = record.offset;
     FlatVector::GetData<bool>(part(RowPart::kGone))[row] = is_gone;
+    for (std::size_t i = 0; i < generations_.size(); ++i)
+        if (generations_[i]) FlatVector::SetNull(*vectors_[i], row, true);
+    if (!generations_.empty() && !is_gone) ungenerated_.push_back(static_cast<duckdb::sel_t>(row));
     chunk_.SetCardinality(row + 1);
 }
 
@@ -308,6 +330,7 @@ bool KeyedRows::store_part(const JsonFields::Target& part, std::string_view text
 
 void KeyedRows::clear() {
     chunk_.Reset();
+    ungenerated_.clear();
 }
 
 RowKeys::RowKeys(const KeyedTable& table) : table_(table), columns_(table.key_columns()) {

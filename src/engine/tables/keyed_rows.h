@@ -10,6 +10,7 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
+#include "generation/generation.h"
 #include "tables/keyed_table.h"
 #include "types/json_document.h"
 #include "types/json_fields.h"
@@ -75,7 +76,8 @@ class KeyedRows {
     /// The reason why the last added row has NULL in a column for which its record has data. Empty
     /// if there was no error.
     const std::string& error() const { return error_; }
-    duckdb::DataChunk& chunk() { return chunk_; }
+    /// Computes the generated columns of the rows added since the last call. `error` ignores them.
+    duckdb::DataChunk& chunk();
     void clear();
 
   private:
@@ -97,6 +99,10 @@ class KeyedRows {
     std::optional<std::int32_t> partition_;
     std::vector<JsonFields::Target> fields_;
     std::vector<JsonFields::Target> key_;
+    /// By position in `Topic::fields`. Both are empty if the table has no generated column.
+    std::vector<GenerationPtr> generations_;
+    std::vector<duckdb::Vector*> vectors_;
+    std::vector<duckdb::sel_t> ungenerated_;  ///< the rows whose generated columns are still NULL
     JsonFields json_;
     JsonReader reader_;
     JsonReader list_reader_;  ///< for composite keys, whose parts may themselves be JSON

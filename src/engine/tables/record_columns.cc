@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
+#include <numeric>
 #include <span>
 #include <utility>
 
 #include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "serde/frame.h"
+#include "tables/table_expressions.h"
 
 namespace dlog::duck {
 namespace {
@@ -127,7 +130,20 @@ RecordColumns::RecordColumns(duckdb::ClientContext& context, contract::TopicPtr 
     : topic_(std::move(topic)),
       sources_(std::move(sources)),
       declared_(std::move(declared)),
-      json_(context) {}
+      generations_(topic_->fields.size()),
+      is_input_(topic_->fields.size()),
+      json_(context) {
+    for (const DeclaredColumn& column : declared_) {
+        const std::size_t field = field_index(column.source);
+        const auto needs_it = [&](Source one) {
+            return one == column.source || one == Source::kError;
+        };
+        if (!topic_->fields[field].is_generated() || std::ranges::none_of(sources_, needs_it))
+            continue;
+        generations_[field] = generation_of(context, *topic_, field);
+        for (const std::size_t input : generations_[field]->inputs()) is_input_[input] = true;
+    }
+}
 
 void RecordColumns::open(std::int32_t partition, std::unique_ptr<contract::Cursor> cursor,
                          Bounds timestamps) {
@@ -143,6 +159,7 @@ bool RecordColumns::read(DataChunk& out) {
     out.Reset();
     fill_record_parts(out);
     fill_fields(out);
+    fill_generated(out);
     out.SetCardinality(chosen_.size());
     return true;
 }
@@ -228,7 +245,8 @@ Vector* RecordColumns::find(Source source, DataChunk& out) const {
 std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
     // `_error` names the first invalid column, regardless of which columns the statement reads.
     const bool needs_all = find(Source::kError, out) != nullptr;
-    if (needs_all && unseen_.ColumnCount() == 0 && !declared_.empty()) {
+    const bool has_unseen = needs_all || std::ranges::count(is_input_, true) > 0;
+    if (has_unseen && unseen_.ColumnCount() == 0 && !declared_.empty()) {
         duckdb::vector<duckdb::LogicalType> types;
         for (const DeclaredColumn& column : declared_) types.push_back(column.type);
         unseen_.Initialize(duckdb::Allocator::DefaultAllocator(), types);
@@ -238,11 +256,17 @@ std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
     for (std::size_t i = 0; i < declared_.size(); ++i) {
         const auto& [source, type] = declared_[i];
         const std::string& name = topic_->fields[field_index(source)].member();
+        if (const contract::Field& field = topic_->fields[field_index(source)];
+            field.is_generated()) {
+            if (field.is_stored && find(Source::kRest, out) && find(source, out))
+                targets.push_back({name, type});
+            continue;
+        }
         const std::size_t count_before = targets.size();
         for (std::size_t place = 0; place < sources_.size(); ++place)
             if (sources_[place] == source)
                 targets.push_back({name, type, &out.data[place], JsonFields::InRest::kIfMisfit});
-        if (needs_all && targets.size() == count_before)
+        if ((needs_all || is_input_[field_index(source)]) && targets.size() == count_before)
             targets.push_back({name, type, &unseen_.data[i], JsonFields::InRest::kAlways});
         for (JsonFields::Target& target : std::span(targets).subspan(count_before))
             target.is_padded = ddl::is_padded(topic_->fields[field_index(source)].type);
@@ -274,7 +298,31 @@ void RecordColumns::fill_fields(DataChunk& out) {
         set_text_if_selected(rests, row, rest);
     }
     for (const JsonFields::Target& target : targets)
-        drop_empty_signs(*target.vector, chosen_.size());
+        if (target.vector != nullptr) drop_empty_signs(*target.vector, chosen_.size());
+}
+
+void RecordColumns::fill_generated(DataChunk& out) {
+    if (std::ranges::all_of(generations_, std::logical_not())) return;
+    std::vector<Vector*> fields(generations_.size());
+    for (std::size_t i = 0; i < declared_.size(); ++i) {
+        Vector*& vector = fields[field_index(declared_[i].source)];
+        vector = find(declared_[i].source, out);
+        if (vector == nullptr && i < unseen_.ColumnCount()) vector = &unseen_.data[i];
+    }
+    std::vector<duckdb::sel_t> rows(chosen_.size());
+    std::iota(rows.begin(), rows.end(), 0);
+    Vector ignored(duckdb::LogicalType::VARCHAR);
+    FlatVector::Validity(ignored).SetAllInvalid(rows.size());
+    Vector* const errors = find(Source::kError, out);
+    for (std::size_t i = 0; i < fields.size(); ++i) {
+        if (!generations_[i]) continue;
+        generations_[i]->compute(fields, rows, *fields[i], errors ? errors : &ignored);
+        drop_empty_signs(*fields[i], rows.size());
+        // A scan may output a column twice.
+        for (std::size_t place = 0; place < sources_.size(); ++place)
+            if (sources_[place] == source_of_field(i) && &out.data[place] != fields[i])
+                out.data[place].Reference(*fields[i]);
+    }
 }
 
 }  // namespace dlog::duck

@@ -10,6 +10,7 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
+#include "generation/generation.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
 #include "types/frame_fields.h"
@@ -47,16 +48,22 @@ class RecordColumns {
     /// Returns the declared columns that must be decoded for `out`, in order.
     std::vector<JsonFields::Target> targets_in(duckdb::DataChunk& out);
     void fill_fields(duckdb::DataChunk& out);
+    void fill_generated(duckdb::DataChunk& out);
     /// Returns null if the output has no such column.
     duckdb::Vector* find(Source source, duckdb::DataChunk& out) const;
 
     const contract::TopicPtr topic_;
     const std::vector<Source> sources_;
     const std::vector<DeclaredColumn> declared_;
+    /// By position in `Topic::fields`: the generated columns that the output needs, and whether one
+    /// of them reads a field.
+    std::vector<GenerationPtr> generations_;
+    std::vector<bool> is_input_;
     JsonFields json_;
     /// Created at the first value that the cursor has not decoded.
     std::optional<FrameFields> frames_;
-    duckdb::DataChunk unseen_;  ///< the declared columns that are decoded only for `_error`
+    duckdb::DataChunk
+        unseen_;  ///< the declared columns that only `_error` or a generated column needs
 
     std::int32_t partition_ = 0;
     Bounds timestamps_;

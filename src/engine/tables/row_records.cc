@@ -62,8 +62,10 @@ JsonRows::JsonRows(const LogTable& table)
         if (sources[i] < Source::kField) continue;
         const contract::Field& field = table.topic()->fields[field_index(sources[i])];
         if (is_document_ && field.is_key) continue;
-        columns_.push_back(
-            {.index = i, .is_required = field.is_required, .cells = JsonColumn(field.member())});
+        columns_.push_back({.index = i,
+                            .is_required = field.is_required,
+                            .is_virtual = field.is_generated() && !field.is_stored,
+                            .cells = JsonColumn(field.member())});
     }
 }
 
@@ -95,7 +97,7 @@ void JsonRows::write(idx_t row, std::string& to) const {
     if (is_document_) return write_document(row, to);
     const std::size_t begin = to.size();
     for (const Column& column : columns_) {
-        if (column.cells.is_null(row)) continue;
+        if (column.is_virtual || column.cells.is_null(row)) continue;
         to += to.size() == begin ? '{' : ',';
         column.cells.write(row, to);
     }

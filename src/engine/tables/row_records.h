@@ -41,6 +41,7 @@ class JsonRows {
     struct Column {
         std::size_t index = 0;  ///< the position in the chunk
         bool is_required = false;
+        bool is_virtual = false;
         JsonColumn cells;
     };
 

@@ -19,6 +19,7 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "cypher/translator/translator.h"
+#include "ddl/column_types.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
@@ -26,9 +27,18 @@
 #include "functions/builtin.h"
 #include "schema/pipeline.h"
 #include "tables/authors.h"
+#include "tables/char_padding.h"
 #include "tables/table.h"
+#include "tables/transaction.h"
+#include "translate/nested_nulls.h"
+#include "translate/operand_types.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
+#include "translate/row_comparisons.h"
+#include "translate/type_modifiers.h"
+#include "types/json_comparisons.h"
+#include "types/literals.h"
+#include "types/postgres_casts.h"
 #include "userfunctions/user_functions.h"
 
 namespace dlog::duck {
@@ -77,8 +87,8 @@ duckdb::optional_ptr<duckdb::CatalogEntry> find_system_function(duckdb::ClientCo
 
 class Judge {
   public:
-    Judge(duckdb::ClientContext& context, bool is_default)
-        : context_(context), is_default_(is_default) {}
+    Judge(duckdb::ClientContext& context, bool is_default, bool is_generation = false)
+        : context_(context), is_default_(is_default), is_generation_(is_generation) {}
 
     /// `macros` is the number of built-in macros that the expression is nested in.
     void check(const ParsedExpression& expression, int macros = 0) {
@@ -114,6 +124,8 @@ class Judge {
     [[nodiscard]] const std::vector<std::string>& sequences() const { return sequences_; }
 
     [[noreturn]] void reject_part(const std::string& part) const {
+        if (is_generation_ && part.starts_with("the function")) reject_mutable(part);
+        if (is_generation_) reject("cannot use " + part + " in a column generation expression");
         reject(std::string(is_default_ ? "a default" : "a constraint") + " cannot have " + part,
                "Other users evaluate it with their own privileges, so it may read only its row.");
     }
@@ -147,13 +159,17 @@ class Judge {
         const std::string& written = call.function_name;
         const std::string name = lower_ascii(plain_name(written));
         const auto is_name = [&](const char* other) { return name == other; };
-        if (std::ranges::any_of(kCircumstances, is_name)) return;
+        if (std::ranges::any_of(kCircumstances, is_name))
+            return is_generation_ ? reject_part("the function " + name) : void();
         if (is_default_ && name == "nextval") add_sequence(call);
         if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
         const bool reads_catalog = std::ranges::any_of(
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
         if (reads_catalog || acts(name) || macros > kMacrosMax) reject_part("the function " + name);
         const auto entry = find_system_function(context_, written);
+        if (!entry && is_generation_)
+            raise(sqlstate::kUndefinedFunction, "function " + name + " does not exist",
+                  "A generated column can call only built-in functions.");
         if (!entry && !value_or_raise(log_of(context_).find(schema::function_topic_of(name))))
             raise(sqlstate::kUndefinedFunction, "function " + name + " does not exist");
         if (!entry) reject_user_function(is_default_ ? "a default" : "a constraint", name);
@@ -173,6 +189,7 @@ class Judge {
 
     duckdb::ClientContext& context_;
     const bool is_default_;
+    const bool is_generation_;
     std::vector<std::string> sequences_;
 };
 
@@ -248,6 +265,56 @@ void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& j
     binder->Bind(*statement);
 }
 
+/// Implements `Generation::Bind`.
+duckdb::unique_ptr<duckdb::LogicalOperator> bind_generation(
+    duckdb::ClientContext& context, const contract::Topic& table, const contract::Field& column,
+    const std::vector<std::size_t>& inputs) {
+    const auto fitted = [](ExpressionTree value, const contract::Field& field) {
+        if (!ddl::has_modifier(field.type)) return value;
+        return call_of(builtin_name(kFitFunction).c_str(), std::move(value),
+                       duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(field.type)));
+    };
+    // The inputs are not constants, because the binder would fold the calls that take them.
+    duckdb::vector<duckdb::LogicalType> types;
+    for (const std::size_t input : inputs) types.push_back(type_of(context, table.fields[input]));
+    types.emplace_back(duckdb::LogicalTypeId::BOOLEAN);
+    duckdb::ColumnDataCollection no_rows(duckdb::Allocator::DefaultAllocator(), types);
+    const auto names = numbered_names("c", types.size());
+    SelectTree row = select_of("SELECT 1", as_table(no_rows, "inputs", names));
+    if (!inputs.empty()) row->select_list.clear();
+    for (std::size_t i = 0; i < inputs.size(); ++i) {
+        const contract::Field& input = table.fields[inputs[i]];
+        row->select_list.push_back(fitted(column_named("inputs", names[i]), input));
+        row->select_list.back()->SetAlias(input.name);
+    }
+    Judge judge(context, false, true);
+    SelectTree select = select_of("SELECT 1", as_table(std::move(row), "dlog_generation"));
+    select->select_list[0] =
+        fitted(duckdb::make_uniq<duckdb::CastExpression>(
+                   type_of(context, column), read_checked(context, column.generation, judge)),
+               column);
+    const duckdb::unique_ptr<duckdb::SQLStatement> statement = statement_of(std::move(select));
+    infer_literal_types(*statement);
+    const auto binder = duckdb::Binder::CreateBinder(context);
+    // Keywords such as CURRENT_USER are parsed as columns, so only the binder finds their function.
+    binder->SetCatalogLookupCallback([&](duckdb::CatalogEntry& entry) {
+        const std::string name = lower_ascii(plain_name(entry.name));
+        if (name.starts_with("current_") || name.ends_with("user") || name == "version" ||
+            std::ranges::count(kCircumstances, name) > 0 || has_side_effects(entry, name))
+            reject_mutable("the function " + name);
+    });
+    auto plan = binder->Bind(*statement).plan;
+    check_immutable(*plan);
+    // These passes give every statement PostgreSQL's semantics.
+    apply_char_padding(context, plan);
+    correct_nested_nulls(*binder, *plan);
+    cast_row_fields(context, *plan);
+    read_literals(context, *plan);
+    correct_json_order(context, *plan);
+    correct_text_casts(context, *plan);
+    return plan;
+}
+
 /// Caches passed checks, so that a session does not repeat them at each write. The log returns a
 /// new `Topic` after each change of settings or ACLs, which invalidates the entry.
 class PassedChecks : public duckdb::ClientContextState {
@@ -289,8 +356,36 @@ void check_row_expression(duckdb::ClientContext& context, const contract::TopicP
     });
 }
 
+GenerationPtr generation_of(duckdb::ClientContext& context, const contract::Topic& table,
+                            std::size_t field) {
+    const contract::Field& column = table.fields.at(field);
+    try {
+        return Generation::of(context, table, field, [&](auto& own_context, const auto& inputs) {
+            return bind_generation(own_context, table, column, inputs);
+        });
+    } catch (const std::exception& thrown) {
+        contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+        error.position = 0;
+        error.detail += (error.detail.empty() ? "" : " ") +
+                        ("Change the expression of column " + ddl::quoted(column.name) + '.');
+        raise(error);
+    }
+}
+
+std::vector<GenerationPtr> generations_of(duckdb::ClientContext& context,
+                                          const contract::Topic& table) {
+    std::vector<GenerationPtr> generations;
+    for (std::size_t i = 0; i < table.fields.size(); ++i)
+        generations.push_back(table.fields[i].is_generated() ? generation_of(context, table, i)
+                                                             : nullptr);
+    return generations;
+}
+
 void check_default(duckdb::ClientContext& context, const contract::TopicPtr& table,
                    const contract::Field& column) {
+    if (column.is_generated())
+        generation_of(context, *table,
+                      static_cast<std::size_t>(table->find_field(column.name) - &table->fields[0]));
     if (column.default_value.empty()) return;
     try {
         PassedChecks::run_once(context, table, "DEFAULT " + column.default_value, [&] {

@@ -10,6 +10,7 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
+#include "generation/generation.h"
 
 namespace dlog::duck {
 
@@ -19,9 +20,17 @@ void check_row_expression(duckdb::ClientContext& context, const contract::TopicP
                           const std::string& sql);
 
 /// Like `check_row_expression`, but a default may also use random numbers, and the sequences that
-/// its authors may use.
+/// its authors may use. For a generated column, it checks the expression.
 void check_default(duckdb::ClientContext& context, const contract::TopicPtr& table,
                    const contract::Field& column);
+
+/// Returns the bound expression of each generated column, and null for the other fields. Throws
+/// unless the expressions are immutable and read only their rows. Needs no session.
+std::vector<GenerationPtr> generations_of(duckdb::ClientContext& context,
+                                          const contract::Topic& table);
+/// Like `generations_of`, for the generated column at this position.
+GenerationPtr generation_of(duckdb::ClientContext& context, const contract::Topic& table,
+                            std::size_t field);
 
 /// Makes the binder and its future children throw 42501 when they resolve a function that may have
 /// side effects. `subject` names the SQL in the error message.

@@ -48,7 +48,8 @@ bool reads_alike(const contract::Topic& one, const contract::Topic& other) {
 bool needs_rewrite(const contract::Topic& now, const contract::Topic& then) {
     const auto has_other_type = [&](const contract::Field& field) {
         const contract::Field* const was = then.find_member(field.member());
-        return was != nullptr && was->type != field.type;
+        return was != nullptr &&
+               (was->type != field.type || (was->is_generated() && !field.is_generated()));
     };
     return now.is_keyed() != then.is_keyed() || std::ranges::any_of(now.fields, has_other_type);
 }

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <numeric>
 #include <utility>
 
 #include "base/assert.h"
@@ -11,6 +12,7 @@
 #include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "tables/plan_copies.h"
+#include "tables/table_expressions.h"
 #include "translate/type_modifiers.h"
 
 namespace dlog::duck {
@@ -156,11 +158,34 @@ void add_offered_function(duckdb::DatabaseInstance& database) {
     add_table_function(database, {"dlog_offered", {}, scan_offer, bind_offer, start_offer});
 }
 
+void generate_columns(ClientContext& context, const LogTable& table, DataChunk& rows) {
+    const contract::Topic& topic = *table.topic();
+    if (std::ranges::none_of(topic.fields, &contract::Field::is_generated)) return;
+    std::vector<duckdb::Vector*> fields(topic.fields.size());
+    std::vector<duckdb::sel_t> wanted(rows.size());
+    std::iota(wanted.begin(), wanted.end(), 0);
+    for (std::size_t i = 0; i < table.sources().size(); ++i) {
+        const Source source = table.sources()[i];
+        if (source >= Source::kField) fields[field_index(source)] = &rows.data[i];
+        // A row with an explicit `_value` has no columns, like a produced record.
+        if (source == Source::kValue)
+            std::erase_if(wanted, [&](auto row) { return !rows.GetValue(i, row).IsNull(); });
+    }
+    for (std::size_t i = 0; i < fields.size(); ++i) {
+        if (!topic.fields[i].is_generated() || fields[i] == nullptr) continue;
+        duckdb::Vector values(fields[i]->GetType());
+        for (duckdb::idx_t row = 0; wanted.size() < rows.size() && row < rows.size(); ++row)
+            duckdb::FlatVector::SetNull(values, row, true);
+        generation_of(context, topic, i)->compute(fields, wanted, values, nullptr);
+        fields[i]->Reference(values);
+    }
+}
+
 void fit_columns(ClientContext& context, const LogTable& table, DataChunk& rows, bool is_update) {
     for (std::size_t i = 0; i < table.sources().size(); ++i) {
         if (table.sources()[i] < Source::kField) continue;
         const contract::Field& field = table.topic()->fields[field_index(table.sources()[i])];
-        if (!ddl::has_modifier(field.type)) continue;
+        if (!ddl::has_modifier(field.type) || field.is_generated()) continue;
         const auto is_compared = [&](const Constraint& constraint) {
             return has_key(constraint) && std::ranges::count(constraint.columns, field.name) > 0;
         };
@@ -172,6 +197,7 @@ void fit_columns(ClientContext& context, const LogTable& table, DataChunk& rows,
         copy_fitted(rows.data[i], fitted, rows.size(), field.type);
         rows.data[i].Reference(fitted);
     }
+    generate_columns(context, table, rows);
 }
 
 }  // namespace dlog::duck

@@ -82,5 +82,8 @@ void add_offered_function(duckdb::DatabaseInstance& database);
 /// row that another client wrote.
 void fit_columns(duckdb::ClientContext& context, const LogTable& table, duckdb::DataChunk& rows,
                  bool is_update);
+/// Computes the generated columns of `rows`. It is the last step of `fit_columns`.
+void generate_columns(duckdb::ClientContext& context, const LogTable& table,
+                      duckdb::DataChunk& rows);
 
 }  // namespace dlog::duck

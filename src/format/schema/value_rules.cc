@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/row_key.h"
 #include "base/text.h"
+#include "schema/generated.h"
 #include "schema/text_cast.h"
 #include "schema/written_text.h"
 
@@ -230,8 +231,10 @@ class ValueRules::Reader {
 std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>& columns) {
     ValueRules rules;
     for (const Column& column : columns) {
+        // SQL ignores the member of a generated column. With NOT NULL it cannot be checked here.
+        if (is_generated(column) && !column.is_required) continue;
         auto type = parse_type(column.type);
-        if (!type) {
+        if (!type || is_generated(column)) {
             return std::unexpected("values of the column " + column.name + " " + column.type +
                                    " cannot be checked");
         }
@@ -283,7 +286,8 @@ const Column* find_null_violation(const std::vector<Column>& columns, std::strin
     const auto members = nlohmann::json::parse(object, nullptr, /*allow_exceptions=*/false);
     for (const Column& column : columns) {
         const auto member = members.find(column.member());
-        if (column.is_required && (member == members.end() || member->is_null())) return &column;
+        if (!column.is_required || is_generated(column)) continue;
+        if (member == members.end() || member->is_null()) return &column;
     }
     return nullptr;
 }

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "contract/copied_rows.h"
 #include "contract/import_command.h"
 
 namespace dlog::backend {
@@ -223,7 +224,8 @@ std::string CopyCommand::select() const {
     if (!query.empty()) return std::string(query);
     std::string text = "SELECT ";
     text += columns.empty() ? "*" : columns.substr(1, columns.size() - 2);
-    return text.append(" FROM ").append(table);
+    return text.append(" FROM ").append(table).append(columns.empty() ? contract::kCopiedTableAlias
+                                                                      : "");
 }
 
 contract::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {

@@ -8,6 +8,7 @@
 #include "cdc/table_format.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
+#include "schema/generated.h"
 
 namespace dlog::ipc {
 
@@ -127,8 +128,11 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->pipeline = text_in(message.pipeline);
     topic->external = text_in(message.external);
     if (auto parsed = schema::parse_schema(as_text(message.schema))) {
-        for (const auto& [name, type, is_key, is_required, default_value, member] : parsed->columns)
-            topic->fields.push_back({name, type, is_key, is_required, default_value, member});
+        for (auto [name, type, is_key, is_required, default_value, member] : parsed->columns) {
+            const auto [generation, is_stored] = schema::split_generation(type);
+            topic->fields.push_back(
+                {name, type, is_key, is_required, default_value, member, generation, is_stored});
+        }
         topic->dropped = std::move(parsed->dropped);
         const cdc::Settings settings{message.format, as_text(message.key_format), message.time_unit,
                                      message.decimals};
@@ -147,8 +151,10 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
 std::string schema_text(const std::vector<contract::Field>& fields,
                         const contract::DroppedColumns& dropped) {
     std::vector<schema::Column> columns;
-    for (const auto& [name, type, is_key, is_required, default_value, member] : fields)
-        columns.push_back({name, type, is_key, is_required, default_value, member});
+    for (const contract::Field& field : fields)
+        columns.push_back(
+            {field.name, schema::with_generation(field.type, {field.generation, field.is_stored}),
+             field.is_key, field.is_required, field.default_value, field.member_clause});
     return schema::schema_text({std::move(columns), dropped});
 }
 

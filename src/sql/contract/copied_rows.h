@@ -8,6 +8,9 @@ namespace dlog::contract {
 
 inline constexpr std::string_view kCopiedRowsStart = "INSERT INTO ";
 inline constexpr std::string_view kCopiedRowsEnd = " OVERRIDING SYSTEM VALUE FROM copied_rows()";
+/// `SELECT * FROM table` with this alias returns the columns that COPY uses by default, which
+/// exclude generated columns.
+inline constexpr std::string_view kCopiedTableAlias = " AS dlog_copied_table";
 
 /// Returns a statement that takes the values of any number of rows, row by row, in PostgreSQL's
 /// text format. If one value causes an error, `Error::position` is its 1-based index, and otherwise

@@ -59,11 +59,11 @@ void show_name(const Topic& topic, Error& error) {
 bool outdates_rows(const Topic& before, const Topic& after) {
     const auto stays = [&](const Field& field) {
         const Field* const now = after.find_member(field.member());
-        return now != nullptr && now->type == field.type;
+        return now != nullptr && now->type == field.type && now->generation == field.generation;
     };
     const auto asks_more = [&](const Field& field) {
         const Field* const was = before.find_member(field.member());
-        return was == nullptr ? field.is_required || !field.default_value.empty()
+        return was == nullptr ? field.is_required || field.is_stored || !field.default_value.empty()
                               : field.is_required && !was->is_required;
     };
     return before.constraints != after.constraints || before.is_keyed() != after.is_keyed() ||

@@ -34,7 +34,12 @@ struct Field {
     std::string default_value = {};  ///< SQL: "0", "now()"; empty if there is none.
     /// The MEMBER clause. Empty if the member has the column's name.
     std::string member_clause = {};
+    /// The SQL expression of a generated column, such as "price * 2". Empty for other columns.
+    std::string generation = {};
+    /// STORED: SQL also writes the generated value to the record. Reads always compute it.
+    bool is_stored = false;
 
+    [[nodiscard]] bool is_generated() const { return !generation.empty(); }
     /// The JSON member that holds the column in a record. Only SQL uses `name`.
     [[nodiscard]] const std::string& member() const {
         return member_clause.empty() ? name : member_clause;

@@ -15,7 +15,8 @@ namespace {
 bool describes_rows_of(const Topic& now, const Topic& then) {
     const auto existed = [&](const Field& field) {
         const Field* const was = then.find_member(field.member());
-        return was != nullptr && was->type == field.type && was->is_key == field.is_key;
+        return was != nullptr && was->type == field.type && was->is_key == field.is_key &&
+               was->generation == field.generation;
     };
     return now.id == then.id && now.start_offsets == then.start_offsets &&
            now.constraints == then.constraints && std::ranges::all_of(now.fields, existed);

@@ -7,6 +7,7 @@
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
+#include "ddl/generated.h"
 #include "ddl/relations.h"
 #include "ddl/rewrites.h"
 #include "ddl/sequences.h"
@@ -96,6 +97,7 @@ class Alteration {
         }
         DLOG_TRY(add_column(database_, table_, column));
         const contract::Field field = table_.fields.back();
+        if (field.is_generated()) DLOG_TRY(apply_generation(database_, table_, name));
         std::vector<Constraint>& constraints = column.constraints;
         sort_for_adding(constraints);
         if (!constraints.empty() && constraints[0].kind == ConstraintKind::kPrimaryKey) {
@@ -129,6 +131,21 @@ class Alteration {
         const std::string name = (*field)->name;
         if (!cascades) DLOG_TRY(check_no_view(database_, table_.name, name));
         if ((*field)->is_key) DLOG_TRY(drop_primary_key(database_, table_, cascades));
+        return drop_column(name, cascades);
+    }
+
+    Done drop_column(const std::string& name, bool cascades) {
+        DLOG_TRY_ASSIGN(const auto users, generated_from(database_, table_, name));
+        for (const std::string& user : users) {
+            if (!cascades)
+                return fail(sqlstate::kDependentObjectsStillExist,
+                            "cannot drop column " + quoted(name) + " because generated column " +
+                                quoted(user) + " depends on it",
+                            "Use DROP ... CASCADE to drop the dependent objects too.");
+            database_.notice("drop cascades to column " + quoted(user));
+            DLOG_TRY(drop_dependents(user, cascades));
+            DLOG_TRY(remove_column(database_, table_, user));
+        }
         DLOG_TRY(drop_dependents(name, cascades));
         return remove_column(database_, table_, name);
     }
@@ -175,6 +192,9 @@ class Alteration {
             return fail(sqlstate::kInvalidTableDefinition,
                         "column " + quoted(field->name) + " is in a primary key");
         }
+        if (SqlReader ahead = reader_; field->is_generated() || ahead.take({"set", "expression"}) ||
+                                       ahead.take({"drop", "expression"}))
+            return alter_generation(database_, reader_, table_, field->name);
         if (reader_.take({"add", "generated"})) {
             DLOG_TRY_ASSIGN(const Identity identity, read_identity(reader_));
             return add_identity(database_, table_, *field, identity);
@@ -231,6 +251,18 @@ class Alteration {
             reader_.take({"using"}) ? std::string(schema::take_until(reader_)) : quoted(name);
         if (value.empty()) return syntax_error(reader_);
         DLOG_TRY(check_no_materialized_view(database_, table_.name, name));
+        DLOG_TRY_ASSIGN(const auto users, generated_from(database_, table_, name));
+        if (!users.empty())
+            return reject(
+                "cannot alter type of a column used by a generated column",
+                "Drop column " + quoted(users[0]) + " first, and add it again afterward.");
+        if (field.is_generated()) {
+            if (value != quoted(name))
+                return fail(sqlstate::kInvalidTableDefinition,
+                            "cannot specify USING when altering type of generated column");
+            table_.find_field(name)->type = type;
+            return apply_generation(database_, table_, name);
+        }
         DLOG_TRY(change_type(database_, table_, name, type, value));
         if (table_.find_field(name)->is_required) DLOG_TRY(check_filled(name));
         const Constraint* const identity = find_identity(table_, name);

@@ -12,11 +12,13 @@
 #include "base/trim.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
+#include "ddl/generated.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "ddl/violations.h"
 #include "schema/columns.h"
+#include "schema/generated.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
 
@@ -58,8 +60,8 @@ Done read_collation(SqlReader& reader) {
 }
 
 Failure reject_computed(const std::string& column) {
-    return reject("column " + quoted(column) +
-                  " cannot be a generated column: other clients write to the topic too");
+    return fail(sqlstate::kSyntaxError, "syntax error in generated column " + quoted(column),
+                "Write NAME TYPE GENERATED ALWAYS AS (expression) STORED, or VIRTUAL.");
 }
 
 /// Parses one column attribute or constraint after the column's type.
@@ -78,6 +80,12 @@ Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
         if (column.member.empty()) return syntax_error(ahead);
     } else if (ahead.peek().is("collate")) {
         DLOG_TRY(read_collation(ahead));
+    } else if (const auto generation = schema::take_generation(ahead)) {
+        if (field.is_generated())
+            return fail(sqlstate::kSyntaxError,
+                        "multiple generation clauses specified for column " + quoted(field.name));
+        DLOG_TRY(set_generation(field, generation->expression));
+        field.is_stored = generation->is_stored;
     } else if (ahead.take({"generated"})) {
         DLOG_TRY_ASSIGN(column.identity, read_identity(ahead));
     } else if (ahead.peek().is("as")) {
@@ -147,13 +155,15 @@ std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_
     return replaced.append(copied, sql.data() + sql.size());
 }
 
-/// Renames a column in the table's constraints, indexes and comments, but not in `fields`.
+/// Renames a column in the table's expressions, constraints, indexes and comments.
 Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
     const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
         DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
         sql = with_tokens_replaced(sql, tokens, to);
         return {};
     };
+    for (contract::Field& field : table.fields)
+        DLOG_TRY(rename(field.generation, field.generation));
     for (Constraint& constraint : table.constraints) {
         rename_in(constraint.columns, from, to);
         DLOG_TRY(rename(constraint.condition, constraint.condition));
@@ -196,8 +206,7 @@ Result<Identity> read_identity(SqlReader& reader) {
     Identity identity{.is_always = reader.take({"always"})};
     if (!identity.is_always && !reader.take({"by", "default"})) return syntax_error(reader);
     if (!reader.take({"as"})) return syntax_error(reader);
-    if (!reader.take({"identity"}))
-        return reject("generated columns are not supported: other clients write to the topic too");
+    if (!reader.take({"identity"})) return syntax_error(reader);
     if (!reader.take_sign('(')) return identity;
     if (!schema::read_sequence_options(reader, identity.options) || !reader.take_sign(')'))
         return syntax_error(reader);
@@ -222,6 +231,10 @@ Result<ColumnDefinition> read_column(Database& database, SqlReader& reader) {
     if (has_sequence && (!field.default_value.empty() || (column.is_serial && column.identity)))
         return fail(sqlstate::kSyntaxError,
                     "multiple default values specified for column " + quoted(field.name));
+    if (field.is_generated() && (has_sequence || !field.default_value.empty()))
+        return fail(
+            sqlstate::kSyntaxError,
+            "both default and generation expression specified for column " + quoted(field.name));
     return column;
 }
 

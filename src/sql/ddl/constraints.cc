@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
+#include "ddl/generated.h"
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
 
@@ -234,6 +235,7 @@ Done add_constraint(Database& database, Table& table, Constraint constraint, boo
                     "a table has at most " + std::to_string(kConstraintsMax) + " constraints");
     DLOG_TRY(resolve_columns(table, constraint.columns));
     DLOG_TRY(name_constraint(database, table, constraint));
+    DLOG_TRY(check_generated_keys(table, constraint));
     if (constraint.kind == ConstraintKind::kPrimaryKey)
         return add_key(table, std::move(constraint));
     if (constraint.kind == ConstraintKind::kForeignKey)

@@ -6,6 +6,7 @@
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
+#include "ddl/generated.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
@@ -108,6 +109,8 @@ Done check_document_column(const Table& table, const Settings& settings) {
 Done create_defined(Database& database, Table& table, Definition& definition) {
     for (const ColumnDefinition& column : definition.columns)
         DLOG_TRY(add_column(database, table, column));
+    for (const contract::Field& field : table.fields)
+        DLOG_TRY(check_generation(database, table, field));
     for (Constraint& constraint : definition.constraints) {
         // As in PostgreSQL, a UNIQUE constraint that duplicates the primary key is omitted.
         const bool is_key = constraint.kind == ConstraintKind::kUnique && constraint.name.empty() &&
@@ -189,6 +192,8 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
     if (!creates) return {};
     std::string elements;
     for (auto& [field, is_serial, identity, constraints, member] : definition.columns) {
+        if (field.is_generated())
+            return reject("a temporary table cannot have generated columns", "Use a view.");
         if (is_serial || identity)
             DLOG_TRY(add_column_sequence(database, table, field,
                                          identity.value_or(Identity()).options, true));

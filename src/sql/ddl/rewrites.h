@@ -8,7 +8,7 @@
 
 namespace dlog::ddl {
 
-/// Sets a newly added column to its default in all rows.
+/// Sets a column to its default or its generated value in all rows.
 [[nodiscard]] Done fill_column(Database& database, Table& table, const std::string& column);
 /// `value` is the SQL of USING, or the column itself.
 [[nodiscard]] Done change_type(Database& database, Table& table, const std::string& column,

@@ -8,6 +8,7 @@
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "schema/columns.h"
+#include "schema/generated.h"
 
 namespace dlog::ddl {
 
@@ -37,8 +38,10 @@ Done add_conflict_table(Database& database, const std::string& table) {
 /// lose them, and make this user the author of the resulting default.
 Done check_defaults_survive(const Table& table) {
     std::vector<schema::Column> columns;
-    for (const auto& [name, type, is_key, is_required, default_value, member] : table.fields)
-        columns.push_back({name, type, is_key, is_required, default_value, member});
+    for (const contract::Field& field : table.fields)
+        columns.push_back(
+            {field.name, schema::with_generation(field.type, {field.generation, field.is_stored}),
+             field.is_key, field.is_required, field.default_value, field.member_clause});
     const auto stored = schema::parse_columns(schema::columns_text(columns));
     constexpr auto kDefault = &schema::Column::default_value;
     // The controller rejects a setting that does not parse.

@@ -62,6 +62,8 @@ struct Attribute {
     Oid default_oid = 0;
     /// 'a' for GENERATED ALWAYS, 'd' for BY DEFAULT, else 0.
     char identity = 0;
+    /// 's' for a generated column, else 0. `default_value` then holds the expression.
+    char generated = 0;
     /// The sequence that belongs to the column, if there is one.
     Oid sequence = 0;
     std::string comment = {};

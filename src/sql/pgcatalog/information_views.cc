@@ -112,7 +112,7 @@ Rows columns(const Catalog& catalog) {
         "dtd_identifier is_identity is_updatable data_type character_maximum_length "
         "character_octet_length numeric_precision numeric_precision_radix numeric_scale "
         "datetime_precision udt_name identity_generation identity_start identity_increment "
-        "identity_maximum identity_minimum");
+        "identity_maximum identity_minimum is_generated generation_expression");
     std::map<std::pair<Oid, std::int64_t>, std::array<Cell, 8>> types;
     for (const Relation* table : catalog.relations()) {
         if (!has_rows(*table)) continue;
@@ -120,25 +120,27 @@ Rows columns(const Catalog& catalog) {
         int number = 0;
         for (const Attribute& column : table->columns) {
             ++number;
-            std::vector<Cell> row{schema,
-                                  table->name,
-                                  column.name,
-                                  number,
-                                  unless_empty(column.default_value),
-                                  yes_or_no(!column.is_required),
-                                  std::to_string(number),
-                                  yes_or_no(column.identity != 0),
-                                  yes_or_no(table->kind == Kind::kTable && !table->is_system())};
+            std::vector<Cell> row{
+                schema,
+                table->name,
+                column.name,
+                number,
+                column.generated != 0 ? Cell() : unless_empty(column.default_value),
+                yes_or_no(!column.is_required),
+                std::to_string(number),
+                yes_or_no(column.identity != 0),
+                yes_or_no(table->kind == Kind::kTable && !table->is_system())};
             const auto [type, is_new] = types.try_emplace({column.type.oid, column.type.modifier});
             if (is_new) type->second = type_cells(column.type);
             row.insert(row.end(), type->second.begin(), type->second.end());
             for (Cell& cell : identity_cells(catalog, column)) row.push_back(std::move(cell));
+            row.emplace_back(column.generated != 0 ? "ALWAYS" : "NEVER");
+            row.push_back(column.generated != 0 ? unless_empty(column.default_value) : Cell());
             rows.add(std::move(row));
         }
     }
     rows.fill("udt_schema", "pg_catalog");
     rows.fill("is_self_referencing identity_cycle", "NO");
-    rows.fill("is_generated", "NEVER");
     return rows;
 }
 

@@ -1,0 +1,31 @@
+/// Generated columns in the `schema` setting. The clause is stored at the end of `Column::type`, as
+/// in `total BIGINT GENERATED ALWAYS AS (price * count) STORED`. Only the SQL engine evaluates it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/sql_reader.h"
+#include "schema/columns.h"
+
+namespace dlog::schema {
+
+struct Generation {
+    std::string expression;
+    bool is_stored = false;
+};
+
+/// Parses `GENERATED ALWAYS AS (expression) [STORED | VIRTUAL]`. Consumes tokens only on a match.
+[[nodiscard]] std::optional<Generation> take_generation(SqlReader& reader);
+/// Removes the clause from a column's type. The expression is empty for an ordinary column.
+[[nodiscard]] Generation split_generation(std::string& type);
+/// The inverse of `split_generation`.
+[[nodiscard]] std::string with_generation(std::string_view type, const Generation& generation);
+
+[[nodiscard]] bool is_generated(const Column& column);
+/// Returns the columns that are read from records.
+[[nodiscard]] std::vector<Column> without_generated(std::vector<Column> columns);
+
+}  // namespace dlog::schema

@@ -1,0 +1,136 @@
+#include "ddl/generated.h"
+
+#include <memory>
+
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "base/trim.h"
+#include "ddl/constraints.h"
+#include "ddl/rewrites.h"
+#include "ddl/syntax.h"
+#include "schema/columns.h"
+#include "schema/foreign_sql.h"
+#include "schema/generated.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+Done set_generation(contract::Field& field, std::string_view sql) {
+    const std::string plain = schema::self_contained(sql).value_or("");
+    // The setting's parser recognizes a string only after a space, a comma or a parenthesis.
+    std::string text;
+    const char* copied = plain.data();
+    for (SqlReader reader(plain); !reader.is_at_end(); reader.skip()) {
+        const std::string_view token = reader.peek().text;
+        text.append(copied, token.data());
+        if (token[0] == '\'' && !text.empty() &&
+            std::string_view("|=<>[+-*/~@?&").contains(text.back()))
+            text += ' ';
+        text += token;
+        copied = token.data() + token.size();
+    }
+    field.generation = trim(text);
+    const std::vector<schema::Column> kept = {
+        {.name = "a", .type = schema::with_generation("INT", {field.generation})},
+        {.name = "b", .type = "INT"}};
+    if (field.is_generated() && schema::parse_columns(schema::columns_text(kept)) == kept)
+        return {};
+    return reject("the expression of column " + quoted(field.name) +
+                      " cannot be stored in the topic's schema",
+                  "Write string literals in single quotes, each preceded by a space.");
+}
+
+Done check_generation(Database& database, const Table& table, const contract::Field& field) {
+    if (!field.is_generated()) return {};
+    const contract::Topic row{.name = table.name, .fields = table.fields};
+    return database.check_default(std::make_shared<contract::Topic>(row), field);
+}
+
+Done apply_generation(Database& database, Table& table, const std::string& column) {
+    const contract::Field field = *table.find_field(column);
+    DLOG_TRY(check_generation(database, table, field));
+    DLOG_TRY(save_table(database, table));
+    if (field.is_stored && table.topic->is_keyed()) DLOG_TRY(fill_column(database, table, column));
+    if (field.is_required) {
+        DLOG_TRY_ASSIGN(const bool has_nulls,
+                        has_rows(database, table, quoted(column) + " IS NULL"));
+        if (has_nulls)
+            return fail(sqlstate::kNotNullViolation, "column " + quoted(column) + " of relation " +
+                                                         quoted(table.name) +
+                                                         " contains null values");
+    }
+    for (const schema::Constraint& constraint : table.constraints) {
+        DLOG_TRY_ASSIGN(const bool is_used, uses_column(database, table, constraint, column));
+        if (is_used) DLOG_TRY(check_rows(database, table, constraint));
+    }
+    return change_referring_keys(database, table, [&](Table& referring, schema::Constraint& key) {
+        return check_rows(database, referring, key);
+    });
+}
+
+Done alter_generation(Database& database, SqlReader& reader, Table& table, std::string column) {
+    const std::string subject = "column " + quoted(column) + " of relation " + quoted(table.name);
+    const bool is_set = reader.take({"set", "expression", "as"});
+    if (!is_set && !reader.take({"drop", "expression"}))
+        return fail(sqlstate::kSyntaxError, subject + " is a generated column",
+                    "Use SET EXPRESSION AS (...) or DROP EXPRESSION.");
+    const bool is_optional = !is_set && reader.take({"if", "exists"});
+    if (!table.find_field(column)->is_generated()) {
+        const std::string message = subject + " is not a generated column";
+        if (!is_optional) return fail(sqlstate::kObjectNotInPrerequisiteState, message);
+        database.notice(message + ", skipping");
+        return {};
+    }
+    if (is_set) {
+        const auto sql = schema::take_bracketed(reader);
+        if (!sql) return syntax_error(reader);
+        DLOG_TRY(set_generation(*table.find_field(column), *sql));
+        return apply_generation(database, table, column);
+    }
+    if (!table.find_field(column)->is_stored)
+        return reject("DROP EXPRESSION is not supported for virtual generated columns");
+    if (!table.topic->is_keyed()) {
+        DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
+        if (is_filled)
+            return reject("DROP EXPRESSION must rewrite the rows of " + quoted(table.name) +
+                              ", which has no PRIMARY KEY",
+                          "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    }
+    // Produced records may lack the member or have a wrong one, so all rows are written again.
+    DLOG_TRY(fill_column(database, table, column));
+    contract::Field& field = *table.find_field(column);
+    field.generation.clear();
+    field.is_stored = false;
+    return {};
+}
+
+Result<std::vector<std::string>> generated_from(Database& database, const Table& table,
+                                                const std::string& column) {
+    std::vector<std::string> names;
+    for (const contract::Field& field : table.fields) {
+        if (!field.is_generated() || field.name == column) continue;
+        DLOG_TRY_ASSIGN(const auto tokens,
+                        database.column_tokens(field.generation, table.name, column));
+        if (!tokens.empty()) names.push_back(field.name);
+    }
+    return names;
+}
+
+Done check_generated_keys(Table& table, const schema::Constraint& constraint) {
+    using enum schema::KeyAction;
+    for (const std::string& column : constraint.columns) {
+        const contract::Field* const field = table.find_field(column);
+        if (field == nullptr || !field->is_generated()) continue;
+        if (constraint.kind == schema::ConstraintKind::kPrimaryKey)
+            return reject("generated column " + quoted(column) + " cannot be in the PRIMARY KEY",
+                          "Declare it UNIQUE instead.");
+        const bool updates = constraint.on_update != kNoAction && constraint.on_update != kRestrict;
+        if (updates || constraint.on_delete == kSetNull || constraint.on_delete == kSetDefault)
+            return fail(sqlstate::kSyntaxError,
+                        std::string("invalid ON ") + (updates ? "UPDATE" : "DELETE") +
+                            " action for foreign key constraint containing generated column");
+    }
+    return {};
+}
+
+}  // namespace dlog::ddl
