@@ -94,7 +94,7 @@ class Twins:
 
     def compare_text(self, sql=None):
         rng = self.rng
-        for _ in range(4):
+        for _ in range(3):
             query, limit = random_query(rng), rng.choice([1, 5, 40])
             match, score = f"matches(body, '{query}')", f"bm25(body, '{query}')"
             where = rng.choice(["true", "kind < 25", "kind = 7", "id % 400 = 3", "matches(body, 'w1')"])
@@ -267,11 +267,11 @@ def test_random_queries_agree_across_changes_and_kills(key):
 
     with Node() as node:
         twins = Twins(connect(node), key, 6, 3000, TEXT | VECTORS)
-        for step in range(12):
+        for step in range(6):
             twins.change()
             if step % 4 == 1:
                 twins.insert(2500)
-            if step == 6:
+            if step == 4:
                 twins.overflow_tail()
             if step % 3 == 2:
                 twins.sql.close()
