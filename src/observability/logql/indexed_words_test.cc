@@ -5,7 +5,9 @@
 #include <string>
 #include <variant>
 
+#include "logql/lines.h"
 #include "logql/parser.h"
+#include "logql/testing_table.h"
 
 namespace dlog::logql {
 
@@ -33,6 +35,22 @@ TEST_CASE("filters that a line can pass without a certain word imply nothing") {
         CHECK_MESSAGE(words_implied_by(pipeline).empty(), pipeline);
     }
     CHECK(words_implied_by("|= ` " + std::string(300, 'a') + " `").empty());
+}
+
+TEST_CASE("lines are read with the implied words only if the catalog lists an index") {
+    const auto parsed = parse_query(R"({service_name="a"} |= "a b c")");
+    REQUIRE(parsed);
+    const auto& query = std::get<LogQuery>(*parsed);
+    const auto ignore = [](Line&) -> contract::Result<void> { return {}; };
+    for (const bool has_index : {false, true}) {
+        // The fake returns its rows for the catalog query too.
+        testing::Table table;
+        if (has_index) table.rows.push_back({1, {"a", "", "a b c"}});
+        REQUIRE(read_entries(table, query, {0, 5'000'000'000}, 10, true));
+        CHECK(table.statements.back().contains(" AND matches(message, ") == has_index);
+        REQUIRE(read_lines(table, query, {0, 5'000'000'000}, nullptr, ignore));
+        CHECK(table.statements.back().contains(" AND matches(message, ") == has_index);
+    }
 }
 
 }  // namespace dlog::logql
