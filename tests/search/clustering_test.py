@@ -62,8 +62,6 @@ def test_bloom_filters_skip_row_groups_that_lack_a_value(node):
             assert sql.execute(f"{query} IN ({text.format(11)}, {text.format(24)})").fetchall() == [(1,)]
             # Odd numbers are missing, but lie between the minimum and the maximum. There are false positives.
             assert sum(groups_read(sql, f"{query} = {text.format(n)}") for n in range(11, 21, 2)) <= 1
-            lists = [f"{query} IN ({text.format(n)}, {text.format(n + 100)})" for n in (11, 13, 15)]
-            assert sum(groups_read(sql, each) for each in lists) <= 1
         assert sql.execute("SELECT count(n) FROM t WHERE b = '\\x00ff'::BYTEA").fetchall() == [(GROUP,)]
     (path,) = files(node)
     assert pyarrow.parquet.read_table(path).num_rows == GROUP

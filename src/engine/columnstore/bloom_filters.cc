@@ -1,15 +1,9 @@
 #include "columnstore/bloom_filters.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
-
-#include <duckdb/planner/filter/conjunction_filter.hpp>
-#include <duckdb/planner/filter/constant_filter.hpp>
-#include <duckdb/planner/filter/in_filter.hpp>
-#include <duckdb/planner/filter/optional_filter.hpp>
 
 #include "iceberg/bloom_filter.h"
 #include "tables/table_indexes.h"
@@ -24,14 +18,11 @@ namespace dlog::duck {
 namespace {
 
 using duckdb::LogicalTypeId;
-using duckdb::TableFilterType;
 
 /// The filters stay in memory until the file ends, at about one byte per row and column.
 constexpr std::size_t kFilteredColumnsMax = 16;
-/// Each value of a list costs a comparison per row, and adds to the false positives.
-constexpr std::size_t kProbesMax = 16;
 
-/// Of the other types that DuckDB probes, floats have several encodings of equal values, and
+/// DuckDB also probes other types. Floats have several encodings of equal values, and
 /// 8-bit and 16-bit integers have too few values to profit.
 bool is_probed(const duckdb::LogicalType& type) {
     const LogicalTypeId id = type.id();
@@ -84,21 +75,6 @@ std::optional<std::string> bitset_of_column(const duckdb::ColumnDataCollection& 
     }
 }
 
-/// Returns the values of a filter that is IN, or an OR of equalities. Otherwise it returns none.
-duckdb::vector<duckdb::Value> listed_values(const duckdb::TableFilter& filter) {
-    if (filter.filter_type == TableFilterType::IN_FILTER)
-        return filter.Cast<duckdb::InFilter>().values;
-    duckdb::vector<duckdb::Value> values;
-    if (filter.filter_type != TableFilterType::CONJUNCTION_OR) return values;
-    for (const auto& child : filter.Cast<duckdb::ConjunctionOrFilter>().child_filters) {
-        if (child->filter_type != TableFilterType::CONSTANT_COMPARISON) return {};
-        const auto& comparison = child->Cast<duckdb::ConstantFilter>();
-        if (comparison.comparison_type != duckdb::ExpressionType::COMPARE_EQUAL) return {};
-        values.push_back(comparison.constant);
-    }
-    return values;
-}
-
 }  // namespace
 
 std::vector<iceberg::ChunkFilter> make_bloom_filters(const std::vector<FileColumn>& columns,
@@ -117,28 +93,6 @@ std::vector<iceberg::ChunkFilter> make_bloom_filters(const std::vector<FileColum
         leaf += static_cast<std::size_t>(count_leaves(column.stored_type));
     }
     return filters;
-}
-
-duckdb::unique_ptr<duckdb::TableFilter> with_bloom_probes(const duckdb::TableFilter& filter,
-                                                          const duckdb::LogicalType& type) {
-    if (filter.filter_type == TableFilterType::CONJUNCTION_AND) {
-        auto all = duckdb::make_uniq<duckdb::ConjunctionAndFilter>();
-        for (const auto& child : filter.Cast<duckdb::ConjunctionAndFilter>().child_filters)
-            all->child_filters.push_back(with_bloom_probes(*child, type));
-        return all;
-    }
-    if (filter.filter_type != TableFilterType::OPTIONAL_FILTER || !is_probed(type))
-        return filter.Copy();
-    const auto& child = filter.Cast<duckdb::OptionalFilter>().child_filter;
-    const auto values = child ? listed_values(*child) : duckdb::vector<duckdb::Value>();
-    const auto fits = [&](const auto& value) { return !value.IsNull() && value.type() == type; };
-    if (values.empty() || values.size() > kProbesMax || !std::ranges::all_of(values, fits))
-        return filter.Copy();
-    auto any = duckdb::make_uniq<duckdb::ConjunctionOrFilter>();
-    for (const duckdb::Value& value : values)
-        any->child_filters.push_back(duckdb::make_uniq<duckdb::ConstantFilter>(
-            duckdb::ExpressionType::COMPARE_EQUAL, value));
-    return any;
 }
 
 }  // namespace dlog::duck

@@ -20,9 +20,4 @@ namespace dlog::duck {
     const std::vector<FileColumn>& columns, const duckdb::ColumnDataCollection& rows,
     std::size_t group);
 
-/// DuckDB probes Bloom filters only for mandatory equalities, but pushes IN and OR down as optional
-/// filters. Returns a copy of `filter` in which short lists of that kind are mandatory.
-[[nodiscard]] duckdb::unique_ptr<duckdb::TableFilter> with_bloom_probes(
-    const duckdb::TableFilter& filter, const duckdb::LogicalType& type);
-
 }  // namespace dlog::duck

@@ -8,7 +8,6 @@
 #include <duckdb/planner/filter/optional_filter.hpp>
 
 #include "base/assert.h"
-#include "columnstore/bloom_filters.h"
 #include "columnstore/column_layout.h"
 #include "columnstore/sorted_copy.h"
 #include "types/jsonb_type.h"
@@ -194,8 +193,7 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
         const auto& column = columns[place];
         if (has_all) scan->places_.push_back(column ? file.select(*column) : column);
         if (column && request.filter_at(place) != nullptr)
-            file.filter(*column,
-                        with_bloom_probes(*request.filter_at(place), request.types[place]));
+            file.filter(*column, request.filter_at(place)->Copy());
     }
     add_bounds(file, request.data, stored.name().offsets, offsets);
     if (found) file.filter(offset_column, groups_with(*found));

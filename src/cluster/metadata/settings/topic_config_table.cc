@@ -29,8 +29,8 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     kNoMinimum, kNoMaximum, "compact|delete"},
      .synonyms = {{"log.cleanup.policy"}}},
     {.definition = {"clustering.columns", kList, "",
-                    "Columns by which the rows of merged column files are sorted, so that the "
-                    "files are smaller and SQL filters on these columns read less."},
+                    "Columns by which the rows of merged column files are sorted, so that SQL "
+                    "filters on these columns read less."},
      .synonyms = {}},
     {.definition = {"columns", kString, "auto",
                     "When to build column files (Parquet), which speed up SQL queries. auto: after "
