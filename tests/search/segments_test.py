@@ -119,24 +119,28 @@ def test_an_encrypted_table_is_indexed_in_memory_and_forgets(node):
         create(sql, "PRIMARY KEY", ", encryption = 'per-key'")
         insert(sql, 0, 1100)
         sql.execute("CREATE INDEX ON t USING fulltext (body)")
-        assert is_indexed(sql)
-        dlog(node, "forget", "t", "--key", 0)
+        eventually(lambda: node.metric("dlog_sql_column_rows_made_total"), "the build", equals=1100)
+    engines = set(node.engines)
+    dlog(node, "forget", "t", "--key", 0)
+    eventually(lambda: engines.isdisjoint(node.engines), "the engine that has the segments is terminated")
+    with connect(node) as sql:
         assert sql.execute(MATCHES).fetchone() == evens(1, 1100)
-        assert is_indexed(sql) and files(node) == []
+        eventually(lambda: node.metric("dlog_sql_column_rows_made_total"), "the rebuild", equals=1100 + 1099)
+        assert files(node) == []
 
 
 @pytest.mark.full
 @pytest.mark.parametrize("key", ["", "PRIMARY KEY"])
 def test_an_index_that_exceeds_the_build_memory_has_several_segments(tmp_path, key):
-    with Node(tmp_path, {**SETTINGS, "sql-memory-bytes": str(128 << 20)}) as node, connect(node) as sql:
+    with Node(tmp_path, {**SETTINGS, "sql-memory-bytes": str(64 << 20)}) as node, connect(node) as sql:
         sql.execute(f"CREATE TABLE t (id BIGINT {key}, v vector(2000)) WITH (partitions = 1)")
-        for first in range(0, 5000, 250):
+        for first in range(0, 2200, 100):
             sql.execute(
                 "INSERT INTO t SELECT i, ('[' || i || repeat(',0', 1999) || ']')::vector "
-                f"FROM generate_series({first}, {first + 249}) s(i)"
+                f"FROM generate_series({first}, {first + 99}) s(i)"
             )
         sql.execute("CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8)")
-        assert len(files(node)) > 1 and indexed_rows(node) == 5000
+        assert len(files(node)) > 1 and indexed_rows(node) == 2200
 
 
 @pytest.mark.full
