@@ -116,6 +116,7 @@ nav:
           - formats/between-nodes.md
           - formats/registry.md
           - formats/column-files.md
+          - formats/search-segments.md
           - formats/table-file.md
           - formats/dataset.md
           - formats/tiered-storage.md
@@ -196,4 +197,5 @@ nav:
           - decisions/0061-tiered-storage.md
           - decisions/0062-iceberg-in-the-object-store.md
           - decisions/0063-external-tables.md
+          - decisions/0064-search-segments.md
   - FAQ: faq.md
