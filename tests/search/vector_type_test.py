@@ -18,24 +18,28 @@ from sqlalchemy import orm
 from waiting import PATIENCE_S, eventually
 
 LITERALS = [
-    "[1,2,3]", " [ 1.5 , -.5e1,+3. ] ", "[1e-46,-0,1e-40]", "[1.5e38,123456789,0.00001]", "[4e38]", "[NaN]", "[-Infinity]",
-    "[]", "[ ]", "[", "[1", "[1,]", "[,1]", "[1a]", "[1,2]9", "1,2", "{1,2}", "", "[+-1]",
+    "[1,2,3]", " [ 1.5 , -.5e1,+3. ] ", "[1e-46,-0,1e-40]", "[1.5e38,123456789,0.00001]", "[4e38]",
+    "[NaN]", "[-Infinity]", "[]", "[ ]", "[", "[1", "[1,]", "[,1]", "[1a]", "[1,2]9", "1,2", "{1,2}", "", "[+-1]",
 ]
 EXPRESSIONS = [
     *(f"'{text}'::vector" for text in LITERALS),
     *(f"'[1,2,3]'::vector({modifier})" for modifier in ("3", "2", "0", "16001", "3, 2")),
-    *(f"a {sign} {b}" for sign in ("<->", "<=>", "<#>", "<+>", "+", "-", "*", "||", "=", "<") for b in ("b", "'[3,2,1]'", "n")),
+    *(f"a {sign} {b}" for sign in ("<->", "<=>", "<#>", "<+>", "+", "-", "*", "||", "=", "<")
+      for b in ("b", "'[3,2,1]'", "n")),
     *(f"a {sign} '[1,2]'" for sign in ("<->", "<=>", "<#>", "<+>", "+", "||")),
     *(f"{name}(a, b)" for name in ("l2_distance", "cosine_distance", "inner_product", "l1_distance")),
-    *(f"{name}({v})" for name in ("vector_dims", "vector_norm", "l2_normalize", "avg", "sum") for v in ("a", "n", "a - a")),
+    *(f"{name}({v})" for name in ("vector_dims", "vector_norm", "l2_normalize", "avg", "sum")
+      for v in ("a", "n", "a - a")),
     *(f"subvector(a, {range_})" for range_ in ("1, 2", "3, 9", "-1, 3", "1, 0", "4, 1", "2, 2147483647")),
     *(f"{array}::vector" for array in ("ARRAY[1,2]", "ARRAY[1.5,2]", "'{1,2}'::real[]", "'{1,NULL}'::real[]",
                                        "'{NaN}'::real[]", "'{}'::real[]", "ARRAY[[1]]", "'[1]'::text")),
     "'{1,2}'::real[]::vector(3)", "a::vector::vector(2)", "a::real[]", "a::text", "('[1,2]'::vector <=> '[0,0]')::text",
-    "'[3e38]'::vector + '[3e38]'", "'[1e-37]'::vector * '[1e-37]'", "'[3e38]'::vector <-> '[-3e38]'", "a <-> b < 9",
-    "1 - (a <=> b)", "ARRAY[a, b]", "array_agg(a)", """'{"[1,2]",NULL}'::vector(2)[]""", "to_json(a)::text",
-    "ROW(a, 1)::text", "pg_typeof(a)::text", "coalesce(n, a)", "unnest(a)", "'x' || a::text", "cardinality(ARRAY[a, b])",
-    "format_type('vector'::regtype, 3)", "'[1]'::public.vector", "a OPERATOR(public.<->) b", "a OPERATOR(public.<#>) b",
+    "'[3e38]'::vector + '[3e38]'", "'[1e-37]'::vector * '[1e-37]'", "'[3e38]'::vector <-> '[-3e38]'",
+    "a <-> b < 9", "1 - (a <=> b)", "ARRAY[a, b]", "array_agg(a)", """'{"[1,2]",NULL}'::vector(2)[]""",
+    "to_json(a)::text", "ROW(a, 1)::text", "pg_typeof(a)::text", "coalesce(n, a)", "unnest(a)",
+    "'x' || a::text", "cardinality(ARRAY[a, b])",
+    "format_type('vector'::regtype, 3)", "'[1]'::public.vector", "a OPERATOR(public.<->) b",
+    "a OPERATOR(public.<#>) b",
 ]
 
 
@@ -69,7 +73,8 @@ def test_a_column_accepts_only_finite_vectors_of_its_dimensions(sql, table, key)
         assert outcome(sql, f"INSERT INTO {table} VALUES (4, {bad})") == "22000", bad
     assert outcome(sql, f"INSERT INTO {table} VALUES (4, %s)", "[1,2]") == "22000"
     nearest = f"SELECT id, v, v <+> %s AS distance FROM {table} ORDER BY distance"
-    assert outcome(sql, nearest, "[0.1,0,3]") == [(2, "[0.1,0,4]", 1), (1, "[1,2,3]", pytest.approx(2.9)), (3, None, None)]
+    rows = outcome(sql, nearest, "[0.1,0,3]")
+    assert rows == [(2, "[0.1,0,4]", 1), (1, "[1,2,3]", pytest.approx(2.9)), (3, None, None)]
     assert outcome(sql, nearest, "[1]") == "22000"
 
 
@@ -104,7 +109,8 @@ def test_results_and_errors_equal_those_of_pgvector(sql, postgres_path):
                 each.execute("CREATE TABLE operands (a vector(3), b vector, n vector(3))")
                 each.execute("INSERT INTO operands VALUES ('[1,2,3]', '[4,-5.5,6]', NULL)")
             ours, theirs = (
-                {text: outcome(each, f"SELECT {text} FROM operands") for text in EXPRESSIONS} for each in (sql, reference)
+                {text: outcome(each, f"SELECT {text} FROM operands") for text in EXPRESSIONS}
+                for each in (sql, reference)
             )
             assert ours == theirs
     finally:
@@ -115,7 +121,8 @@ def test_results_and_errors_equal_those_of_pgvector(sql, postgres_path):
 def test_vectors_pass_through_other_tables_views_and_files(node, sql, tmp_path):
     sql.execute("CREATE TABLE source (id int PRIMARY KEY, v vector(2), several vector(2)[])")
     sql.execute("INSERT INTO source SELECT n, ARRAY[n, 1], ARRAY['[1,2]'::vector] FROM generate_series(1, 3) g(n)")
-    sql.execute("CREATE MATERIALIZED VIEW centre AS SELECT id % 2 AS odd, avg(v) AS mean, sum(v) AS total FROM source GROUP BY 1")
+    sql.execute("CREATE MATERIALIZED VIEW centre AS "
+                "SELECT id % 2 AS odd, avg(v) AS mean, sum(v) AS total FROM source GROUP BY 1")
     sql.execute("UPDATE source SET v = v + '[2,2]' WHERE id = 3")
     eventually(lambda: outcome(sql, "SELECT mean, total FROM centre ORDER BY odd"), "the view has the update",
                equals=[("[2,1]", "[2,1]"), ("[3,2]", "[6,4]")])
@@ -193,7 +200,8 @@ def test_asyncpg_infers_that_parameters_are_vectors(node):
         await sql.executemany("INSERT INTO by_asyncpg VALUES ($1, $2)", [(1, [1, 0]), (2, [9, 9])])
         await sql.execute("UPDATE by_asyncpg SET v = $1::vector WHERE id = 2", [0, 1])
         await sql.copy_records_to_table("by_asyncpg", records=[(3, [-1, 0])])
-        rows = await sql.fetch("SELECT v + $2, 1 - (v <=> $1) FROM by_asyncpg ORDER BY v <=> $1 LIMIT $3", [2, 0], [1, 1], 2)
+        nearest = "SELECT v + $2, 1 - (v <=> $1) FROM by_asyncpg ORDER BY v <=> $1 LIMIT $3"
+        rows = await sql.fetch(nearest, [2, 0], [1, 1], 2)
         assert [tuple(row) for row in rows] == [(Vector([2, 1]), 1), (Vector([1, 2]), 0)]
         await sql.close()
 
@@ -219,7 +227,8 @@ def test_sqlalchemy_creates_searches_and_reflects_a_table(node):
     with orm.Session(engine) as session:
         session.add_all(Item(embedding=v) for v in ([1, 1, 1], [2, 2, 3], numpy.array([0, 3, 2])))
         session.commit()
-        orders = {"l2_distance": [1, 2, 3], "cosine_distance": [1, 2, 3], "max_inner_product": [2, 3, 1], "l1_distance": [1, 2, 3]}
+        orders = {"l2_distance": [1, 2, 3], "cosine_distance": [1, 2, 3], "max_inner_product": [2, 3, 1],
+                  "l1_distance": [1, 2, 3]}
         for name, ids in orders.items():
             distance = getattr(Item.embedding, name)([1, 1, 1])
             assert session.scalars(sqlalchemy.select(Item.id).order_by(distance, Item.id).limit(3)).all() == ids, name

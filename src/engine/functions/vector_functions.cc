@@ -108,12 +108,12 @@ std::vector<float> concatenated(Floats a, Floats b) {
     return both;
 }
 
-void set_cell(Vector& result, std::size_t row, const std::vector<float>& elements) {
+void set_result_cell(Vector& result, std::size_t row, const std::vector<float>& elements) {
     value_or_raise(store_vector(elements, result, row));
 }
 
 template <class Number>
-void set_cell(Vector& result, std::size_t row, Number number) {
+void set_result_cell(Vector& result, std::size_t row, Number number) {
     duckdb::FlatVector::GetData<Number>(result)[row] = number;
 }
 
@@ -122,7 +122,7 @@ void run_on_vector(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/,
     const VectorCells cells(input.data[0], input.size());
     fill(input, result, [&](std::size_t row) {
         const auto a = cells.at(row);
-        if (a) set_cell(result, row, kFunction(*a));
+        if (a) set_result_cell(result, row, kFunction(*a));
         return a.has_value();
     });
 }
@@ -134,7 +134,7 @@ void run_on_vectors(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/
     fill(input, result, [&](std::size_t row) {
         const auto a = first.at(row);
         const auto b = second.at(row);
-        if (a && b) set_cell(result, row, kFunction(*a, *b));
+        if (a && b) set_result_cell(result, row, kFunction(*a, *b));
         return a && b;
     });
 }
@@ -235,7 +235,7 @@ struct VectorSumOperation {
                                              (kIsAverage ? static_cast<double>(state.count) : 1));
             if (std::isinf(elements[i])) raise_float_overflow();
         }
-        set_cell(data.result, data.result_idx, elements);
+        set_result_cell(data.result, data.result_idx, elements);
     }
     // NOLINTEND(readability-identifier-naming)
 };

@@ -41,7 +41,7 @@ LogicalType oid_type() {
     return aliased_type(LogicalType::BIGINT, "oid");
 }
 
-LogicalType vector_type(bool has_oids) {
+LogicalType oid_list_type(bool has_oids) {
     return aliased_type(LogicalType::LIST(has_oids ? oid_type() : LogicalType::SMALLINT),
                         kVectorTypes.at(has_oids ? 1 : 0));
 }
@@ -131,7 +131,7 @@ bool vector_to_text(Vector& source, Vector& result, idx_t count, CastParameters&
 }
 
 bool text_to_vector(Vector& source, Vector& result, idx_t count, CastParameters& parameters) {
-    const std::int32_t most = result.GetType() == vector_type(true) ? INT32_MAX : INT16_MAX;
+    const std::int32_t most = result.GetType() == oid_list_type(true) ? INT32_MAX : INT16_MAX;
     return cast_each(
         source, result, count, parameters,
         [&](const Value& text) -> contract::Result<pgcatalog::Cell> {
@@ -185,7 +185,7 @@ void add_catalog_types(duckdb::ClientContext& context) {
     allow(oid_type(), LogicalType::BIGINT, kNumberCost);
     allow(oid_type(), LogicalType::INTEGER, kNumberCost + 1);
     for (const bool has_oids : {false, true}) {
-        const LogicalType type = vector_type(has_oids);
+        const LogicalType type = oid_list_type(has_oids);
         add_catalog_type(context, type.GetAlias(), type);
         casts.RegisterCastFunction(type, LogicalType::VARCHAR, BoundCastInfo(vector_to_text));
         casts.RegisterCastFunction(LogicalType::VARCHAR, type, BoundCastInfo(text_to_vector));
@@ -237,7 +237,7 @@ LogicalType column_type(pgcatalog::Oid type) {
             return object_type(ObjectKind::kType);
         case kInt2Vector:
         case kOidVector:
-            return vector_type(type == kOidVector);
+            return oid_list_type(type == kOidVector);
         default:
             return LogicalType::VARCHAR;
     }
