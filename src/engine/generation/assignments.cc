@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include <duckdb/parser/statement/explain_statement.hpp>
 #include <duckdb/parser/statement/insert_statement.hpp>
 #include <duckdb/parser/statement/merge_into_statement.hpp>
 #include <duckdb/parser/statement/prepare_statement.hpp>
@@ -42,6 +41,7 @@ void check_set_clause(const contract::Topic& topic, const duckdb::UpdateSetInfo*
 }
 
 void check_inserted(const contract::Topic& topic, const duckdb::InsertStatement& insert) {
+    if (std::ranges::none_of(topic.fields, &contract::Field::is_generated)) return;
     if (insert.on_conflict_info) check_set_clause(topic, insert.on_conflict_info->set_info.get());
     if (insert.default_values) return;
     const auto list = insert.GetValuesList();
@@ -59,9 +59,7 @@ void check_generated_assignments(const duckdb::SQLStatement& statement, const Fi
         return find(table.schema_name, table.table_name);
     };
     using enum duckdb::StatementType;
-    if (statement.type == EXPLAIN_STATEMENT) {
-        check_generated_assignments(*statement.Cast<duckdb::ExplainStatement>().stmt, find);
-    } else if (statement.type == PREPARE_STATEMENT) {
+    if (statement.type == PREPARE_STATEMENT) {
         check_generated_assignments(*statement.Cast<duckdb::PrepareStatement>().statement, find);
     } else if (statement.type == INSERT_STATEMENT) {
         const auto& insert = statement.Cast<duckdb::InsertStatement>();

@@ -2,7 +2,13 @@
 
 #include <algorithm>
 
+#include <duckdb/main/client_data.hpp>
+#include <duckdb/main/prepared_statement_data.hpp>
+#include <duckdb/parser/statement/execute_statement.hpp>
+#include <duckdb/parser/statement/explain_statement.hpp>
+
 #include "duck/errors.h"
+#include "generation/assignments.h"
 #include "operators/keyed_scan.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
@@ -16,10 +22,33 @@ contract::TopicPtr find_generating_table(duckdb::ClientContext& context, const s
         return nullptr;
     // A temporary table may hide the topic.
     context.RunFunctionInTransaction([&] {
-        if (!find_log_table(context, schema == LogCatalog::kDatabase ? "public" : schema, name))
-            topic.reset();
+        const bool is_log = schema == LogCatalog::kDatabase || schema == LogCatalog::kRecordsSchema;
+        if (!find_log_table(context, is_log ? "public" : schema, name)) topic.reset();
     });
     return topic;
+}
+
+void check_generated_targets(duckdb::ClientContext& context,
+                             const duckdb::SQLStatement& statement) {
+    if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
+        return check_generated_targets(context, *statement.Cast<duckdb::ExplainStatement>().stmt);
+    if (statement.type == duckdb::StatementType::EXECUTE_STATEMENT) {
+        const auto& prepared = duckdb::ClientData::Get(context).prepared_statements;
+        const auto found = prepared.find(statement.Cast<duckdb::ExecuteStatement>().name);
+        if (found != prepared.end())
+            check_generated_targets(context, *found->second->unbound_statement);
+        return;
+    }
+    // Resolving the name takes a transaction, so that is done only to confirm a violation.
+    try {
+        check_generated_assignments(statement, [&](const auto& /*schema*/, const auto& name) {
+            return value_or_raise(log_of(context).find(name));
+        });
+    } catch (const std::exception&) {
+        check_generated_assignments(statement, [&](const auto& schema, const auto& name) {
+            return find_generating_table(context, schema, name);
+        });
+    }
 }
 
 }  // namespace dlog::duck

@@ -12,4 +12,8 @@ namespace dlog::duck {
 contract::TopicPtr find_generating_table(duckdb::ClientContext& context, const std::string& schema,
                                          const std::string& name);
 
+/// Throws 428C9 if the statement, or the one that it executes, assigns a value to a generated
+/// column. Call it for each execution, since the table may have changed after it was prepared.
+void check_generated_targets(duckdb::ClientContext& context, const duckdb::SQLStatement& statement);
+
 }  // namespace dlog::duck

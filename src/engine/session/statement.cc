@@ -8,7 +8,6 @@
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
 #include "duck/errors.h"
-#include "generation/assignments.h"
 #include "operators/row_locks.h"
 #include "operators/upserts.h"
 #include "session/conflict_retries.h"
@@ -230,9 +229,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
         check_kind(only());
     }
     statement->parsed_ = std::move(parser.statements[0]);
-    check_generated_assignments(*statement->parsed_, [&](const auto& schema, const auto& name) {
-        return find_generating_table(context, schema, name);
-    });
+    check_generated_targets(context, *statement->parsed_);
     statement->has_locking_clause_ = read_row_locks(context, *statement->parsed_);
     if (!is_transaction && statement->describe_point()) return statement;
     if (text.contains('\'')) infer_literal_types(*statement->parsed_);
@@ -539,6 +536,7 @@ duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::execute(
     duckdb::unique_ptr<duckdb::QueryResult> result;
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         result.reset();
+        check_generated_targets(session_.context(), *parsed_);
         auto statement = with_text_parameters(*parsed_, parameters);
         if (!statement) statement = parsed_->Copy();
         keep_digits(*statement, decimals);
