@@ -6,6 +6,7 @@ import confluent_kafka
 import confluent_kafka.admin
 import psycopg
 import pytest
+from dlog_command import dlog
 from node import Node
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
@@ -233,3 +234,37 @@ def test_an_expression_in_the_topic_setting_is_checked_too(node, sql):
     assert state_of(sql, "SELECT g FROM unsafe") == "42P17"
     sql.execute("ALTER TABLE unsafe ALTER g SET EXPRESSION AS (n)")
     assert rows(sql, "SELECT g FROM unsafe") == [("1",)]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("key", ["", "PRIMARY KEY"])
+def test_a_prepared_statement_cannot_assign_a_column_that_has_become_generated(node, sql, key):
+    table = f"prepared_{len(key)}"
+    sql.execute(f"CREATE TABLE {table} (id INT {key}, g INT)")
+    writes = [f"INSERT INTO {table} VALUES ($1, 7)", f"INSERT INTO {table} (id, g) SELECT $1::int + 10, 7"]
+    writes.append(f"UPDATE {table} SET g = $1" if key else f"INSERT INTO {table} (_key, id, g) VALUES ('k', $1, 7)")
+    for i, write in enumerate(writes):
+        sql.execute(f"PREPARE named_{i} AS {write}")
+        assert sql.pgconn.prepare(b"parsed_%d" % i, write.encode()).error_message == b""
+    with connect(node) as other:
+        other.execute(f"ALTER TABLE {table} DROP g, ADD g INT GENERATED ALWAYS AS (id + 1)")
+    for i, write in enumerate(writes):
+        result = sql.pgconn.exec_prepared(b"parsed_%d" % i, [b"1"])
+        assert result.error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"428C9", write
+        assert state_of(sql, f"EXECUTE named_{i}(1)") == "428C9", write
+    sql.execute(f"CREATE TEMP TABLE {table} (id INT, g INT)")
+    assert rows(sql, f"INSERT INTO {table} VALUES (1, 7) RETURNING g") == [(7,)]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("key", ["", "PRIMARY KEY"])
+def test_an_export_can_be_imported_again(node, sql, tmp_path, key):
+    table = f"exported_{len(key)}"
+    sql.execute(f"CREATE TABLE {table} (id INT {key}, g INT GENERATED ALWAYS AS (id + 1), v vector(2))")
+    sql.execute(f"INSERT INTO {table} (id, v) VALUES (1, '[0.1,2]')")
+    dlog(node, "topic", "export", table, "--to", tmp_path / "files")
+    sql.execute(f"TRUNCATE {table}")
+    dlog(node, "topic", "import", table, tmp_path / "files")
+    assert rows(sql, f"SELECT * FROM {table}") == [(1, 2, "[0.1,2]")]
+    (tmp_path / "only.csv").write_text("g\n5\n")
+    assert "only generated" in dlog(node, "topic", "import", table, tmp_path / "only.csv", "--header", "true", code=1)

@@ -101,6 +101,7 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
             columns.push_back({at, name});
             continue;
         }
+        if (position_of_name(target.generated, name)) continue;
         // For a topic without declared columns, SELECT * omits the leading underscores.
         if (target.kind == ImportTarget::Kind::kTopicOfRawValues && !name.starts_with('_'))
             name.insert(0, "_");
@@ -115,6 +116,9 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
         in_file.size() == target.declared.size())
         return by_position(target.declared);
     if (!unknown.empty()) raise_unknown(target, unknown.front(), in_file);
+    if (columns.empty() && position_of_name(target.generated, in_file.front()))
+        raise_mismatch("the file has only generated columns", in_file,
+                       "Import the columns from which they are computed.");
     if (columns.empty()) raise_unknown(target, in_file.front(), in_file);
     return columns;
 }

@@ -22,6 +22,8 @@ struct ImportTarget {
     std::vector<std::string> declared;
     /// The columns that the statement lists; empty if it has no list.
     std::vector<std::string> listed;
+    /// The generated columns, which are not in `declared`. A file's values for them are ignored.
+    std::vector<std::string> generated = {};
 };
 
 struct ImportedColumn {

@@ -159,7 +159,10 @@ class ImportRun {
         std::vector<std::string> key;
         for (const contract::Field& field : fields) {
             if (field.is_key) key.push_back(field.name);
-            if (field.is_generated()) std::erase(target_.declared, field.name);
+            if (field.is_generated()) {
+                std::erase(target_.declared, field.name);
+                target_.generated.push_back(field.name);
+            }
             if (TableColumn* const column = find_column(field.name)) {
                 column->type_text = field.type;
                 column->is_required = field.is_key || field.is_required;
@@ -322,6 +325,9 @@ class ImportRun {
                  column.type != LogicalType::BLOB))
                 column.type = LogicalType::VARCHAR;
         }
+        for (const std::string& name : target_.generated)
+            if (target_.listed.empty() && has_imported_name(names, name))
+                warn("column " + name + " is generated, so the file's values are ignored");
         // Appending an export to a topic omits only the positions, which the topic assigns itself.
         if (target_.listed.empty() && (is_new_ || target_.kind == ImportTarget::Kind::kRows))
             warn_about_omitted_columns(plan, names);
@@ -334,7 +340,9 @@ class ImportRun {
                 names[column.position].clear();
             else
                 std::ranges::replace(names, column.name, std::string());
-        std::erase(names, "");
+        std::erase_if(names, [&](const std::string& name) {
+            return name.empty() || has_imported_name(target_.generated, name);
+        });
         if (names.empty()) return;
         warn("the file is an exported topic, so these columns are left out: " +
              format_column_names(names));
