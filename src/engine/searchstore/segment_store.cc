@@ -24,6 +24,8 @@ constexpr std::chrono::seconds kUnknownIndexGrace(5);
 constexpr std::chrono::minutes kRowCountInterval(10);
 /// A segment of this age is rebuilt if any of its rows has been superseded or deleted.
 constexpr std::int64_t kStaleSegmentAgeMs = 24 * 3600 * 1000;
+/// A segment of this age is rebuilt if the log has deleted any of its records.
+constexpr std::int64_t kTrimmedSegmentAgeMs = 3600 * 1000;
 constexpr std::chrono::milliseconds kBuildLockPoll(50);
 
 /// Thrown to abandon a job in favour of CREATE INDEX.
@@ -34,11 +36,13 @@ std::vector<columnar::KnownSegment> known_segments(const std::vector<SegmentPtr>
     for (const SegmentPtr& segment : segments) {
         const SegmentTrailer& built = segment->trailer();
         const std::int64_t rows = segment->current_rows;
-        const bool is_old = now_ms() - built.built_ms > kStaleSegmentAgeMs;
+        const std::int64_t age_ms = now_ms() - built.built_ms;
+        const bool is_old = age_ms > kStaleSegmentAgeMs;
         known.push_back({.offsets = segment->offsets(),
                          .row_count = rows,
                          .build_bytes = built.build_bytes,
-                         .is_stale = (is_old ? rows : 2 * rows) < built.row_count});
+                         .is_stale = (is_old ? rows : 2 * rows) < built.row_count,
+                         .is_recent = age_ms >= 0 && age_ms < kTrimmedSegmentAgeMs});
     }
     return known;
 }

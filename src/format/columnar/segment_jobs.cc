@@ -13,6 +13,14 @@ namespace {
 constexpr std::int64_t kSegmentGrowth = 4;
 /// Smaller segments count as this many rows, because a rebuild of so few costs next to nothing.
 constexpr std::int64_t kSegmentRowsMin = 256;
+/// A segment of this many rows is too costly to rebuild at each advance of the log start offset.
+constexpr std::int64_t kCostlySegmentRows = 10'000;
+
+bool needs_trimming(const KnownSegment& segment, std::int64_t log_start) {
+    const std::int64_t deleted = log_start - segment.offsets.first;
+    const bool may_wait = segment.is_recent && segment.row_count >= kCostlySegmentRows;
+    return deleted > (may_wait ? segment.offsets.size() / 4 : 0);
+}
 
 /// Returns the longest worthwhile merge that begins with the first segment, or an empty span.
 OffsetSpan longest_segment_merge(std::span<const KnownSegment> segments, std::int64_t bytes_left) {
@@ -49,7 +57,7 @@ std::vector<OffsetSpan> find_unindexed(const IndexedPartition& partition) {
 std::vector<OffsetSpan> plan_segments(const IndexedPartition& partition) {
     std::vector<OffsetSpan> jobs;
     const auto stale = std::ranges::find_if(partition.segments, [&](const KnownSegment& segment) {
-        return segment.is_stale || segment.offsets.first < partition.log.first;
+        return segment.is_stale || needs_trimming(segment, partition.log.first);
     });
     if (stale != partition.segments.end())
         jobs.push_back(stale->offsets.within({partition.log.first, INT64_MAX}));

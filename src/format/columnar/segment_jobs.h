@@ -17,6 +17,8 @@ struct KnownSegment {
     std::int64_t build_bytes = 0;
     /// The segment should be rebuilt without its superseded rows.
     bool is_stale = false;
+    /// If the segment is also large, it may keep a few records that the log has deleted.
+    bool is_recent = false;
 };
 
 struct IndexedPartition {

@@ -39,6 +39,14 @@ TEST_CASE("a segment with deleted or superseded rows is rebuilt") {
     CHECK(plan_segments({{0, 20}, segments}) == SegmentSpans{{10, 20}});
 }
 
+TEST_CASE("a large segment is not rebuilt at each advance of the log start offset") {
+    std::vector segments{dense_segment({0, 40'000})};
+    CHECK(plan_segments({{1, 40'000}, segments}) == SegmentSpans{{1, 40'000}});
+    segments[0].is_recent = true;
+    CHECK(plan_segments({{10'000, 40'000}, segments}).empty());
+    CHECK(plan_segments({{10'001, 40'000}, segments}) == SegmentSpans{{10'001, 40'000}});
+}
+
 TEST_CASE("merges keep segments few and within the memory limit, and rewrite a row few times") {
     constexpr std::int64_t kBytesMax = 500'000;
     Random random(1);
