@@ -161,6 +161,26 @@ def test_the_usual_forms_of_a_vector_query_use_the_index(sql, key):
 
 @full
 @KINDS
+def test_a_vector_search_is_exact_if_its_filter_leaves_few_rows_or_index_scans_are_off(sql, key):
+    rng = random.Random(7)
+    vectors = [[round(rng.gauss(0, 1), 3) for _ in range(16)] for _ in range(4000)]
+    # The rows of kind 1 are the nearest to the query, so nearly every hit passes the filter.
+    near = set(sorted(range(4000), key=lambda i: sum(x * x for x in vectors[i]))[:300])
+    sql.execute(f"CREATE TABLE indexed (id int {key}, kind int, v vector(16)) WITH (partitions = 2)")
+    sql.execute("INSERT INTO indexed VALUES " + ", ".join(f"({i}, {int(i in near)}, '{v}')" for i, v in enumerate(vectors)))
+    sql.execute("CREATE INDEX by_vector ON indexed USING hnsw (v vector_l2_ops) WITH (m = 2, ef_construction = 4)")
+    sql.execute("SET hnsw.ef_search = 1")
+    query = f"SELECT id FROM indexed WHERE {{}} ORDER BY v <-> '{[0] * 16}' LIMIT 5"
+    exact = sql.execute(query.format("true").replace("LIMIT 5", "")).fetchall()[:5]
+    assert sql.execute(query.format("kind = 1")).fetchall() == exact
+    assert "by_vector" in plan(sql, query.format("id % 3 > 0"))
+    assert sql.execute(query.format("id >= 0")).fetchall() != exact
+    sql.execute("SET enable_indexscan = false")
+    assert sql.execute(query.format("id >= 0")).fetchall() == exact
+
+
+@full
+@KINDS
 def test_the_usual_forms_of_a_text_query_use_the_index(sql, key):
     twins = Twins(sql, key, 3, 3000, TEXT)
     match, score = "matches(body, 'w9 OR w30')", "bm25(body, 'w9 OR w30')"

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <numbers>
 #include <ranges>
 #include <set>
 #include <utility>
@@ -34,6 +35,8 @@ constexpr std::size_t kWideningFactor = 4;
 constexpr std::size_t kRankedScanFactor = 32;
 /// Reading this many rows outside the segments, or this many matches, is always acceptable.
 constexpr std::size_t kFewSearchedRows = 1 << 14;
+/// A vector search is exact if its filters leave at most this many rows.
+constexpr std::size_t kExactRowsMax = 500;
 
 std::int64_t integer_at(DataChunk& rows, idx_t column, idx_t row) {
     duckdb::UnifiedVectorFormat format;
@@ -141,6 +144,47 @@ FoundRows IndexSearch::find_matching(const fulltext::Query& query) {
 }
 
 // ---- ORDER BY a score or a distance
+
+std::size_t IndexSearch::count_passing(std::size_t first, std::size_t end) {
+    // Multiples of the golden ratio spread evenly at any sample size, and have no period.
+    std::set<std::int64_t> places;
+    for (std::size_t i = first; i < end; ++i) {
+        const double fraction = std::fmod(static_cast<double>(i + 1) * std::numbers::phi, 1);
+        places.insert(static_cast<std::int64_t>(fraction * static_cast<double>(indexed_count_)));
+    }
+    std::size_t count = 0;
+    std::int64_t before = 0;
+    auto place = places.begin();
+    for (const auto& [cut, all, segment] : spans_) {
+        if (!segment) continue;
+        const OffsetSpan span = all.within({cut->range.first, cut->range.end});
+        std::vector<std::int64_t> offsets;
+        for (; place != places.end() && *place < before + span.size(); ++place)
+            offsets.push_back(span.first + *place - before);
+        before += span.size();
+        if (offsets.empty()) continue;
+        reader_->fetch(*cut, std::move(offsets), [&](DataChunk& rows) {
+            filter(rows);
+            count += rows.size();
+        });
+    }
+    return count;
+}
+
+bool IndexSearch::filters_leave_few() {
+    if (filters_.empty()) return false;
+    if (indexed_count_ <= kExactRowsMax) return true;
+    // The hits cannot serve as the sample, because the few rows may all be near the query.
+    std::size_t passed = 0;
+    for (std::size_t done = 0, size = 8;; done = std::exchange(size, 2 * size)) {
+        passed += count_passing(done, size);
+        const double expected_of_few =
+            static_cast<double>(size * kExactRowsMax) / static_cast<double>(indexed_count_);
+        // The count is a Poisson variable, which passes this bound by chance in under 1% of cases.
+        if (static_cast<double>(passed) >= 2 * expected_of_few + 3) return false;
+        if (expected_of_few >= 4 || has_failed_) return true;
+    }
+}
 
 std::vector<RankedHit> IndexSearch::best_hits(const SearchRanking& ranking,
                                               std::size_t count) const {

@@ -45,6 +45,9 @@ class IndexSearch {
 
     /// False if the segments cover so little that a regular scan is faster.
     [[nodiscard]] bool is_useful() const;
+    /// Estimates from a sample whether there are filters that only a few hundred of the indexed
+    /// rows pass. Requires a limit and an order.
+    [[nodiscard]] bool filters_leave_few();
 
     /// Returns exactly the rows whose indexed column matches.
     [[nodiscard]] FoundRows find_matching(const fulltext::Query& query);
@@ -60,6 +63,8 @@ class IndexSearch {
     void filter(duckdb::DataChunk& rows);
     /// Keeps the rows for which `is_wanted(row)` is true, or all if it is empty.
     void add(duckdb::DataChunk& rows, const std::function<bool(duckdb::idx_t)>& is_wanted = {});
+    /// Returns how many of the sample's records from `first` to `end` are rows that pass.
+    std::size_t count_passing(std::size_t first, std::size_t end);
     /// Returns the `count` best hits of all segments, in order.
     std::vector<RankedHit> best_hits(const SearchRanking& ranking, std::size_t count) const;
     /// Adds the rows outside the segments whose sort key is no worse than `worst`.

@@ -16,6 +16,7 @@
 #include "search/index_search.h"
 #include "search/search_scan.h"
 #include "tables/transaction.h"
+#include "types/session_client.h"
 #include "types/vector_type.h"
 
 namespace dlog::duck {
@@ -50,6 +51,7 @@ fulltext::Statistics count_texts(ClientContext& context, LogicalGet& get, duckdb
     const auto is_compacted = [](const Piece& cut) { return cut.range.compacted_end > 0; };
     if (is_keyed(table) ? reader->has_changes() : std::ranges::any_of(reader->cuts(), is_compacted))
         index.reset();
+    const fulltext::Cancellation cancellation(context.interrupted);
     fulltext::Statistics statistics;
     const auto count = [&](duckdb::DataChunk& rows) {
         const Texts texts(rows.data[0], rows.size());
@@ -222,6 +224,9 @@ duckdb::unique_ptr<LogicalOperator> plan_by_distance(ClientContext& context, Log
     if (!column || scanned_table(get)->source(*column) != index.column) return nullptr;
     const std::vector<float> query = constant_vector(context, *sides->at(1 - side));
     if (query.empty()) return nullptr;
+    // This is how pgvector's manual obtains the exact result, to measure recall.
+    contract::Client* const client = client_of(context);
+    if (client != nullptr && client->setting("enable_indexscan") == "off") return nullptr;
     const std::size_t ef_search = hnsw_ef_search(context);
     const auto best = [&](const IndexedSpan& span, std::size_t count) {
         const auto is_in_span = [&](std::int64_t offset) {
@@ -235,7 +240,7 @@ duckdb::unique_ptr<LogicalOperator> plan_by_distance(ClientContext& context, Log
         return hits;
     };
     IndexSearch search(context, get, use, index);
-    if (!search.is_useful()) return nullptr;
+    if (!search.is_useful() || search.filters_leave_few()) return nullptr;
     return scan_of_found(get, index, search.find_best({.best = best, .count_min = ef_search}));
 }
 
@@ -273,6 +278,7 @@ duckdb::unique_ptr<LogicalOperator> plan_search(ClientContext& context, LogicalG
     if (indexes.empty() || std::ranges::any_of(get.GetColumnIds(), has_no_place) ||
         std::ranges::count(above, Operator::LOGICAL_EXECUTE, &LogicalOperator::type) > 0)
         return nullptr;
+    const fulltext::Cancellation cancellation(context.interrupted);
     const ScanUse use = find_scan_use(context, get, above);
     if (use.limit && use.order) {
         if (auto rows = plan_by_score(context, get, use)) return rows;
