@@ -85,3 +85,13 @@ def test_the_level_fulltext_adds_only_its_library_to_the_build(setup_script, tmp
     for level in ("build", "fulltext"):
         subprocess.run([setup_script, level], check=True)
     assert (tmp_path / "ran").read_text() == "fulltext\n"
+
+
+@pytest.mark.parametrize("level", ["test", "sanitize", "ml", "kubernetes"])
+def test_a_level_without_full_text_tests_needs_no_rust(setup_script, tmp_path, level):
+    setup_script.with_name("apt.txt").write_text("")
+    script(setup_script.with_name("fulltext.sh"), f"echo fulltext >>{tmp_path}/ran")
+    # This step follows the components, and its failure ends the set-up before the large downloads.
+    script(setup_script.with_name("console.sh"), f"echo console >>{tmp_path}/ran; exit 1")
+    subprocess.run([setup_script, level], capture_output=True)
+    assert (tmp_path / "ran").read_text() == "console\n"

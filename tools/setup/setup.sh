@@ -12,7 +12,7 @@
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
 # clouds adds arrow.sh (into .cache/arrow) to build, for `./run --with clouds`.
-# fulltext adds fulltext.sh (into .cache/fulltext) to build, for `./run --with fulltext`; package, full, bench and ml
+# fulltext adds fulltext.sh (into .cache/fulltext) to build, for `./run --with fulltext`; package, full and bench
 # include it.
 # package and test include functions and clouds; all others include test; full includes all but bench, ml and
 # kubernetes.
@@ -181,7 +181,7 @@ fi
 if [[ ! $level =~ build|functions|fulltext ]]; then
     step "fetching Apache Arrow" "$setup/arrow.sh" "$root/.cache/arrow" || die "pip could not fetch pyarrow"
 fi
-if [[ $level =~ fulltext|package|full|bench|ml ]]; then
+if [[ $level =~ fulltext|package|full|bench ]]; then
     step "building the component fulltext" "$setup/fulltext.sh" "$root/.cache/fulltext" ||
         die "could not build the component fulltext. If apt's lists are old, run as root: apt-get update"
 fi
