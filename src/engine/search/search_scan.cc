@@ -84,10 +84,11 @@ struct SearchScanThread : duckdb::LocalTableFunctionState {
     std::size_t task = 0;
 };
 
-void scan_matches(duckdb::ClientContext& /*context*/, duckdb::TableFunctionInput& input,
+void scan_matches(duckdb::ClientContext& context, duckdb::TableFunctionInput& input,
                   duckdb::DataChunk& out) {
     auto& scan = input.global_state->Cast<SearchScanState>();
     auto& thread = input.local_state->Cast<SearchScanThread>();
+    const fulltext::Cancellation cancellation(context.interrupted);
     while (out.size() == 0) {  // DuckDB treats an empty chunk as the end of the scan.
         if (duckdb::DataChunk* const rows = thread.reader ? thread.reader->read() : nullptr) {
             if (thread.reader == &thread.rest) keep_matches(*rows, out.ColumnCount(), scan.query);

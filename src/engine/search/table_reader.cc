@@ -83,9 +83,9 @@ std::vector<IndexedSpan> split_by_segments(duckdb::ClientContext& context, const
         const auto add_gap = [&](std::int64_t end) {
             if (next < end) spans.push_back({&cut, {next, end}, nullptr});
         };
-        Coverage coverage;
-        if (index != nullptr) coverage = find_segments(context, *index, cut.partition, cut.range);
-        for (SegmentPart& part : coverage.parts) {
+        SegmentParts parts;
+        if (index != nullptr) parts = find_segments(context, *index, cut.partition, cut.range);
+        for (SegmentPart& part : parts) {
             add_gap(part.offsets.first);
             spans.push_back({&cut, part.offsets, std::move(part.segment)});
             next = part.offsets.end;

@@ -39,12 +39,6 @@ struct IndexedSpan {
 /// Removes the rows whose `column` does not match.
 void keep_matches(duckdb::DataChunk& rows, duckdb::idx_t column, const fulltext::Query& query);
 
-template <class T>
-T value_or_raise(fulltext::Result<T> result) {
-    if (!result) throw_fulltext_error(result.error());
-    if constexpr (!std::is_void_v<T>) return *std::move(result);
-}
-
 /// Decodes records of a log within the timestamp bounds of `scan`, which must outlive the reader.
 class LogReader {
   public:

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -14,6 +13,8 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/memory_limit.h"
+#include "duck/plan_expressions.h"
 #include "duck/vectors.h"
 
 namespace dlog::duck {
@@ -23,12 +24,6 @@ constexpr std::string_view kMatchesName = "matches";
 constexpr std::string_view kBm25Name = "bm25";
 /// This bounds the result of `highlight`, in which every second byte may be a match.
 constexpr std::size_t kMarkerBytesMax = 64;
-
-template <class T>
-T fulltext_value(fulltext::Result<T> result) {
-    if (!result) throw_fulltext_error(result.error());
-    if constexpr (!std::is_void_v<T>) return *std::move(result);
-}
 
 struct Bm25Statistics : duckdb::FunctionData {
     explicit Bm25Statistics(fulltext::Statistics given) : statistics(std::move(given)) {}
@@ -68,7 +63,7 @@ class LastTextQuery : public duckdb::FunctionLocalState {
   public:
     const fulltext::Query& get(std::string_view text, std::string_view analyzer) {
         if (!query_ || text != text_ || analyzer != analyzer_) {
-            query_ = fulltext_value(fulltext::Query::parse(text, analyzer));
+            query_ = value_or_raise(fulltext::Query::parse(text, analyzer));
             text_ = text;
             analyzer_ = analyzer;
         }
@@ -87,9 +82,7 @@ duckdb::unique_ptr<duckdb::FunctionLocalState> make_last_text_query(
     return duckdb::make_uniq<LastTextQuery>();
 }
 
-using TextArguments = duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>;
-
-TextCall text_call_from(duckdb::ClientContext& context, const TextArguments& arguments) {
+TextCall parse_text_arguments(duckdb::ClientContext& context, const BoundArguments& arguments) {
     const auto constant = [&](std::size_t index) -> std::optional<std::string> {
         if (index >= arguments.size()) return std::string(fulltext::kDefaultAnalyzer);
         const duckdb::Expression& argument = *arguments[index];
@@ -99,11 +92,11 @@ TextCall text_call_from(duckdb::ClientContext& context, const TextArguments& arg
     };
     const auto query = constant(1);
     const auto analyzer = constant(2);
-    fulltext_value(
+    value_or_raise(
         fulltext::check_analyzer(analyzer.value_or(std::string(fulltext::kDefaultAnalyzer))));
     if (!query || !analyzer) return {};
     return {.query = std::make_shared<const fulltext::Query>(
-                fulltext_value(fulltext::Query::parse(*query, *analyzer))),
+                value_or_raise(fulltext::Query::parse(*query, *analyzer))),
             .query_text = *query,
             .analyzer = *analyzer};
 }
@@ -111,8 +104,8 @@ TextCall text_call_from(duckdb::ClientContext& context, const TextArguments& arg
 /// Reports a missing component or an invalid constant at bind time, even if there are no rows.
 duckdb::unique_ptr<duckdb::FunctionData> check_text_call(duckdb::ClientContext& context,
                                                          duckdb::ScalarFunction& /*function*/,
-                                                         TextArguments& arguments) {
-    (void)text_call_from(context, arguments);
+                                                         BoundArguments& arguments) {
+    (void)parse_text_arguments(context, arguments);
     return nullptr;
 }
 
@@ -122,13 +115,12 @@ template <class Use>
 void for_each_searched_text(duckdb::DataChunk& input, duckdb::ExpressionState& state,
                             duckdb::Vector& result, const Use& use) {
     auto& last = duckdb::ExecuteFunctionState::GetFunctionState(state)->Cast<LastTextQuery>();
+    const fulltext::Cancellation cancellation(state.GetContext().interrupted);
     std::vector<Texts> columns;
     columns.reserve(input.data.size());
     for (duckdb::Vector& column : input.data) columns.emplace_back(column, input.size());
     std::string_view arguments[] = {"", "", fulltext::kDefaultAnalyzer, "<b>", "</b>"};
     fill(input, result, [&](std::size_t row) {
-        // One chunk of long texts can take minutes.
-        if (state.GetContext().interrupted) throw duckdb::InterruptException();
         for (std::size_t i = 0; i < columns.size(); ++i) {
             const auto argument = columns[i].at(row);
             if (!argument) return false;
@@ -143,7 +135,7 @@ void run_matches(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckd
     for_each_searched_text(input, state, result,
                            [&](std::size_t row, const fulltext::Query& query, auto arguments) {
                                duckdb::FlatVector::GetData<bool>(result)[row] =
-                                   fulltext_value(query.matches(arguments[0]));
+                                   value_or_raise(query.matches(arguments[0]));
                            });
 }
 
@@ -156,7 +148,7 @@ void run_bm25(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::
                        "A score depends on all rows of the table. Call bm25() in a SELECT that "
                        "reads the table, with a literal or a parameter as the query.");
             duckdb::FlatVector::GetData<double>(result)[row] =
-                fulltext_value(query.score(arguments[0], bound->Cast<Bm25Statistics>().statistics));
+                value_or_raise(query.score(arguments[0], bound->Cast<Bm25Statistics>().statistics));
         });
     // NULLs would come first in ORDER BY bm25(...) DESC, so they score 0 like other non-matches.
     const bool is_constant = result.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR;
@@ -177,9 +169,13 @@ void run_highlight(duckdb::DataChunk& input, duckdb::ExpressionState& state,
                 raise(sqlstate::kInvalidParameterValue,
                       "a marker of highlight() may have at most " +
                           std::to_string(kMarkerBytesMax) + " bytes");
+            // Every second byte may be a match, and the list of matches is not tracked memory.
+            check_value_size(text.size() / 2 * sizeof(fulltext::Span));
+            const auto spans = value_or_raise(query.occurrences(text));
+            check_value_size(text.size() + spans.size() * (open.size() + close.size()));
             std::string marked;
             std::size_t copied = 0;
-            for (const auto [begin, end] : fulltext_value(query.occurrences(text))) {
+            for (const auto [begin, end] : spans) {
                 marked.append(text.substr(copied, begin - copied)).append(open);
                 marked.append(text.substr(begin, end - begin)).append(close);
                 copied = end;
@@ -233,8 +229,7 @@ std::optional<TextCall> text_call_of(duckdb::ClientContext& context,
     // A user-defined function may have the same name.
     if (bound.function.bind != check_text_call || (name != kMatchesName && name != kBm25Name))
         return std::nullopt;
-    TextCall call = text_call_from(context, bound.children);
-    call.is_score = name == kBm25Name;
+    TextCall call = parse_text_arguments(context, bound.children);
     if (bound.bind_info) call.statistics = &bound.bind_info->Cast<Bm25Statistics>().statistics;
     return call;
 }
@@ -253,6 +248,8 @@ void throw_fulltext_error(const fulltext::Error& error) {
         case fulltext::ErrorCode::kInvalidQuery:
             raise(sqlstate::kSyntaxError, error.message,
                   "A query has terms, \"phrases\", prefix*, AND, OR, NOT and parentheses.");
+        case fulltext::ErrorCode::kCancelled:
+            throw duckdb::InterruptException();
         case fulltext::ErrorCode::kCorrupt:
             break;
     }

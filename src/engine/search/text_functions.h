@@ -15,7 +15,6 @@ void add_text_functions(duckdb::DatabaseInstance& database);
 /// A bound call of `matches(text, query [, analyzer])` or `bm25(text, query [, analyzer])`. Its
 /// text is `children[0]`. With a NULL argument, `matches` is NULL and `bm25` is 0.
 struct TextCall {
-    bool is_score = false;  ///< `bm25`, which returns DOUBLE
     /// Null unless the query and the analyzer are both constants other than NULL.
     std::shared_ptr<const fulltext::Query> query;
     std::string query_text;
@@ -34,5 +33,11 @@ void set_statistics(duckdb::Expression& call, fulltext::Statistics statistics);
 
 /// Throws the error with its SQLSTATE.
 [[noreturn]] void throw_fulltext_error(const fulltext::Error& error);
+
+template <class T>
+T value_or_raise(fulltext::Result<T> result) {
+    if (!result) throw_fulltext_error(result.error());
+    if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
 
 }  // namespace dlog::duck

@@ -35,7 +35,8 @@ struct Reply {
 };
 static_assert(std::to_underlying(ErrorCode::kUnknownAnalyzer) == 1 &&
               std::to_underlying(ErrorCode::kInvalidQuery) == 2 &&
-              std::to_underlying(ErrorCode::kCorrupt) == 3);
+              std::to_underlying(ErrorCode::kCorrupt) == 3 &&
+              std::to_underlying(ErrorCode::kCancelled) == 4);
 
 struct RawScope {
     std::int64_t from;
@@ -46,6 +47,7 @@ struct RawScope {
 
 #define DLOG_FULLTEXT_FUNCTIONS(F)                            \
     F(free, void*)                                            \
+    F(watch, const std::atomic<bool>*)                        \
     F(version, void)                                          \
     F(parse, Slice, Slice)                                    \
     F(matches, void*, Slice)                                  \
@@ -71,6 +73,7 @@ struct Library {
 };
 
 Library library;
+thread_local const std::atomic<bool>* watched_flag = nullptr;
 
 /// A successful reply. `object` keeps the bytes alive.
 struct Response {
@@ -169,6 +172,16 @@ void load_library() {
     library.error = is_complete ? ""
                                 : std::string("cannot load the component fulltext: ") +
                                       ::dlerror() + "; rebuild it with ./run --with fulltext";
+}
+
+Cancellation::Cancellation(const std::atomic<bool>& flag)
+    : outer_(std::exchange(watched_flag, &flag)) {
+    if (library.error.empty()) library.watch(watched_flag);
+}
+
+Cancellation::~Cancellation() {
+    watched_flag = outer_;
+    if (library.error.empty()) library.watch(watched_flag);
 }
 
 Result<void> check_analyzer(std::string_view analyzer) {

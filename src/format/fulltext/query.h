@@ -2,6 +2,7 @@
 /// index, with identical results. docs/full-text-search.md describes the syntax.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <expected>
 #include <memory>
@@ -15,7 +16,8 @@ enum class ErrorCode : std::uint8_t {
     kUnavailable,  ///< The component is not installed. The message says how to install it.
     kUnknownAnalyzer,
     kInvalidQuery,
-    kCorrupt,  ///< tantivy failed, which on a segment means that the segment must be rebuilt.
+    kCorrupt,    ///< tantivy failed, which on a segment means that the segment must be rebuilt.
+    kCancelled,  ///< See `Cancellation`.
 };
 
 struct Error {
@@ -37,6 +39,18 @@ void load_library();
 
 /// Fails with kUnavailable, or with kUnknownAnalyzer and a list of the analyzers.
 [[nodiscard]] Result<void> check_analyzer(std::string_view analyzer);
+
+/// While it exists, this thread's calls fail with kCancelled soon after `flag` is set.
+class Cancellation {
+  public:
+    explicit Cancellation(const std::atomic<bool>& flag);
+    Cancellation(const Cancellation&) = delete;
+    Cancellation& operator=(const Cancellation&) = delete;
+    ~Cancellation();
+
+  private:
+    const std::atomic<bool>* outer_;
+};
 
 /// The inputs of BM25 for one query over a set of texts. Statistics of disjoint sets can be added.
 struct Statistics {

@@ -5,11 +5,13 @@ use std::ops::Range;
 use tantivy::tokenizer::{Language, RawTokenizer, Stemmer, TextAnalyzer};
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
-use crate::{Error, Result};
+use crate::{Error, Result, check_cancellation};
 
 /// The longest word of a query. A longer word of a text is cut just above this length, so it equals
 /// no word of any query and still has all of its prefixes.
 pub const WORD_BYTES_MAX: usize = 255;
+/// The most words that are analyzed at a time. A word takes far more memory than its text.
+pub const WINDOW_WORDS: usize = 1 << 14;
 
 const ANALYZERS: [(&str, Option<Language>); 19] = [
     ("simple", None),
@@ -67,14 +69,31 @@ impl Analyzer {
         })
     }
 
-    pub fn words(self, text: &str) -> Words {
+    /// Calls `visit(words, count)` for consecutive windows of the text. The words after the first
+    /// `count`, of which there are `overlap` unless the text ends, also begin the next window.
+    pub fn visit_windows(self, text: &str, overlap: usize, mut visit: impl FnMut(&Words, usize)) -> Result<()> {
+        let mut from = 0;
+        loop {
+            check_cancellation()?;
+            let words = self.words(text, from);
+            if words.list.len() < WINDOW_WORDS {
+                visit(&words, words.list.len());
+                return Ok(());
+            }
+            visit(&words, WINDOW_WORDS - overlap);
+            from = words.list[WINDOW_WORDS - overlap - 1].source.end;
+        }
+    }
+
+    /// The first `WINDOW_WORDS` words from the byte `end` on, which must not be inside a word.
+    pub fn words(self, text: &str, mut end: usize) -> Words {
         let mut stemmer = self
             .0
             .map(|language| TextAnalyzer::builder(RawTokenizer::default()).filter(Stemmer::new(language)).build());
-        let mut joined = String::with_capacity(text.len() + 1);
+        let mut joined = String::with_capacity((text.len() + 1).min(WINDOW_WORDS));
         let mut list = Vec::with_capacity((text.len() / 4).min(1024));
-        let mut end = 0;
-        while let Some(gap) = text[end..].find(char::is_alphanumeric) {
+        while list.len() < WINDOW_WORDS {
+            let Some(gap) = text[end..].find(char::is_alphanumeric) else { break };
             let start = end + gap;
             end = text[start..].find(|c| !continues_word(c)).map_or(text.len(), |n| start + n);
             let from = joined.len();
@@ -89,6 +108,14 @@ impl Analyzer {
     }
 }
 
+/// Case folding also unites the variants of a lower-case letter, such as the micro sign and mu.
+fn fold_variant(c: char) -> char {
+    if !matches!(c, 'ς' | '\u{b5}' | 'ſ' | 'ẛ' | 'ϐ' | 'ϵ' | 'ϑ' | 'ϰ' | 'ϖ' | 'ϱ' | 'ϕ') {
+        return c;
+    }
+    c.to_uppercase().flat_map(char::to_lowercase).next().unwrap_or(c)
+}
+
 /// Converts to lower case, stems, and then removes accents, which the stemmers' rules still need.
 fn append_normalised(word: &str, stemmer: Option<&mut TextAnalyzer>, out: &mut String) {
     let from = out.len();
@@ -97,7 +124,7 @@ fn append_normalised(word: &str, stemmer: Option<&mut TextAnalyzer>, out: &mut S
         out[from..].make_ascii_lowercase();
     } else {
         let lower = word.nfc().flat_map(char::to_lowercase);
-        out.extend(lower.map(|c| if c == 'ς' { 'σ' } else { c }));
+        out.extend(lower.map(fold_variant));
     }
     if let Some(stemmer) = stemmer.filter(|_| out.len() - from <= WORD_BYTES_MAX) {
         let stem = stemmer.token_stream(&out[from..]).next().map(|token| token.text.clone());

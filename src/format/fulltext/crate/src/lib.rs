@@ -9,8 +9,10 @@ mod segment;
 
 use std::any::Any;
 use std::borrow::Cow;
+use std::cell::Cell;
 use std::ffi::c_void;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use analyzer::Analyzer;
 use query::Query;
@@ -24,6 +26,7 @@ enum Error {
     UnknownAnalyzer(String),
     InvalidQuery(String),
     Corrupt(String),
+    Cancelled,
 }
 
 impl<E: std::error::Error> From<E> for Error {
@@ -34,6 +37,15 @@ impl<E: std::error::Error> From<E> for Error {
 
 type Result<T, E = Error> = std::result::Result<T, E>;
 type Object = Box<dyn Any>;
+
+thread_local! {
+    /// The flag that cancels this thread's calls. The caller keeps it alive while it is set.
+    static CANCELLED: Cell<Option<&'static AtomicBool>> = const { Cell::new(None) };
+}
+
+fn check_cancellation() -> Result<()> {
+    if CANCELLED.get().is_some_and(|flag| flag.load(Relaxed)) { Err(Error::Cancelled) } else { Ok(()) }
+}
 
 #[repr(C)]
 struct Slice<T> {
@@ -101,6 +113,7 @@ fn guarded(body: impl FnOnce() -> Result<Reply>) -> Reply {
         Ok(Err(Error::UnknownAnalyzer(message))) => (1, message),
         Ok(Err(Error::InvalidQuery(message))) => (2, message),
         Ok(Err(Error::Corrupt(message))) => (3, format!("the full-text index failed: {message}")),
+        Ok(Err(Error::Cancelled)) => (4, "the search was cancelled".into()),
         Err(_) => (3, "the full-text library failed; the node's log has the reason".into()),
     };
     Reply { error, ..Reply::array(message.into_bytes()) }
@@ -128,6 +141,10 @@ export! {
         drop(unsafe { Box::from_raw(object) });
         Reply::number(0)
     }
+    fn dlog_fulltext_watch(flag: Option<&'static AtomicBool>) {
+        CANCELLED.set(flag);
+        Reply::number(0)
+    }
     fn dlog_fulltext_version() {
         // The compiler's Unicode tables decide what a letter is.
         let (major, minor, _) = char::UNICODE_VERSION;
@@ -137,17 +154,17 @@ export! {
         Reply::object(Query::parse(&text.text(), Analyzer::named(&analyzer.text())?)?)
     }
     fn dlog_fulltext_matches(query: &Object, text: Slice<u8>) {
-        Reply::number(cast::<Query>(query).matched(&text.text()).is_some().into())
+        Reply::number(cast::<Query>(query).matches(&text.text())?.into())
     }
     fn dlog_fulltext_score(query: &Object, text: Slice<u8>, statistics: Slice<u64>) {
-        Reply::number(cast::<Query>(query).score(&text.text(), statistics.get()).to_bits())
+        Reply::number(cast::<Query>(query).score(&text.text(), statistics.get())?.to_bits())
     }
     fn dlog_fulltext_count(query: &Object, text: Slice<u8>) {
-        Reply::array(cast::<Query>(query).statistics(&text.text()))
+        Reply::array(cast::<Query>(query).statistics(&text.text())?)
     }
     fn dlog_fulltext_occurrences(query: &Object, text: Slice<u8>) {
         // Replacing invalid bytes would shift the positions.
-        let spans = cast::<Query>(query).occurrences(str::from_utf8(text.get())?);
+        let spans = cast::<Query>(query).occurrences(str::from_utf8(text.get())?)?;
         Reply::array(spans.iter().map(|span| [span.start, span.end]).collect())
     }
     fn dlog_fulltext_create(analyzer: Slice<u8>) {

@@ -6,8 +6,8 @@
 
 use std::ops::Range;
 
-use crate::analyzer::{Analyzer, WORD_BYTES_MAX, Words, continues_word};
-use crate::{Error, Result};
+use crate::analyzer::{Analyzer, WINDOW_WORDS, WORD_BYTES_MAX, Words, continues_word};
+use crate::{Error, Result, check_cancellation};
 
 const WORDS_MAX: usize = 256;
 const DEPTH_MAX: usize = 32;
@@ -67,9 +67,9 @@ impl Phrase {
         self.is_prefix && index + 1 == self.words.len()
     }
 
-    /// The positions in `text` at which the phrase starts. Occurrences may overlap.
-    fn starts(&self, text: &Words) -> impl Iterator<Item = usize> {
-        (0..(text.list.len() + 1).saturating_sub(self.words.len())).filter(|start| {
+    /// The positions below `end` at which the phrase starts. Occurrences may overlap.
+    fn starts(&self, text: &Words, end: usize) -> impl Iterator<Item = usize> {
+        (0..(text.list.len() + 1).saturating_sub(self.words.len()).min(end)).filter(|start| {
             self.words.iter().enumerate().all(|(index, word)| {
                 let (found, word) = (text.at(start + index), word.as_bytes());
                 if self.has_prefix_at(index) { found.starts_with(word) } else { found == word }
@@ -88,18 +88,37 @@ impl Query {
         Ok(Self { analyzer, phrases: parser.phrases, root })
     }
 
-    fn holds(&self, node: &Node, text: &Words) -> bool {
+    /// `occurs` tells whether the text has the phrase with a given index.
+    fn holds(node: &Node, occurs: &impl Fn(usize) -> bool) -> bool {
         match node {
-            Node::Phrase(index) => self.phrases[*index].starts(text).next().is_some(),
-            Node::Not(child) => !self.holds(child, text),
-            Node::And(children) => children.iter().all(|child| self.holds(child, text)),
-            Node::Or(children) => children.iter().any(|child| self.holds(child, text)),
+            Node::Phrase(index) => occurs(*index),
+            Node::Not(child) => !Self::holds(child, occurs),
+            Node::And(children) => children.iter().all(|child| Self::holds(child, occurs)),
+            Node::Or(children) => children.iter().any(|child| Self::holds(child, occurs)),
         }
     }
 
-    /// The words of the text, if it matches.
-    pub fn matched(&self, text: &str) -> Option<Words> {
-        Some(self.analyzer.words(text)).filter(|words| self.holds(&self.root, words))
+    /// The number of words in the text, and the number of occurrences of each phrase.
+    fn count(&self, text: &str) -> Result<(usize, Vec<usize>)> {
+        let (mut length, mut counts) = (0, vec![0; self.phrases.len()]);
+        self.analyzer.visit_windows(text, WORDS_MAX, |words, own| {
+            length += own;
+            for (phrase, count) in self.phrases.iter().zip(&mut counts) {
+                *count += phrase.starts(words, own).count();
+            }
+        })?;
+        Ok((length, counts))
+    }
+
+    pub fn matches(&self, text: &str) -> Result<bool> {
+        if text.len() > WINDOW_WORDS {
+            let (_, counts) = self.count(text)?;
+            return Ok(Self::holds(&self.root, &|index| counts[index] > 0));
+        }
+        // The text fits one window, so only the phrases that decide the result need a search.
+        check_cancellation()?;
+        let words = self.analyzer.words(text, 0);
+        Ok(Self::holds(&self.root, &|index| self.phrases[index].starts(&words, usize::MAX).next().is_some()))
     }
 
     /// The phrases that count for a score, in the order in which their parts must be added.
@@ -107,37 +126,42 @@ impl Query {
         self.phrases.iter().enumerate().filter(|(_, phrase)| !phrase.is_negated)
     }
 
-    pub fn score(&self, text: &str, statistics: &Statistics) -> f64 {
-        let Some(words) = self.matched(text) else { return 0.0 };
-        self.scored().fold(0.0, |sum, (index, phrase)| {
-            let occurrences = phrase.starts(&words).count() as f64;
-            sum + Weight::new(statistics, index).score(occurrences, words.list.len() as f64)
-        })
+    pub fn score(&self, text: &str, statistics: &Statistics) -> Result<f64> {
+        let (length, counts) = self.count(text)?;
+        if !Self::holds(&self.root, &|index| counts[index] > 0) {
+            return Ok(0.0);
+        }
+        Ok(self.scored().fold(0.0, |sum, (index, _)| {
+            sum + Weight::new(statistics, index).score(counts[index] as f64, length as f64)
+        }))
     }
 
-    pub fn statistics(&self, text: &str) -> Vec<u64> {
-        let words = self.analyzer.words(text);
-        let found = self.phrases.iter().map(|phrase| phrase.starts(&words).take(1).count() as u64);
-        [1, words.list.len() as u64].into_iter().chain(found).collect()
+    pub fn statistics(&self, text: &str) -> Result<Vec<u64>> {
+        let (length, counts) = self.count(text)?;
+        Ok([1, length as u64].into_iter().chain(counts.iter().map(|count| u64::from(*count > 0))).collect())
     }
 
     /// The byte ranges to highlight. Overlapping occurrences are joined.
-    pub fn occurrences(&self, text: &str) -> Vec<Range<usize>> {
-        let Some(words) = self.matched(text) else { return vec![] };
-        let mut ends = vec![0; words.list.len()];
-        for (_, phrase) in self.scored() {
-            for start in phrase.starts(&words) {
-                ends[start] = ends[start].max(words.list[start + phrase.words.len() - 1].source.end);
-            }
-        }
+    pub fn occurrences(&self, text: &str) -> Result<Vec<Range<usize>>> {
         let mut spans: Vec<Range<usize>> = vec![];
-        for (word, end) in words.list.iter().zip(ends).filter(|(_, end)| *end > 0) {
-            match spans.last_mut() {
-                Some(last) if word.source.start < last.end => last.end = last.end.max(end),
-                _ => spans.push(word.source.start..end),
-            }
+        if !self.matches(text)? {
+            return Ok(spans);
         }
-        spans
+        self.analyzer.visit_windows(text, WORDS_MAX, |words, own| {
+            let mut ends = vec![0; own];
+            for (_, phrase) in self.scored() {
+                for start in phrase.starts(words, own) {
+                    ends[start] = ends[start].max(words.list[start + phrase.words.len() - 1].source.end);
+                }
+            }
+            for (word, end) in words.list.iter().zip(ends).filter(|(_, end)| *end > 0) {
+                match spans.last_mut() {
+                    Some(last) if word.source.start < last.end => last.end = last.end.max(end),
+                    _ => spans.push(word.source.start..end),
+                }
+            }
+        })?;
+        Ok(spans)
     }
 }
 
@@ -213,7 +237,7 @@ impl Parser<'_> {
             }
             None => self.unquoted().len(),
         };
-        let found = self.analyzer.words(&self.rest[..length]);
+        let found = self.analyzer.words(&self.rest[..length], 0);
         self.word_count += found.list.len();
         if self.word_count > WORDS_MAX {
             return self.fail(&format!("a query may have at most {WORDS_MAX} words"));

@@ -14,9 +14,13 @@ use tantivy::postings::{Postings, SegmentPostings};
 use tantivy::schema::IndexRecordOption::{self, Basic, WithFreqs, WithFreqsAndPositions};
 use tantivy::{DocId, DocSet};
 
-use crate::Result;
 use crate::query::{Node, Phrase, Query, Statistics, Weight};
 use crate::segment::Segment;
+use crate::{Result, check_cancellation};
+
+/// A phrase is searched in batches of documents with about this many words, since each position of
+/// one of its words takes memory.
+const BATCH_WORDS: u64 = 1 << 22;
 
 /// The documents with offsets in the range that the filter accepts.
 pub struct Scope<'a> {
@@ -218,12 +222,32 @@ impl Segment {
             self.word_occurrences(phrase, index, Basic, &within, |document, _| found.push(document))?;
             within = Documents::List(found);
         }
+        let mut words = 0;
+        let is_same_batch = |document: &DocId, _: &DocId| {
+            let before = words;
+            words += self.lengths.get_val(*document);
+            before / BATCH_WORDS == words / BATCH_WORDS
+        };
+        for batch in within.into_list().chunk_by(is_same_batch) {
+            self.phrase_occurrences(phrase, &order, &Documents::List(batch.to_vec()), &mut visit)?;
+        }
+        Ok(())
+    }
+
+    /// `order` has the indexes of the phrase's words, rarest first.
+    fn phrase_occurrences(
+        &self,
+        phrase: &Phrase,
+        order: &[usize],
+        within: &Documents,
+        mut visit: impl FnMut(DocId, u32),
+    ) -> Result<()> {
         // Each word implies where the phrase would start. It occurs where all words agree.
         let mut agreed: Option<Vec<(DocId, u32)>> = None;
         let mut positions = vec![];
-        for index in order {
+        for &index in order {
             let mut starts = vec![];
-            self.visit_postings(phrase, index, WithFreqsAndPositions, &within, |postings| {
+            self.visit_postings(phrase, index, WithFreqsAndPositions, within, |postings| {
                 postings.positions(&mut positions);
                 let shifted = positions.iter().filter_map(|position| position.checked_sub(index as u32));
                 starts.extend(shifted.map(|start| (postings.doc(), start)));
@@ -272,6 +296,7 @@ impl Segment {
         let end = [word, if phrase.has_prefix_at(index) { &[0xff] } else { &[0] }].concat();
         let mut terms = self.postings.terms().range().ge(word).lt(end).into_stream()?;
         while terms.advance() {
+            check_cancellation()?;
             within.intersect(self.postings.read_postings_from_terminfo(terms.value(), option)?, &mut visit);
         }
         Ok(())

@@ -56,11 +56,15 @@ impl Builder {
     /// Returns the memory in use, in bytes.
     pub fn add(&mut self, offset: u64, text: &str) -> Result<usize> {
         assert!(self.last_offset.replace(offset) < Some(offset), "offsets must ascend");
-        let words = self.analyzer.words(text);
-        let mut document = TantivyDocument::with_capacity(words.joined.len() + 32);
-        document.add_text(TEXT, &words.joined);
+        let (mut joined, mut length) = (String::new(), 0);
+        self.analyzer.visit_windows(text, 0, |words, count| {
+            joined += &words.joined;
+            length += count;
+        })?;
+        let mut document = TantivyDocument::with_capacity(joined.len() + 32);
+        document.add_text(TEXT, &joined);
         document.add_u64(OFFSET, offset);
-        document.add_u64(LENGTH, words.list.len() as u64);
+        document.add_u64(LENGTH, length as u64);
         self.writer.add_document(document)?;
         Ok(self.writer.mem_usage() + self.directory.total_mem_usage())
     }
