@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <mutex>
+#include <optional>
 
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/execution/expression_executor.hpp>
@@ -15,10 +16,12 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
+#include "duck/context_link.h"
 #include "duck/errors.h"
 #include "translate/dependencies.h"
 #include "translate/statement_rules.h"
 #include "types/json_fields.h"
+#include "types/session_client.h"
 
 namespace dlog::duck {
 namespace {
@@ -32,6 +35,10 @@ constexpr std::array<std::string_view, 9> kZoneIndependent = {
     "timezone", "epoch",    "epoch_ms", "epoch_us",      "to_timestamp",
     "least",    "greatest", "fit_type", "apply_modifier"};
 constexpr std::array kRelativeTimes = {"now", "today", "tomorrow", "yesterday"};
+constexpr std::size_t kGeneratedBytesBase = 8 << 10;
+constexpr std::size_t kGeneratedGrowthMax = 8;
+/// The limit for one chunk of rows in background work, which all tables and users share.
+constexpr std::time_t kGenerationCpuSecondsMax = 10;
 
 bool has_time_zone(const LogicalType& type) {
     return duckdb::TypeVisitor::Contains(type, LogicalTypeId::TIMESTAMP_TZ) ||
@@ -49,6 +56,12 @@ void check_immutable_cast(const duckdb::BoundCastExpression& cast) {
     const LogicalType& from = cast.child->return_type;
     const LogicalType& to = cast.return_type;
     if (from == to || from.id() == LogicalTypeId::SQLNULL) return;
+    const auto is_catalog_name = [](const LogicalType& part) {
+        return part.HasAlias() && part.GetAlias().starts_with("reg");
+    };
+    if (duckdb::TypeVisitor::Contains(from, is_catalog_name) ||
+        duckdb::TypeVisitor::Contains(to, is_catalog_name))
+        reject_mutable("a cast of an object identifier type");
     const bool parses_time = duckdb::TypeVisitor::Contains(from, LogicalTypeId::VARCHAR) &&
                              duckdb::TypeVisitor::Contains(
                                  to, [](const LogicalType& part) { return part.IsTemporal(); });
@@ -77,11 +90,55 @@ void check_immutable_call(const duckdb::BoundFunctionExpression& call) {
         reject_mutable("the function " + name);
 }
 
-/// Whether the error depends only on the row, so that a cache may keep its outcome.
-bool is_caused_by_row(const contract::Error& error) {
-    if (error.sqlstate == sqlstate::kOutOfMemory)
-        return error.message.starts_with("a list or string is longer");
-    return !error.sqlstate.starts_with("57") && !error.sqlstate.starts_with("XX");
+/// Returns the size of a value, counting each element of a list as at least one byte.
+std::size_t cell_bytes(const duckdb::RecursiveUnifiedVectorFormat& column, std::size_t row) {
+    const std::size_t cell = column.unified.sel->get_index(row);
+    if (!column.unified.validity.RowIsValid(cell)) return 1;
+    const auto sum_of_elements = [&](std::size_t first, std::size_t count) {
+        std::size_t bytes = 1;
+        for (std::size_t i = 0; i < count; ++i) bytes += cell_bytes(column.children[0], first + i);
+        return bytes;
+    };
+    using Format = duckdb::UnifiedVectorFormat;
+    switch (const duckdb::PhysicalType type = column.logical_type.InternalType(); type) {
+        case duckdb::PhysicalType::VARCHAR:
+            return 4 + Format::GetData<duckdb::string_t>(column.unified)[cell].GetSize();
+        case duckdb::PhysicalType::LIST: {
+            const auto list = Format::GetData<duckdb::list_entry_t>(column.unified)[cell];
+            return sum_of_elements(list.offset, list.length);
+        }
+        case duckdb::PhysicalType::ARRAY: {
+            const std::size_t size = duckdb::ArrayType::GetSize(column.logical_type);
+            return sum_of_elements(cell * size, size);
+        }
+        case duckdb::PhysicalType::STRUCT: {
+            std::size_t bytes = 1;
+            for (const auto& field : column.children) bytes += cell_bytes(field, row);
+            return bytes;
+        }
+        default:
+            return duckdb::GetTypeIdSize(type);
+    }
+}
+
+/// Readers keep the values of whole chunks in memory and in files, so a few small records must not
+/// yield large ones. The limit depends only on the row, and is therefore the same for all readers.
+void check_generated_sizes(duckdb::DataChunk& input, duckdb::Vector& values) {
+    if (duckdb::TypeIsConstantSize(values.GetType().InternalType())) return;
+    std::vector<duckdb::RecursiveUnifiedVectorFormat> inputs(input.ColumnCount());
+    for (std::size_t i = 0; i < inputs.size(); ++i)
+        duckdb::Vector::RecursiveToUnifiedFormat(input.data[i], input.size(), inputs[i]);
+    duckdb::RecursiveUnifiedVectorFormat output;
+    duckdb::Vector::RecursiveToUnifiedFormat(values, input.size(), output);
+    for (std::size_t row = 0; row < input.size(); ++row) {
+        const std::size_t bytes = cell_bytes(output, row);
+        if (bytes <= kGeneratedBytesBase) continue;
+        std::size_t most = kGeneratedBytesBase;
+        for (const auto& column : inputs) most += kGeneratedGrowthMax * cell_bytes(column, row);
+        if (bytes > most)
+            raise(sqlstate::kProgramLimitExceeded,
+                  "the generated value is larger than 8 KiB plus 8 times the size of its inputs");
+    }
 }
 
 struct GenerationCache : duckdb::ClientContextState {
@@ -128,13 +185,13 @@ GenerationPtr Generation::of(duckdb::ClientContext& context, const contract::Top
     const std::lock_guard lock(cache->mutex);
     if (cache->by_definition.size() >= GenerationCache::kEntriesMax) cache->by_definition.clear();
     GenerationPtr& found = cache->by_definition[key];
-    if (!found) found = std::make_shared<Generation>(*context.db, topic, field, bind);
+    if (!found) found = std::make_shared<Generation>(context, topic, field, bind);
     return found;
 }
 
-Generation::Generation(duckdb::DatabaseInstance& database, const contract::Topic& topic,
+Generation::Generation(duckdb::ClientContext& caller, const contract::Topic& topic,
                        std::size_t field, const Bind& bind)
-    : connection_(database), name_(topic.fields.at(field).name) {
+    : caller_(caller), connection_(*caller.db), name_(topic.fields.at(field).name) {
     for (std::size_t i = 0; i < topic.fields.size(); ++i) {
         const contract::Field& input = topic.fields[i];
         if (column_tokens(topic.fields[field].generation, topic.name, input.name).empty()) continue;
@@ -153,7 +210,7 @@ Generation::Generation(duckdb::DatabaseInstance& database, const contract::Topic
                             duckdb::Value::BOOLEAN(true));
     settings.SetUserSetting(duckdb::DefaultNullOrderSetting::SettingIndex,
                             duckdb::Value("NULLS_LAST_ON_ASC_FIRST_ON_DESC"));
-    context.RunFunctionInTransaction([&] {
+    const auto bind_expression = [&] {
         const auto plan = bind(context, inputs_);
         if (plan->type != Operator::LOGICAL_PROJECTION ||
             plan->children.at(0)->type != Operator::LOGICAL_PROJECTION)
@@ -164,7 +221,9 @@ Generation::Generation(duckdb::DatabaseInstance& database, const contract::Topic
         for (const BoundPtr& input : plan->children[0]->expressions)
             types_.push_back(input->return_type);
         expression_ = std::move(plan->expressions.at(0));
-    });
+    };
+    // Binding evaluates some constant arguments.
+    run_watched([&] { context.RunFunctionInTransaction(bind_expression); });
     duckdb::ExpressionIterator::EnumerateExpression(expression_, [](BoundPtr& part) {
         if (part->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF) return;
         part = duckdb::make_uniq<duckdb::BoundReferenceExpression>(
@@ -174,8 +233,24 @@ Generation::Generation(duckdb::DatabaseInstance& database, const contract::Topic
     connection_.BeginTransaction();
 }
 
+void Generation::run_watched(const std::function<void()>& work) const {
+    const bool has_client = client_of(ContextLink::origin_of(caller_)) != nullptr;
+    const ContextLink link(caller_, *connection_.context,
+                           has_client ? std::nullopt : std::optional(kGenerationCpuSecondsMax));
+    try {
+        work();
+    } catch (const std::exception& thrown) {
+        if (duckdb::ErrorData(thrown).Type() != duckdb::ExceptionType::INTERRUPT) throw;
+        if (has_client || caller_.IsInterrupted()) throw duckdb::InterruptException();
+        raise(sqlstate::kProgramLimitExceeded,
+              "generated column " + ddl::quoted(name_) + " takes more than " +
+                  std::to_string(kGenerationCpuSecondsMax) + " seconds for one chunk of rows",
+              "Simplify its expression.");
+    }
+}
+
 void Generation::evaluate(std::span<duckdb::Vector* const> fields,
-                          std::span<const duckdb::sel_t> rows, duckdb::Vector& result) const {
+                          std::span<const duckdb::sel_t> rows, duckdb::Vector& values) const {
     duckdb::SelectionVector selection(rows.size());
     std::ranges::copy(rows, selection.data());
     duckdb::DataChunk input;
@@ -187,44 +262,56 @@ void Generation::evaluate(std::span<duckdb::Vector* const> fields,
             input.data[i].Reference(duckdb::Value(types_[i]));
     }
     input.SetCardinality(rows.size());
-    duckdb::Vector values(expression_->return_type);
     duckdb::ExpressionExecutor(*connection_.context, *expression_).ExecuteExpression(input, values);
+    check_generated_sizes(input, values);
     values.Flatten(rows.size());
-    // Each run of consecutive rows is copied at once.
-    for (std::size_t first = 0, end = 1; first < rows.size(); ++end) {
-        if (end < rows.size() && rows[end] == rows[end - 1] + 1) continue;
-        duckdb::VectorOperations::Copy(values, result, end, first, rows[first]);
-        first = end;
-    }
 }
 
 void Generation::compute(std::span<duckdb::Vector* const> fields,
                          std::span<const duckdb::sel_t> rows, duckdb::Vector& result,
                          duckdb::Vector* errors) const {
-    if (rows.empty()) return;
-    if (rows.size() <= STANDARD_VECTOR_SIZE) {
-        try {
-            return evaluate(fields, rows, result);
-        } catch (const std::exception& thrown) {
-            contract::Error error = error_from(duckdb::ErrorData(thrown), {});
-            if (!is_caused_by_row(error)) throw;
-            if (errors == nullptr) {
-                // A position would refer to the expression, not to the client's statement.
-                error.position = 0;
-                error.detail = "Column " + ddl::quoted(name_) + " is a generated column.";
-                raise(error);
-            }
-            if (rows.size() == 1) {
-                duckdb::FlatVector::SetNull(result, rows[0], true);
-                if (duckdb::FlatVector::IsNull(*errors, rows[0]))
-                    errors->SetValue(rows[0], name_ + ": " + shortened(error.message));
-                return;
-            }
+    if (!rows.empty()) run_watched([&] { compute_or_bisect(fields, rows, result, errors); });
+}
+
+void Generation::compute_or_bisect(std::span<duckdb::Vector* const> fields,
+                                   std::span<const duckdb::sel_t> rows, duckdb::Vector& result,
+                                   duckdb::Vector* errors) const {
+    if (connection_.context->IsInterrupted()) throw duckdb::InterruptException();
+    std::optional<duckdb::Vector> values;
+    try {
+        if (rows.size() <= STANDARD_VECTOR_SIZE)
+            evaluate(fields, rows, values.emplace(expression_->return_type));
+    } catch (const std::exception& thrown) {
+        values.reset();
+        contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+        const bool lacks_memory = error.sqlstate == sqlstate::kOutOfMemory;
+        if (error.sqlstate.starts_with("57")) throw;
+        if (errors == nullptr && (rows.size() == 1 || !lacks_memory)) {
+            // A position would refer to the expression, not to the client's statement.
+            error.position = 0;
+            error.detail = "Column " + ddl::quoted(name_) + " is a generated column.";
+            raise(error);
+        }
+        if (rows.size() == 1) {
+            // A cache may keep the outcome, so it must not depend on other statements.
+            if (lacks_memory && !error.message.starts_with("a list or string is longer")) throw;
+            duckdb::FlatVector::SetNull(result, rows[0], true);
+            if (duckdb::FlatVector::IsNull(*errors, rows[0]))
+                errors->SetValue(rows[0], name_ + ": " + shortened(error.message));
+            return;
         }
     }
-    // Bisection finds the rows that fail.
-    compute(fields, rows.first(rows.size() / 2), result, errors);
-    compute(fields, rows.subspan(rows.size() / 2), result, errors);
+    if (!values) {
+        // Bisection finds the rows that fail, and needs less memory.
+        compute_or_bisect(fields, rows.first(rows.size() / 2), result, errors);
+        return compute_or_bisect(fields, rows.subspan(rows.size() / 2), result, errors);
+    }
+    // Each run of consecutive rows is copied at once.
+    for (std::size_t first = 0, end = 1; first < rows.size(); ++end) {
+        if (end < rows.size() && rows[end] == rows[end - 1] + 1) continue;
+        duckdb::VectorOperations::Copy(*values, result, end, first, rows[first]);
+        first = end;
+    }
 }
 
 }  // namespace dlog::duck

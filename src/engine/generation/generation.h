@@ -34,7 +34,8 @@ class Generation {
     static std::shared_ptr<const Generation> of(duckdb::ClientContext& context,
                                                 const contract::Topic& topic, std::size_t field,
                                                 const Bind& bind);
-    Generation(duckdb::DatabaseInstance& database, const contract::Topic& topic, std::size_t field,
+    /// It must not outlive `caller`, whose interrupts cancel it.
+    Generation(duckdb::ClientContext& caller, const contract::Topic& topic, std::size_t field,
                const Bind& bind);
 
     /// The positions in `Topic::fields` of the columns that the expression reads.
@@ -43,14 +44,21 @@ class Generation {
     /// Computes the given `rows` of the flat vector `result`, and leaves its other rows unchanged.
     /// `fields` has a vector for each input, at its position in `Topic::fields`; null means NULL.
     /// If `errors` is null, a failing row throws. Otherwise the row becomes NULL, and gets the
-    /// reason in that flat vector unless it already has one.
+    /// reason in that flat vector unless it already has one. A value that is much larger than its
+    /// inputs fails its row. Without a client that could cancel it, a slow call throws 54000.
     void compute(std::span<duckdb::Vector* const> fields, std::span<const duckdb::sel_t> rows,
                  duckdb::Vector& result, duckdb::Vector* errors) const;
 
   private:
+    /// Runs `work`, which uses `connection_`, until it is cancelled or has taken too long.
+    void run_watched(const std::function<void()>& work) const;
     void evaluate(std::span<duckdb::Vector* const> fields, std::span<const duckdb::sel_t> rows,
-                  duckdb::Vector& result) const;
+                  duckdb::Vector& values) const;
+    void compute_or_bisect(std::span<duckdb::Vector* const> fields,
+                           std::span<const duckdb::sel_t> rows, duckdb::Vector& result,
+                           duckdb::Vector* errors) const;
 
+    duckdb::ClientContext& caller_;
     duckdb::Connection connection_;
     std::string name_;
     std::vector<std::size_t> inputs_;

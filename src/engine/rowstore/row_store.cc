@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "duck/context_link.h"
 #include "duck/errors.h"
 #include "rowstore/overlays.h"
 #include "rowstore/store_indexes.h"
@@ -455,6 +456,7 @@ void RowStore::merge_up_to(const Reader& reader, const StoreState& view) {
         "DELETE FROM " + view.path_of("hist") + " WHERE ended < " + std::to_string(first));
     std::int64_t base_count = 0;
     connection.context->RunFunctionInTransaction([&] {
+        const ContextLink link(reader.context, *connection.context);
         base_count =
             write_merge(*connection.context, view, first, [&] { reader.stop_if_unwanted(); });
     });

@@ -12,6 +12,7 @@
 #include <duckdb/parallel/task_scheduler.hpp>
 
 #include "base/sqlstate.h"
+#include "duck/context_link.h"
 #include "duck/errors.h"
 #include "rowstore/overlays.h"
 #include "rowstore/row_store.h"
@@ -88,6 +89,7 @@ void catch_up_partitions(ClientContext& context, const KeyedTable& table,
     const auto thread_count = duckdb::TaskScheduler::GetScheduler(context).NumberOfThreads();
     run_in_parallel(behind.size(), static_cast<std::size_t>(thread_count), [&](std::size_t i) {
         const duckdb::Connection own(*context.db);
+        const ContextLink link(context, *own.context);
         const RowStore::Reader reader{.context = *own.context,
                                       .log = transaction.log(),
                                       .shared_log = *transaction.session().log,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "duck/context_link.h"
 #include "rowstore/row_index.h"
 
 namespace dlog::duck {
@@ -65,7 +66,8 @@ void TailRows::decode(duckdb::ClientContext& context, std::span<const Tail::Vers
     if (context.IsInterrupted()) throw duckdb::InterruptException();
     // Decode in UTC, so that a row is the same in all sessions regardless of their time zones.
     std::optional<duckdb::Connection> in_utc;
-    if (shape_->depends_on_zone) in_utc.emplace(*context.db);
+    std::optional<ContextLink> link;
+    if (shape_->depends_on_zone) link.emplace(context, *in_utc.emplace(*context.db).context);
     KeyedRows rows(in_utc ? *in_utc->context : context, *shape_, versions.size());
     for (const Tail::Version& version : versions) rows.add(version.record);
     use(rows.chunk());

@@ -1,11 +1,13 @@
 #include "searchstore/segment_store.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/sqlstate.h"
 #include "columnar/segment_jobs.h"
 #include "contract/staged_log.h"
+#include "duck/context_link.h"
 #include "duck/errors.h"
 #include "searchstore/segment_builder.h"
 #include "tables/scan_plan.h"
@@ -31,6 +33,17 @@ constexpr std::chrono::milliseconds kBuildLockPoll(50);
 /// Thrown to abandon a job in favour of CREATE INDEX.
 struct JobPreempted {};
 
+/// A job's query may load or sort a whole partition before it returns a row and `tick` is called.
+struct JobSession {
+    JobSession(const SegmentStore::OpenSession& connect, const SegmentStore::Target& target)
+        : session(connect(target.log)) {
+        if (target.statement != nullptr) link.emplace(*target.statement, session->context());
+    }
+
+    const std::unique_ptr<DuckSession> session;
+    std::optional<ContextLink> link;
+};
+
 std::vector<columnar::KnownSegment> known_segments(const std::vector<SegmentPtr>& segments) {
     std::vector<columnar::KnownSegment> known;
     for (const SegmentPtr& segment : segments) {
@@ -55,22 +68,18 @@ void insert_segment(std::vector<SegmentPtr>& segments, SegmentPtr added) {
     segments.insert(place, std::move(added));
 }
 
-Coverage cover_cut(const SegmentStore::Target& target, const std::vector<SegmentPtr>& segments,
-                   const contract::OffsetRange& cut, OffsetSpan usable) {
-    Coverage coverage;
+SegmentParts cover_cut(const SegmentStore::Target& target, const std::vector<SegmentPtr>& segments,
+                       const contract::OffsetRange& cut, OffsetSpan usable) {
+    SegmentParts parts;
     contract::OffsetRange whole = cut;
     whole.first = 0;
-    OffsetSpan left{cut.first, cut.end};
     for (const SegmentPtr& segment : segments) {
-        const OffsetSpan covered = segment->offsets().within(usable).within(left);
+        const OffsetSpan covered = segment->offsets().within(usable);
         if (covered.is_empty()) continue;
         if (target.index.topic->is_keyed() && !whole.includes(segment->trailer().cut)) continue;
-        if (left.first < covered.first) coverage.uncovered.push_back({left.first, covered.first});
-        coverage.parts.push_back({segment, covered});
-        left.first = covered.end;
+        parts.push_back({segment, covered});
     }
-    if (!left.is_empty()) coverage.uncovered.push_back(left);
-    return coverage;
+    return parts;
 }
 
 /// Maintains a partition's in-memory segments on behalf of a statement.
@@ -81,8 +90,8 @@ void build_for_statement(duckdb::ClientContext& context, SegmentStore& store,
         if (context.IsInterrupted()) throw duckdb::InterruptException();
     };
     try {
-        const SegmentStore::Target latest{log, index, partition,
-                                          value_or_raise(log.range_of(index.topic, partition))};
+        const SegmentStore::Target latest{
+            log, index, partition, value_or_raise(log.range_of(index.topic, partition)), &context};
         while (store.work(latest, tick)) tick();
     } catch (const std::exception&) {
         // The statement scans what is left, and reports any error that is not the build's own.
@@ -219,7 +228,7 @@ std::int64_t SegmentStore::build(const Target& target, OffsetSpan offsets,
     for (const SegmentPtr& old : segments(target))
         if (old->offsets().overlaps(offsets)) job.replaced_bytes += old->bytes();
     if (!has_files && job.replaced_bytes == 0) expect_free_memory();
-    const SegmentPtr segment = build_segment(*connect_(target.log), job);
+    const SegmentPtr segment = build_segment(*JobSession(connect_, target).session, job);
     if (!segment) return offsets.first;
     (job.replaced_bytes == 0 ? counters_.made_rows : counters_.merged_rows) +=
         segment->trailer().row_count;
@@ -238,7 +247,8 @@ bool SegmentStore::run_job(const Target& target, Schedule& schedule,
         for (const SegmentPtr& segment : found) rows += segment->current_rows;
         if (8 * (target.range.end - schedule.counted_end) >= rows ||
             now - schedule.counted_at >= kRowCountInterval) {
-            count_current_rows(*connect_(target.log), target.index, target.partition, found);
+            count_current_rows(*JobSession(connect_, target).session, target.index,
+                               target.partition, found);
             schedule.counted_at = now;
             schedule.counted_end = target.range.end;
         }
@@ -293,8 +303,9 @@ bool SegmentStore::work(const Target& target, const std::function<void()>& tick)
     }
 }
 
-void SegmentStore::build_all(contract::Log& log, const SearchIndex& index,
+void SegmentStore::build_all(duckdb::ClientContext& context, const SearchIndex& index,
                              const BuildProgress& progress) {
+    contract::Log& log = *SessionState::of(context)->log;
     ++waiting_statements_;
     const auto leave = [](std::atomic<int>* count) { --*count; };
     const std::unique_ptr<std::atomic<int>, decltype(leave)> waiting(&waiting_statements_, leave);
@@ -304,7 +315,7 @@ void SegmentStore::build_all(contract::Log& log, const SearchIndex& index,
         total += indexable_offsets(*index.topic, range).size();
     std::int64_t done = 0;
     for (std::size_t i = 0; i < ranges.size(); ++i) {
-        const Target target{log, index, static_cast<std::int32_t>(i), ranges[i]};
+        const Target target{log, index, static_cast<std::int32_t>(i), ranges[i], &context};
         const OffsetSpan all = indexable_offsets(*index.topic, target.range);
         const auto tick = [&](std::int64_t offset) {
             note_use(index);
@@ -329,25 +340,24 @@ void SegmentStore::build_all(contract::Log& log, const SearchIndex& index,
     progress(total, total);
 }
 
-Coverage find_segments(duckdb::ClientContext& context, const SearchIndex& index,
-                       std::int32_t partition, const contract::OffsetRange& cut) {
+SegmentParts find_segments(duckdb::ClientContext& context, const SearchIndex& index,
+                           std::int32_t partition, const contract::OffsetRange& cut) {
     const auto store = context.registered_state->Get<SegmentStore>(SegmentStore::kName);
     const auto number = static_cast<std::size_t>(partition);
     LogTransaction& transaction = LogTransaction::of(context);
     // The log also checks the user's read privilege here.
     const SegmentStore::Target target{transaction.log(), index, partition,
                                       transaction.snapshot(index.topic).at(number)};
-    if (!store || transaction.is_staged(*index.topic)) return cover_cut(target, {}, cut, {});
+    if (!store || transaction.is_staged(*index.topic)) return {};
     store->note_use(index);
     const OffsetSpan usable{
         std::max(cut.first, indexable_offsets(*index.topic, target.range).first),
         std::min(cut.stable_end(), transaction.staged().stable_ends_of(*index.topic).at(number))};
-    Coverage coverage = cover_cut(target, store->segments(target), cut, usable);
-    if (has_segment_files(*index.topic) || SessionState::of(context)->is_describing)
-        return coverage;
-    std::int64_t missing = 0;
-    for (const OffsetSpan gap : coverage.uncovered) missing += gap.within(usable).size();
-    if (missing < kNewSegmentOffsets) return coverage;
+    SegmentParts parts = cover_cut(target, store->segments(target), cut, usable);
+    if (has_segment_files(*index.topic) || SessionState::of(context)->is_describing) return parts;
+    std::int64_t missing = usable.size();
+    for (const SegmentPart& part : parts) missing -= part.offsets.size();
+    if (missing < kNewSegmentOffsets) return parts;
     build_for_statement(context, *store, index, partition);
     return cover_cut(target, store->segments(target), cut, usable);
 }
@@ -359,7 +369,7 @@ void build_segments(duckdb::ClientContext& context, const SearchIndex& index,
         raise(sqlstate::kObjectNotInPrerequisiteState,
               "the index cannot be built, because column files are disabled on this node",
               "Queries scan the table instead. Set sql.columns.bytes to a positive size.");
-    store->build_all(*SessionState::of(context)->log, index, progress);
+    store->build_all(context, index, progress);
 }
 
 }  // namespace dlog::duck

@@ -32,6 +32,8 @@ class SegmentStore : public duckdb::ClientContextState {
         const SearchIndex& index;
         std::int32_t partition = 0;
         contract::OffsetRange range;
+        /// The statement that waits for a job, and can cancel it. Null in the background.
+        duckdb::ClientContext* statement = nullptr;
     };
     struct Counters {
         std::atomic<std::int64_t> made_rows = 0;
@@ -61,7 +63,8 @@ class SegmentStore : public duckdb::ClientContextState {
     /// Like `segments`, and also removes a segment with deleted records that no job can rebuild.
     void sweep(const Target& target);
     /// See `build_segments`.
-    void build_all(contract::Log& log, const SearchIndex& index, const BuildProgress& progress);
+    void build_all(duckdb::ClientContext& context, const SearchIndex& index,
+                   const BuildProgress& progress);
 
     [[nodiscard]] const Counters& counters() const { return counters_; }
 

@@ -20,21 +20,17 @@ struct SegmentPart {
     columnar::OffsetSpan offsets;
 };
 
-/// `parts` and `uncovered` are sorted, do not overlap, and together make up the cut.
+/// The parts are sorted and do not overlap. A statement must scan the offsets between them.
 ///
 /// In a log, a part has exactly one document for each row within its offsets whose column is not
 /// NULL. In a keyed table it has at least those, and may also have superseded or deleted rows.
-struct Coverage {
-    std::vector<SegmentPart> parts = {};
-    /// The statement must scan these offsets. A keyed table's write set is not included.
-    std::vector<columnar::OffsetSpan> uncovered = {};
-};
+using SegmentParts = std::vector<SegmentPart>;
 
 /// Returns the verified segments that can serve `cut`, a range of the transaction's snapshot or of
 /// time travel. The engine maintains the index from then on. If the table may not have files, the
 /// call may first build segments in memory. Throws like a scan of the table.
-[[nodiscard]] Coverage find_segments(duckdb::ClientContext& context, const SearchIndex& index,
-                                     std::int32_t partition, const contract::OffsetRange& cut);
+[[nodiscard]] SegmentParts find_segments(duckdb::ClientContext& context, const SearchIndex& index,
+                                         std::int32_t partition, const contract::OffsetRange& cut);
 
 /// Receives the numbers of offsets that are indexed and that are to be indexed, summed over the
 /// partitions. It is called several times a second, and may throw to cancel the build.

@@ -78,7 +78,7 @@ std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& opti
     ::tzset();
     // The sandbox cannot open it later. Nothing of it runs before a statement calls a function.
     if (!options.engine.is_builder) wasm::load_library();
-    if (!options.engine.is_builder) fulltext::load_library();
+    fulltext::load_library();  // The builder needs it for generated columns.
     bool is_held = sandbox::limit_process(options.process_bytes);
     const bool has_files = sandbox::limit_files(
         {options.engine.spill_dir, options.engine.tables_dir, options.engine.columns_dir});
