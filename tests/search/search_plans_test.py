@@ -167,7 +167,8 @@ def test_a_vector_search_is_exact_if_its_filter_leaves_few_rows_or_index_scans_a
     # The rows of kind 1 are the nearest to the query, so nearly every hit passes the filter.
     near = set(sorted(range(4000), key=lambda i: sum(x * x for x in vectors[i]))[:300])
     sql.execute(f"CREATE TABLE indexed (id int {key}, kind int, v vector(16)) WITH (partitions = 2)")
-    sql.execute("INSERT INTO indexed VALUES " + ", ".join(f"({i}, {int(i in near)}, '{v}')" for i, v in enumerate(vectors)))
+    rows = (f"({i}, {int(i in near)}, '{v}')" for i, v in enumerate(vectors))
+    sql.execute("INSERT INTO indexed VALUES " + ", ".join(rows))
     sql.execute("CREATE INDEX by_vector ON indexed USING hnsw (v vector_l2_ops) WITH (m = 2, ef_construction = 4)")
     sql.execute("SET hnsw.ef_search = 1")
     query = f"SELECT id FROM indexed WHERE {{}} ORDER BY v <-> '{[0] * 16}' LIMIT 5"
