@@ -46,6 +46,7 @@ def test_matches_takes_any_text_and_a_query_for_each_row(session):
     assert dict(rows) == cases
     assert value(session, "SELECT matches('the disks failed', 'failing disk', 'english')") is True
     assert value(session, "SELECT matches(NULL, 'NOT disk')") is None
+    assert value(session, "SELECT matches(%s, %s)", "5 \N{MICRO SIGN}s", "\N{GREEK SMALL LETTER MU}s") is True
 
 
 @full
