@@ -49,7 +49,7 @@ def test_small_records_cannot_generate_large_values(node, sql, key):
         f"CREATE TABLE {table} (id INT {key}, n BIGINT, t TEXT, g TEXT GENERATED ALWAYS AS (repeat(t, n)), "
         "l TEXT[] GENERATED ALWAYS AS (ARRAY[repeat(t, n)])) WITH (partitions = 1)"
     )
-    hostile = [{"t": "x", "n": n} for n in [15_000_000] * 20 + [10**9, 10**12, 9000]]
+    hostile = [{"t": "x" * 100, "n": n} for n in [150_000] * 20 + [10**7, 10**10, 100]]
     produce(node, table, [*hostile, {"t": "x", "n": 8000}, {"t": "x" * 50_000, "n": 8}])
     found = sql.execute(f"SELECT count(_error), sum(length(g)), count(l) FROM {table}").fetchone()
     assert found == (len(hostile), 408_000, 2)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "base/sqlstate.h"
@@ -23,6 +24,8 @@ constexpr std::size_t kValueBytesMin = std::size_t{16} << 20;
 std::atomic<std::size_t> large_bytes_max = SIZE_MAX;
 std::atomic<std::size_t> value_bytes_limit = SIZE_MAX;
 std::atomic<std::size_t> large_bytes_used = 0;
+/// The sum of the allocations under a `ValueBudget`.
+thread_local std::optional<std::size_t> budgeted_bytes;
 
 [[noreturn]] void raise_too_large(const std::string& what, std::size_t most) {
     raise(sqlstate::kOutOfMemory, what + " than " + std::to_string(most >> 20) + " MiB",
@@ -31,6 +34,7 @@ std::atomic<std::size_t> large_bytes_used = 0;
 
 void reserve_large_bytes(std::size_t bytes) {
     if (bytes < kLargeBytes) return;
+    if (budgeted_bytes) check_value_size((*budgeted_bytes += bytes) / 3);
     const std::size_t most = large_bytes_max;
     if (large_bytes_used.fetch_add(bytes) + bytes <= most) return;
     large_bytes_used -= bytes;
@@ -89,6 +93,14 @@ duckdb::unique_ptr<duckdb::Allocator> limit_value_memory(std::size_t memory_byte
     });
     return duckdb::make_uniq<duckdb::Allocator>(&allocate<false>, &release, &reallocate<false>,
                                                 nullptr);
+}
+
+ValueBudget::ValueBudget() {
+    budgeted_bytes = 0;
+}
+
+ValueBudget::~ValueBudget() {
+    budgeted_bytes.reset();
 }
 
 bool fits_value_limit(std::size_t bytes) {

@@ -21,4 +21,14 @@ duckdb::unique_ptr<duckdb::Allocator> limit_value_memory(std::size_t memory_byte
 /// Throws 53200 if a value of this size would exceed the limit. Call it before allocating.
 void check_value_size(std::size_t bytes);
 
+/// While it exists, this thread's large allocations may add up to three times the limit of a value.
+/// More fail like a value that is too long, regardless of the memory that other statements use.
+class ValueBudget {
+  public:
+    ValueBudget();
+    ValueBudget(const ValueBudget&) = delete;
+    ValueBudget& operator=(const ValueBudget&) = delete;
+    ~ValueBudget();
+};
+
 }  // namespace dlog::duck

@@ -18,6 +18,7 @@
 #include "ddl/syntax.h"
 #include "duck/context_link.h"
 #include "duck/errors.h"
+#include "duck/memory_limit.h"
 #include "translate/dependencies.h"
 #include "translate/statement_rules.h"
 #include "types/json_fields.h"
@@ -262,6 +263,7 @@ void Generation::evaluate(std::span<duckdb::Vector* const> fields,
             input.data[i].Reference(duckdb::Value(types_[i]));
     }
     input.SetCardinality(rows.size());
+    const ValueBudget budget;
     duckdb::ExpressionExecutor(*connection_.context, *expression_).ExecuteExpression(input, values);
     check_generated_sizes(input, values);
     values.Flatten(rows.size());
