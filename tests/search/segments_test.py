@@ -69,6 +69,8 @@ def test_a_segment_survives_a_crash_and_is_rebuilt_if_corrupt(node):
         assert sql.execute(NEAREST.format(1234)).fetchone() == (1234,)
         eventually(lambda: node.metric("dlog_sql_column_rows_made_total"), "the rebuild", equals=2000)
         assert node.metric("dlog_sql_column_files_damaged_total") == 1
+        eventually(lambda: node.metric("dlog_sql_search_bytes"), "the segment is counted")
+        assert node.metric("dlog_sql_column_bytes") == 0
         assert sql.execute(NEAREST.format(7)).fetchone() == (7,)
 
 

@@ -77,8 +77,11 @@ inline constexpr std::int16_t kTiersLevel = 18;
 /// Adds external tables and locations, and Iceberg tables in the object store.
 inline constexpr std::int16_t kLakehouseLevel = 19;
 
+/// Adds fulltext and hnsw indexes, the type `vector`, and generated columns.
+inline constexpr std::int16_t kSearchLevel = 20;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 19;
+inline constexpr std::int16_t kLatestFeatureLevel = 20;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

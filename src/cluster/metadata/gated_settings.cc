@@ -20,14 +20,6 @@ namespace dlog::metadata {
 
 namespace {
 
-/// Older nodes cannot parse the operator classes and parameters of these indexes.
-constexpr std::int16_t kSearchIndexLevel = kLakehouseLevel;
-
-/// Older nodes would read a column of this type as text, and store any value in it.
-constexpr std::int16_t kVectorTypeLevel = kLakehouseLevel;
-
-constexpr std::int16_t kGeneratedColumnsLevel = kLakehouseLevel;
-
 struct NewSetting {
     std::string_view name;
     std::int16_t level;  ///< The first level at which every node supports the setting.
@@ -130,22 +122,22 @@ std::string fault_of_new_settings(const State& state, const ConfigMap& present,
         schema::split_live_query(live_setting(next, schema::kLiveQuerySetting))
             .options.starts_with("envelope"))
         return feature_level_error(state, kRulesLevel, "A changefeed");
-    if (state.feature_level() < kSearchIndexLevel) {
+    if (state.feature_level() < kSearchLevel) {
         const auto indexes = schema::parse_indexes(live_setting(next, schema::kIndexesSetting));
         if (indexes && std::ranges::any_of(*indexes, &schema::Index::is_search))
-            return feature_level_error(state, kSearchIndexLevel, "A fulltext or hnsw index");
+            return feature_level_error(state, kSearchLevel, "A fulltext or hnsw index");
     }
-    if (state.feature_level() < kVectorTypeLevel && has_vector_column(next) &&
+    if (state.feature_level() < kSearchLevel && has_vector_column(next) &&
         !has_vector_column(present))
-        return feature_level_error(state, kVectorTypeLevel, "A column of type vector");
+        return feature_level_error(state, kSearchLevel, "A column of type vector");
     const auto columns = next.find(schema::kSetting);
     if (state.feature_level() < kCommitTimesLevel && columns != next.end() &&
         schema::has_member_clauses(columns->second))
         return feature_level_error(state, kCommitTimesLevel, "A schema with a MEMBER clause");
-    if (state.feature_level() < kGeneratedColumnsLevel && columns != next.end()) {
+    if (state.feature_level() < kSearchLevel && columns != next.end()) {
         const auto parsed = schema::parse_columns(columns->second);
         if (parsed && std::ranges::any_of(*parsed, schema::is_generated))
-            return feature_level_error(state, kGeneratedColumnsLevel, "A generated column");
+            return feature_level_error(state, kSearchLevel, "A generated column");
     }
     return {};
 }

@@ -100,9 +100,9 @@ TEST_CASE("only its unchanged owner or a super user replaces a live query, from 
     }
 }
 
-TEST_CASE("a search index needs level 19, even if the topic has other indexes") {
+TEST_CASE("a search index needs level 20, even if the topic has other indexes") {
     const ConfigMap present = {{"indexes", "a btree (x)"}};
-    for (const std::int16_t level : {kLiveOptionsLevel, kLakehouseLevel}) {
+    for (const std::int16_t level : {kLakehouseLevel, kSearchLevel}) {
         TestCluster cluster;
         cluster.add_node(1, "", level);
         const auto accepts = [&](const std::string& index) {
@@ -110,20 +110,20 @@ TEST_CASE("a search index needs level 19, even if the topic has other indexes") 
             return fault_of_new_settings(cluster.state, present, next).empty();
         };
         CHECK(accepts("b hash (y)"));
-        CHECK(accepts("b fulltext (y)") == (level == kLakehouseLevel));
-        CHECK(accepts("b hnsw (y vector_l2_ops)") == (level == kLakehouseLevel));
+        CHECK(accepts("b fulltext (y)") == (level == kSearchLevel));
+        CHECK(accepts("b hnsw (y vector_l2_ops)") == (level == kSearchLevel));
     }
 }
 
-TEST_CASE("a column of type vector needs level 19") {
-    for (const std::int16_t level : {kLiveOptionsLevel, kLakehouseLevel}) {
+TEST_CASE("a column of type vector needs level 20") {
+    for (const std::int16_t level : {kLakehouseLevel, kSearchLevel}) {
         TestCluster cluster;
         cluster.add_node(1, "", level);
         const auto accepts = [&](const std::string& columns) {
             return fault_of_new_settings(cluster.state, {}, {{"schema", columns}}).empty();
         };
         CHECK(accepts("vector FLOAT[]"));
-        CHECK(accepts("v VECTOR(3)") == (level == kLakehouseLevel));
+        CHECK(accepts("v VECTOR(3)") == (level == kSearchLevel));
     }
 }
 

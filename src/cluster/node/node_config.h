@@ -16,7 +16,6 @@
 #include "coordination/group/settings.h"
 #include "coordination/transaction/settings.h"
 #include "metadata/config_definition.h"
-#include "metadata/features.h"
 #include "node/auth_config.h"
 #include "node/listener.h"
 #include "node/proof_config.h"
@@ -27,6 +26,10 @@ namespace dlog::node {
 struct TierSettings;
 
 inline constexpr std::uint32_t kNoConnectionLimit = INT32_MAX;
+
+/// Returns `metadata::kLatestFeatureLevel`. It is not inline, so that a new level does not rebuild
+/// every module that includes this header.
+[[nodiscard]] std::int16_t latest_feature_level();
 
 /// Comments give Kafka's name of each setting where it has one.
 struct NodeConfig {
@@ -54,7 +57,7 @@ struct NodeConfig {
     /// or its metadata log was modified.
     std::function<void()> restart;
     /// The highest supported feature level; lowered only to simulate an older version.
-    std::int16_t feature_level = metadata::kLatestFeatureLevel;
+    std::int16_t feature_level = latest_feature_level();
     /// How long a node must be unresponsive before its partitions elect new leaders.
     Duration failure_detection = milliseconds(300);
     /// The time within which most elections should complete.

@@ -23,6 +23,15 @@
 namespace dlog::duck {
 namespace {
 
+/// Adds the file to `usage` if `sign` is 1, and subtracts it if `sign` is -1.
+void count_file(const ColumnFile& file, std::int64_t sign, contract::ColumnUsage& usage) {
+    usage.file_count += sign;
+    usage.bytes += sign * file.bytes();
+    if (file.name().series == 0) return;
+    usage.segment_count += sign;
+    usage.segment_bytes += sign * file.bytes();
+}
+
 using columnar::FileName;
 using columnar::OffsetSpan;
 
@@ -190,8 +199,7 @@ void ColumnStore::add(const ColumnFilePtr& file) {
     };
     partition.files.insert(std::ranges::upper_bound(partition.files, place(file), {}, place), file);
     partition.demand.forget(name.offsets);
-    ++usage_.file_count;
-    usage_.bytes += file->bytes();
+    count_file(*file, 1, usage_);
 }
 
 void ColumnStore::remove_if(Partition& partition,
@@ -199,8 +207,7 @@ void ColumnStore::remove_if(Partition& partition,
     std::erase_if(partition.files, [&](const ColumnFilePtr& file) {
         if (!is_gone(*file)) return false;
         file->is_removed_ = true;
-        --usage_.file_count;
-        usage_.bytes -= file->bytes();
+        count_file(*file, -1, usage_);
         return true;
     });
     DLOG_ASSERT(usage_.file_count >= 0 && usage_.bytes >= 0, usage_.file_count, usage_.bytes);

@@ -135,6 +135,8 @@ void report_columns(remote::FrameStream& first_core, const contract::ColumnUsage
     ipc::ColumnUsage message;
     message.file_count = usage.file_count;
     message.bytes = usage.bytes;
+    message.segment_count = usage.segment_count;
+    message.segment_bytes = usage.segment_bytes;
     message.made_rows = usage.made_rows;
     message.merged_rows = usage.merged_rows;
     message.copied_files = usage.copied_files;

@@ -8,6 +8,7 @@
 
 #include "contract/locks.h"
 #include "locking/mode.h"
+#include "metadata/features.h"
 #include "server/testing_engine.h"
 
 namespace dlog::supervisor::testing {

@@ -5,13 +5,17 @@
 namespace dlog::supervisor {
 
 bool is_possible(const ipc::ColumnUsage& usage) {
-    return std::min({usage.file_count, usage.bytes, usage.made_rows, usage.merged_rows,
-                     usage.copied_files, usage.corrupt_files, usage.failed_jobs}) >= 0;
+    return std::min({usage.file_count, usage.bytes, usage.segment_count, usage.segment_bytes,
+                     usage.made_rows, usage.merged_rows, usage.copied_files, usage.corrupt_files,
+                     usage.failed_jobs}) >= 0 &&
+           usage.segment_count <= usage.file_count && usage.segment_bytes <= usage.bytes;
 }
 
 void ColumnCounts::add_running(const ipc::ColumnUsage& usage) {
     file_count += static_cast<std::uint64_t>(usage.file_count);
     bytes += static_cast<std::uint64_t>(usage.bytes);
+    segment_count += static_cast<std::uint64_t>(usage.segment_count);
+    segment_bytes += static_cast<std::uint64_t>(usage.segment_bytes);
     add_ended(usage);
 }
 
@@ -25,8 +29,12 @@ void ColumnCounts::add_ended(const ipc::ColumnUsage& usage) {
 
 void ColumnCounts::measure(node::MetricSums& sums) const {
     sums.gauge("dlog_sql_column_files", "Column files of running SQL engine processes.",
-               file_count);
-    sums.gauge("dlog_sql_column_bytes", "Disk space used by column files.", bytes);
+               file_count - segment_count);
+    sums.gauge("dlog_sql_column_bytes", "Disk space used by column files.", bytes - segment_bytes);
+    sums.gauge("dlog_sql_search_segments", "Segment files of fulltext and hnsw indexes.",
+               segment_count);
+    sums.gauge("dlog_sql_search_bytes", "Disk space used by fulltext and hnsw indexes.",
+               segment_bytes);
     sums.counter("dlog_sql_column_rows_made_total", "Rows written from records to column files.",
                  made_rows);
     sums.counter("dlog_sql_column_rows_merged_total", "Rows rewritten by column file merges.",

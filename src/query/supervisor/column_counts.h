@@ -15,6 +15,8 @@ namespace dlog::supervisor {
 struct ColumnCounts {
     std::uint64_t file_count = 0;
     std::uint64_t bytes = 0;
+    std::uint64_t segment_count = 0;
+    std::uint64_t segment_bytes = 0;
     std::uint64_t made_rows = 0;
     std::uint64_t merged_rows = 0;
     std::uint64_t copied_files = 0;
@@ -22,7 +24,7 @@ struct ColumnCounts {
     std::uint64_t failed_jobs = 0;
 
     void add_running(const ipc::ColumnUsage& usage);
-    /// Adds the counters of an exited process, but not its file count and size.
+    /// Adds the counters of an exited process, but not its file counts and sizes.
     void add_ended(const ipc::ColumnUsage& usage);
     void measure(node::MetricSums& sums) const;
 };

@@ -12,6 +12,9 @@ namespace dlog::contract {
 struct ColumnUsage {
     std::int64_t file_count = 0;
     std::int64_t bytes = 0;
+    /// The part of `file_count` and `bytes` that is segments of search indexes.
+    std::int64_t segment_count = 0;
+    std::int64_t segment_bytes = 0;
     // Counters since the engine started.
     std::int64_t made_rows = 0;     ///< rows written to column files from log records
     std::int64_t merged_rows = 0;   ///< rows written by merging column files
