@@ -55,6 +55,18 @@ def is_indexed(sql) -> bool:
     return "Scanned offsets: 0" in " ".join(str(row[-1]) for row in sql.execute(f"EXPLAIN ANALYZE {MATCHES}"))
 
 
+def test_an_index_from_a_transaction_block_is_built_without_a_search(node):
+    with connect(node) as sql:
+        with sql.transaction():
+            create(sql)
+            sql.execute("CREATE INDEX ON t USING hnsw (v vector_l2_ops)")
+        insert(sql, 0, 2000)
+        eventually(lambda: spans(node), "the build", equals=[(0, 2000)])
+        sql.execute("DROP EXTENSION IF EXISTS vector, postgis CASCADE")
+        with pytest.raises(psycopg.errors.UndefinedObject):
+            sql.execute("DROP EXTENSION postgis")
+
+
 def test_a_segment_survives_a_crash_and_is_rebuilt_if_corrupt(node):
     with connect(node) as sql:
         create(sql)

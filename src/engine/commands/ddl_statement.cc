@@ -18,6 +18,7 @@
 #include "operators/keyed_write.h"
 #include "schema/dropped_limits.h"
 #include "schema/sql_parts.h"
+#include "searchstore/segments.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/constraint_keys.h"
@@ -409,9 +410,10 @@ Done run_ddl(DuckSession& session, const ddl::Kind& kind,
             value_or_raise(run(database));
             search_index = database.search_index();
         });
-        // In a transaction block the index is not committed yet, so it is built in the background.
-        if (search_index && !session.block().is_open())
+        if (!search_index) return {};
+        if (!session.block().is_open())
             return wait_for_search_index(session, search_index->first, search_index->second);
+        build_segments_after_commit(session.context(), search_index->first);
         return {};
     } catch (const std::exception& thrown) {
         session.note_failure();

@@ -55,7 +55,9 @@ class SegmentMaintainer final : public contract::ColumnMaintainer {
                    (found->second.index.topic->secrecy.empty() || turn.now_ms < listing_due_ms_);
         };
         const bool is_same = turn.topics_version >= 0 && turn.topics_version == topics_version_;
-        if (ids.empty() || (is_same && std::ranges::all_of(ids, is_current))) return {};
+        const std::vector<std::string> altered = store_->tables_with_new_indexes();
+        if (ids.empty() && altered.empty()) return {};
+        if (is_same && std::ranges::all_of(ids, is_current)) return {};
         DLOG_TRY_ASSIGN(const std::vector<contract::TopicPtr> topics, turn.log.topics());
         topics_version_ = turn.topics_version;
         listing_due_ms_ = turn.now_ms + 4 * kIndexVisitPauseMs;
@@ -64,8 +66,11 @@ class SegmentMaintainer final : public contract::ColumnMaintainer {
             if (!topic->is_readable) continue;
             for (SearchIndex& index : search_indexes(topic)) {
                 const std::string id = SegmentStore::id_of(index);
-                if (std::ranges::binary_search(ids, id))
-                    (visits[id] = visits_[id]).index = std::move(index);
+                if (!std::ranges::binary_search(ids, id)) {
+                    if (std::ranges::count(altered, topic->name) == 0) continue;
+                    store_->note_use(index);
+                }
+                (visits[id] = visits_[id]).index = std::move(index);
             }
         }
         visits_ = std::move(visits);

@@ -29,6 +29,7 @@ constexpr std::int64_t kStaleSegmentAgeMs = 24 * 3600 * 1000;
 /// A segment of this age is rebuilt if the log has deleted any of its records.
 constexpr std::int64_t kTrimmedSegmentAgeMs = 3600 * 1000;
 constexpr std::chrono::milliseconds kBuildLockPoll(50);
+constexpr std::size_t kTablesWithNewIndexesMax = 256;
 
 /// Thrown to abandon a job in favour of CREATE INDEX.
 struct JobPreempted {};
@@ -118,6 +119,19 @@ std::string SegmentStore::id_of(const SearchIndex& index) {
 void SegmentStore::note_use(const SearchIndex& index) {
     const std::lock_guard lock(mutex_);
     series_[id_of(index)].used_at = Clock::now();
+}
+
+void SegmentStore::note_new_index(const std::string& table) {
+    const std::lock_guard lock(mutex_);
+    std::erase(tables_with_new_indexes_, table);
+    if (tables_with_new_indexes_.size() == kTablesWithNewIndexesMax)
+        tables_with_new_indexes_.erase(tables_with_new_indexes_.begin());
+    tables_with_new_indexes_.push_back(table);
+}
+
+std::vector<std::string> SegmentStore::tables_with_new_indexes() {
+    const std::lock_guard lock(mutex_);
+    return tables_with_new_indexes_;
 }
 
 std::vector<std::string> SegmentStore::ids() {
@@ -370,6 +384,11 @@ void build_segments(duckdb::ClientContext& context, const SearchIndex& index,
               "the index cannot be built, because column files are disabled on this node",
               "Queries scan the table instead. Set sql.columns.bytes to a positive size.");
     store->build_all(context, index, progress);
+}
+
+void build_segments_after_commit(duckdb::ClientContext& context, const std::string& table) {
+    if (const auto store = context.registered_state->Get<SegmentStore>(SegmentStore::kName))
+        store->note_new_index(table);
 }
 
 }  // namespace dlog::duck

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "columnar/offset_span.h"
@@ -41,5 +42,8 @@ using BuildProgress = std::function<void(std::int64_t done, std::int64_t total)>
 /// of disk space or memory. The finished segments are kept.
 void build_segments(duckdb::ClientContext& context, const SearchIndex& index,
                     const BuildProgress& progress);
+
+/// Starts to maintain the table's indexes in the background once they are committed.
+void build_segments_after_commit(duckdb::ClientContext& context, const std::string& table);
 
 }  // namespace dlog::duck

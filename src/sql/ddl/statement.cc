@@ -116,6 +116,22 @@ Done create_extension(const Call& call) {
     return {};
 }
 
+/// Migrations that are reversed, and tools that clean a database, drop their extensions.
+Done drop_extensions(const Call& call) {
+    const bool if_exists = call.reader.take({"if", "exists"});
+    do {
+        DLOG_TRY_ASSIGN(const std::string name, read_name(call.reader));
+        if (name == "vector" || name == "plpgsql" || name == "uuid-ossp" || name == "pgcrypto")
+            call.database.notice("extension " + quoted(name) +
+                                 " is built in, so nothing is dropped");
+        else if (!if_exists)
+            return fail(sqlstate::kUndefinedObject,
+                        "extension " + quoted(name) + " does not exist");
+    } while (call.reader.take_sign(','));
+    if (!call.reader.take({"cascade"})) call.reader.take({"restrict"});
+    return expect_end(call.reader);
+}
+
 Done set_constraints(const Call& call) {
     SqlReader& reader = call.reader;
     std::vector<std::string> names;
@@ -228,6 +244,7 @@ std::optional<Form> read_form(SqlReader& reader) {
     if (reader.take({"drop", "continuous", "query"}))
         return Form{{"DROP CONTINUOUS QUERY"}, drop_views_of_kind<ViewKind::kContinuous>};
     if (reader.take({"drop", "index"})) return Form{{"DROP INDEX"}, with_reader<drop_indexes>};
+    if (reader.take({"drop", "extension"})) return Form{{"DROP EXTENSION"}, drop_extensions};
     if (reader.take({"truncate"})) return Form{{"TRUNCATE TABLE"}, with_reader<truncate_tables>};
     if (reader.take({"comment", "on"})) return Form{{"COMMENT"}, comment_on};
     if (reader.take({"analyze"})) return Form{{"ANALYZE", false}, maintain};
