@@ -215,12 +215,13 @@ def vectors(arguments: argparse.Namespace) -> None:
     print(f"{len(rows)} vectors, of which {min(len(rows), len(real) - len(queries))} are real embeddings")
     truth = [np.argsort(rows @ -query)[:10].tolist() for query in queries]
     lancedb_alone(rows, queries, truth)
-    for start in postgresql, dlog:
+    for start, key in (postgresql, ""), (dlog, ""), (dlog, "PRIMARY KEY"):
         with start() as server:
             sql = server.sql
             sql.execute("CREATE EXTENSION IF NOT EXISTS vector")
             register_vector(sql)
-            sql.execute("CREATE TABLE items (id BIGINT, embedding vector(384))")
+            sql.execute(f"CREATE TABLE items (id BIGINT {key}, embedding vector(384))")
+            server.name += ", keyed" if key else ""
             for first in range(0, len(rows), 5000):
                 with sql.cursor().copy("COPY items FROM STDIN (FORMAT BINARY)") as copy:
                     copy.set_types(["int8", "vector"])

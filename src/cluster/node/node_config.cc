@@ -4,6 +4,8 @@
 
 namespace dlog::node {
 
-std::int16_t latest_feature_level() { return metadata::kLatestFeatureLevel; }
+std::int16_t latest_feature_level() {
+    return metadata::kLatestFeatureLevel;
+}
 
 }  // namespace dlog::node

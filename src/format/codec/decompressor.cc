@@ -375,7 +375,17 @@ Result<ByteView> decompress_all(Decompressor& decompressor, Compression compress
                                 ByteView compressed, std::size_t output_bytes_max,
                                 std::vector<std::uint8_t>& storage) {
     constexpr std::size_t kFirstWindow = 16 * 1024;
+    constexpr std::size_t kTrustedRatioMax = 64;
+    constexpr std::size_t kTrustedBytesMax = std::size_t{2} << 20;
     DLOG_TRY(decompressor.start(compression, compressed, output_bytes_max));
+    // zstd decodes a frame in place, without its own window, if the whole of it fits.
+    if (compression == Compression::kZstd) {
+        const auto declared = ZSTD_getFrameContentSize(compressed.data(), compressed.size());
+        if (declared >= std::max(storage.size(), kFirstWindow) &&
+            declared < std::min({output_bytes_max, kTrustedBytesMax,
+                                 kTrustedRatioMax * compressed.size()}))
+            storage.resize(declared + 1);
+    }
     std::size_t filled = 0;
     while (true) {
         if (filled == storage.size()) storage.resize(std::max(kFirstWindow, storage.size() * 2));
