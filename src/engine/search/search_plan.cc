@@ -266,6 +266,16 @@ duckdb::unique_ptr<LogicalOperator> plan_by_match(ClientContext& context, Logica
     return scan_of_found(get, match.index, std::move(rows));
 }
 
+/// DuckDB's join optimizer names an output that has no alias by printing it, which for a query
+/// vector costs as much as the search.
+void name_sort_key(std::span<LogicalOperator* const> above, const duckdb::Expression& key) {
+    const std::string& name = key.Cast<duckdb::BoundFunctionExpression>().function.name;
+    for (LogicalOperator* const plan : above)
+        for (const BoundPtr& output : plan->expressions)
+            if (!output->HasAlias() && call_arguments(*output, name.c_str()) != nullptr)
+                output->SetAlias(name);
+}
+
 duckdb::unique_ptr<LogicalOperator> plan_search(ClientContext& context, LogicalGet& get,
                                                 std::span<LogicalOperator* const> above) {
     const LogTable* const table = scanned_table(get);
@@ -284,7 +294,10 @@ duckdb::unique_ptr<LogicalOperator> plan_search(ClientContext& context, LogicalG
         if (auto rows = plan_by_score(context, get, use)) return rows;
         for (const SearchIndex& index : indexes) {
             if (index.is_fulltext()) continue;
-            if (auto rows = plan_by_distance(context, get, use, index)) return rows;
+            if (auto rows = plan_by_distance(context, get, use, index)) {
+                name_sort_key(above, *use.order->key);
+                return rows;
+            }
         }
     }
     for (const ScanUse::Filter& filter : use.filters)
