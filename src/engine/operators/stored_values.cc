@@ -71,18 +71,19 @@ void StoredValues::complete(const std::vector<Update>& updates) {
     }
     for (auto& entry : wanted) {
         auto& values = entry.second;
+        const auto merge_stored = [&](std::int64_t offset, std::string_view stored) {
+            for (; !values.empty() && values.begin()->first == offset;
+                 values.erase(values.begin())) {
+                std::string& value = *values.begin()->second;
+                value = merged(decode(entry.first, offset, stored), value);
+            }
+        };
         while (!values.empty()) {
             contract::OffsetRange run{.first = values.begin()->first, .end = values.begin()->first};
             for (auto at = values.begin();
                  at != values.end() && at->first < run.end + kStoredGapMax; ++at)
                 run.end = at->first + 1;
-            read(entry.first, run, [&](std::int64_t offset, std::string_view stored) {
-                for (; !values.empty() && values.begin()->first == offset;
-                     values.erase(values.begin())) {
-                    std::string& value = *values.begin()->second;
-                    value = merged(decode(entry.first, offset, stored), value);
-                }
-            });
+            read(entry.first, run, merge_stored);
             // Compaction removes a record only if its row has changed.
             if (!values.empty() && values.begin()->first < run.end)
                 raise(sqlstate::kSerializationFailure,

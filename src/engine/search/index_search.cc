@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <map>
 #include <numbers>
 #include <ranges>
@@ -224,6 +225,14 @@ FoundRows IndexSearch::find_best(const SearchRanking& ranking) {
     std::set<std::pair<const Piece*, std::int64_t>> fetched;
     std::set<std::pair<const Piece*, std::int64_t>> passed;
     double worst = -kWorstLoss;
+    const auto add_passing = [&](const Piece* cut, DataChunk& rows) {
+        filter(rows);
+        for (idx_t row = 0; row < rows.size(); ++row) {
+            passed.emplace(cut, integer_at(rows, found_->ColumnCount(), row));
+            worst = std::max(worst, loss_at(row));
+        }
+        add(rows);
+    };
     std::vector<RankedHit> hits;
     std::size_t searched = 0;
     for (std::size_t count = limit + (needs_ties ? 1 : 0);; count *= kWideningFactor) {
@@ -236,14 +245,7 @@ FoundRows IndexSearch::find_best(const SearchRanking& ranking) {
             if (fetched.emplace(hit.cut, hit.offset).second) fresh[hit.cut].push_back(hit.offset);
         for (auto& [cut, offsets] : fresh) {
             std::ranges::sort(offsets);
-            reader_->fetch(*cut, std::move(offsets), [&](DataChunk& rows) {
-                filter(rows);
-                for (idx_t row = 0; row < rows.size(); ++row) {
-                    passed.emplace(cut, integer_at(rows, found_->ColumnCount(), row));
-                    worst = std::max(worst, loss_at(row));
-                }
-                add(rows);
-            });
+            reader_->fetch(*cut, std::move(offsets), std::bind_front(add_passing, cut));
         }
         if (has_failed_) return nullptr;
         std::size_t passed_count = 0;

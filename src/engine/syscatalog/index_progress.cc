@@ -11,6 +11,7 @@
 namespace dlog::duck {
 
 struct IndexProgress::Builds : duckdb::ObjectCacheEntry {
+    // NOLINTNEXTLINE(readability-identifier-naming): DuckDB requires this name.
     static std::string ObjectType() { return "dlog_index_builds"; }
     std::string GetObjectType() override { return ObjectType(); }
     /// An entry without a size is never evicted.
