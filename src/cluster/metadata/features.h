@@ -80,8 +80,11 @@ inline constexpr std::int16_t kLakehouseLevel = 19;
 /// Adds fulltext and hnsw indexes, the type `vector`, and generated columns.
 inline constexpr std::int16_t kSearchLevel = 20;
 
+/// Adds schemas, databases, types and functions in SQL, hidden row ids, and native histograms.
+inline constexpr std::int16_t kNamespacesLevel = 21;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 20;
+inline constexpr std::int16_t kLatestFeatureLevel = 21;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.
