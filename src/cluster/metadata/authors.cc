@@ -11,6 +11,7 @@
 #include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/external.h"
+#include "schema/object.h"
 
 namespace dlog::metadata {
 namespace {
@@ -28,6 +29,9 @@ std::set<std::string> sql_definitions(const ConfigMap& topic) {
         std::string(setting_or_empty(topic, schema::kExternalSetting))};
     if (const auto columns = schema::parse_columns(setting_or_empty(topic, schema::kSetting)))
         for (const schema::Column& column : *columns) definitions.insert(column.default_value);
+    const std::string_view object = setting_or_empty(topic, schema::kObjectSetting);
+    if (object.starts_with("function ") || object.starts_with("domain "))
+        definitions.emplace(object);
     definitions.erase("");
     return definitions;
 }

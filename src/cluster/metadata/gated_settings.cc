@@ -46,6 +46,7 @@ constexpr NewSetting kNewSettings[] = {
     {"mirror.writer", kMirrorWriterLevel},
     {"pipeline.definition", kRulesLevel},
     {"rule", kRulesLevel},
+    {"sql.object", kNamespacesLevel},
 };
 
 std::string_view live_setting(const ConfigMap& topic, std::string_view name) {

@@ -21,6 +21,7 @@
 #include "schema/generated.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
+#include "schema/object.h"
 #include "schema/sequence.h"
 
 namespace dlog::metadata {
@@ -112,6 +113,11 @@ bool is_verified(const ConfigMap& topic) {
 bool encrypts_values(const ConfigMap& topic) {
     const auto found = topic.find("encryption");
     return found != topic.end() && trim(found->second) == "per-key";
+}
+
+std::string_view object_kind_of(const ConfigMap& topic) {
+    const auto found = topic.find(schema::kObjectSetting);
+    return found == topic.end() ? std::string_view() : schema::object_kind(found->second);
 }
 
 constexpr std::string_view kModel = "model";
@@ -331,6 +337,7 @@ std::expected<void, std::string> check_immutable(const ConfigMap& present, const
     for (const std::string_view name : {schema::kLiveQuerySetting, schema::kExternalSetting}) {
         if (present.contains(name) != next.contains(name)) changed = name;
     }
+    if (object_kind_of(present) != object_kind_of(next)) changed = schema::kObjectSetting;
     if (changed.empty()) return {};
     return std::unexpected("Configuration " + std::string(changed) +
                            " can only be set at topic creation.");

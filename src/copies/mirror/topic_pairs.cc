@@ -89,6 +89,7 @@ port::Task<Result<void>> read_mirror_sources(client::Cluster* cluster, SiteTopic
                                            std::string(schema::kSequenceSetting),
                                            std::string(schema::kLiveQuerySetting),
                                            "model",
+                                           "sql.object",
                                            "view"};
     protocol::DescribeConfigsRequest request;
     for (const auto& [name, side] : site->topics) {

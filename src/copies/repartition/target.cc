@@ -61,6 +61,7 @@ std::string source_problem(const transfer::TopicDefinition& source) {
     const transfer::Settings& settings = source.settings;
     if (!transfer::is_copied(source.name)) return "it is an internal topic";
     if (source.is_live() || !value_in(settings, "view").empty()) return "it is a view";
+    if (settings.contains("sql.object")) return "it is a SQL object without records";
     if (settings.contains("external.definition")) return "it is an external table or location";
     if (!value_in(settings, "sequence").empty()) return "it is a sequence";
     if (source.is_pipeline()) return "it stores a function or trigger";

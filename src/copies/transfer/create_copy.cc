@@ -64,6 +64,7 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "schema",
                                            "sequence",
                                            "sql.authors",
+                                           "sql.object",
                                            "verification",
                                            "view"};
 
@@ -160,6 +161,8 @@ class CopyMaker {
             other = schema::kPipelineSetting;
         const std::string_view external = schema::kExternalSetting;
         if (present.contains(external) != wanted_.settings.contains(external)) other = external;
+        if (present.contains("sql.object") != wanted_.settings.contains("sql.object"))
+            other = "sql.object";
         if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +

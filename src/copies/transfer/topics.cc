@@ -105,7 +105,7 @@ bool TopicDefinition::is_table() const {
     };
     const bool has_model = has("model") && value_in(settings, "model") != "log";
     return has(schema::kSetting) || has(schema::kSequenceSetting) || has("view") || has_model ||
-           is_live() || name.ends_with(schema::kConflictTableEnding);
+           has("sql.object") || is_live() || name.ends_with(schema::kConflictTableEnding);
 }
 
 std::string TopicDefinition::address() const {

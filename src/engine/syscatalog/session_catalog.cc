@@ -24,7 +24,7 @@ bool is_same_source(const RelationSource& first, const RelationSource& second) {
         const contract::Topic& topic = *source.topic;
         return std::tie(topic.name, topic.fields, topic.is_internal, topic.is_readable, topic.view,
                         topic.indexes, topic.constraints, topic.comments, topic.sequence,
-                        topic.live.query, topic.owner, source.is_temporary);
+                        topic.live.query, topic.owner, topic.object, source.is_temporary);
     };
     return parts(first) == parts(second) &&
            (!first.is_temporary || first.view_columns == second.view_columns);

@@ -42,7 +42,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         if (type != CatalogType::TABLE_ENTRY || !SessionState::of(context)) return;
         auto& transaction = LogTransaction::of(context, catalog);
         for (const auto& topic : value_or_raise(transaction.log().topics()))
-            if (!topic->is_internal && !ddl::is_external_location(*topic))
+            if (!topic->is_internal && topic->object.empty() && !ddl::is_external_location(*topic))
                 each(transaction.keep(make_table(context, topic)));
     }
     void Scan(CatalogType /*type*/, const std::function<void(CatalogEntry&)>& /*each*/) override {}
@@ -63,7 +63,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         const auto at = clause ? point_of(context, *clause) : as_of(context);
         const std::string& table = lookup.GetEntryName();
         const auto topic = at ? log.find_at(table, *at) : log.find(table);
-        if (!topic) return nullptr;
+        if (!topic || !topic->object.empty()) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
             if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
         // The session is not null here: a connection without a session finds no topics.

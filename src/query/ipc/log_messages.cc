@@ -126,6 +126,7 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->start_offsets = message.start_offsets;
     topic->log_name = message.log_name;
     topic->pipeline = text_in(message.pipeline);
+    topic->object = text_in(message.object);
     topic->external = text_in(message.external);
     if (auto parsed = schema::parse_schema(as_text(message.schema))) {
         for (auto [name, type, is_key, is_required, default_value, member] : parsed->columns) {

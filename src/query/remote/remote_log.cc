@@ -256,6 +256,11 @@ contract::Result<bool> RemoteLog::has_live_options() {
     return response.message.has_live_options;
 }
 
+contract::Result<bool> RemoteLog::has_namespaces() {
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
+    return response.message.has_namespaces;
+}
+
 contract::Result<bool> RemoteLog::may_know(std::string_view name) {
     ipc::MayKnow question;
     question.name = name;

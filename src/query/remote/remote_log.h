@@ -36,6 +36,8 @@ class RemoteLog final : public contract::Log {
           node_(std::move(node)),
           waits_(std::move(waits)) {}
 
+    /// Call it before the first statement.
+    void set_database(std::string name) { database_ = std::move(name); }
     /// Treats cached topic metadata of this version as valid until the next call.
     void trust_topics(std::int64_t version) { trusted_version_ = version; }
 
@@ -47,6 +49,8 @@ class RemoteLog final : public contract::Log {
     contract::Result<bool> has_column_ids() override;
     contract::Result<bool> has_catalog() override;
     contract::Result<bool> has_live_options() override;
+    contract::Result<bool> has_namespaces() override;
+    std::string_view database() override { return database_; }
     contract::Result<bool> may_know(std::string_view name) override;
     contract::Result<bool> is_granted(std::string_view user, contract::Privilege privilege,
                                       std::string_view topic) override;
@@ -110,6 +114,7 @@ class RemoteLog final : public contract::Log {
     const NodePages pages_;
     const std::shared_ptr<contract::Node> node_;
     const WaitHooks waits_;
+    std::string database_;
     RemoteObjects objects_{link_, session_};
     /// The last id assigned to a cursor, writer, lock set or copy.
     std::atomic<std::int64_t> last_number_ = 0;

@@ -27,6 +27,7 @@ struct PostgresClient {
     std::vector<std::pair<std::string, std::string>> parameters;
     /// Sent to the client as BackendKeyData, so that another connection can cancel its statements.
     CancelRequest cancel_key;
+    std::string database = {};  ///< a created database, or empty for the default one
 };
 
 enum class RowFormat : std::uint8_t {
@@ -59,6 +60,7 @@ struct HttpStatement {
     Timestamp at = kNoTimestamp;
     /// Time travel compares record timestamps instead of commit timestamps.
     bool uses_record_time = false;
+    std::string database = {};  ///< as in `PostgresClient`
 };
 
 /// A Prometheus, Jaeger or Loki API request. The session returns its response and takes no input.
@@ -70,6 +72,12 @@ struct ApiRequest {
 
 /// The client, the statement or the request that a session is opened for.
 using SessionKind = std::variant<PostgresClient, HttpStatement, ApiRequest>;
+
+[[nodiscard]] inline std::string database_of(const SessionKind& kind) {
+    if (const auto* const client = std::get_if<PostgresClient>(&kind)) return client->database;
+    const auto* const statement = std::get_if<HttpStatement>(&kind);
+    return statement != nullptr ? statement->database : std::string();
+}
 
 /// The state of a session after a response chunk.
 enum class Next : std::uint8_t {

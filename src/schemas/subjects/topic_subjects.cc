@@ -50,7 +50,7 @@ std::string_view subject_stem(const node::TopicView& topic) {
     if (topic.is_internal || topic.topic->name == metadata::kSchemasTopicName || model == "facts" ||
         model == "graph" || is_set("view") || is_set(schema::kLiveQuerySetting) ||
         is_set(schema::kSequenceSetting) || is_set(schema::kPipelineSetting) ||
-        is_set("external.definition"))
+        is_set("external.definition") || is_set("sql.object"))
         return {};
     return topic.is_hidden() ? topic.topic->catalog.current.name : topic.topic->name;
 }

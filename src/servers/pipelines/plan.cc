@@ -51,7 +51,7 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
 std::expected<void, std::string> check_output(const node::TopicView& output) {
     const bool is_managed = std::ranges::any_of(
         std::initializer_list<std::string_view>{schema::kPipelineSetting, schema::kLiveQuerySetting,
-                                                "view", "external.definition"},
+                                                "view", "external.definition", "sql.object"},
         [&](std::string_view name) { return !own_setting(output, name).empty(); });
     if (is_managed || output.is_internal || output.config.is_copy) {
         return unexpected("the output " + output.topic->name +

@@ -41,6 +41,7 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
             topic.secrecy = "0";
         if (name == "view") topic.view = value;
         if (name == "external.definition") topic.external = value;
+        if (name == "sql.object") topic.object = value;
         if (name == "indexes") topic.indexes = value;
         if (name == "clustering.columns") topic.clustering = value;
         if (name == "constraints") topic.constraints = value;

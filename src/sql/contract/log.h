@@ -196,6 +196,11 @@ class Log {
     [[nodiscard]] virtual Result<bool> has_column_ids() { return true; }
     /// Whether the feature level allows the options and state tables of live queries.
     [[nodiscard]] virtual Result<bool> has_live_options() { return true; }
+    /// Whether the feature level allows `Topic::object` and `Topic::allows_row_ids`.
+    [[nodiscard]] virtual Result<bool> has_namespaces() { return true; }
+    /// The session's database, which never changes. Empty for the default database. Names in this
+    /// interface are always complete topic names, and `topics` lists those of all databases.
+    [[nodiscard]] virtual std::string_view database() { return {}; }
     /// Replaces the topic's columns.
     [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
     /// Replaces `Topic::indexes`.

@@ -80,6 +80,7 @@ struct SessionInfo {
     std::vector<std::int32_t> blockers = {};  ///< process IDs of the sessions that block it
     std::vector<TableLock> table_locks = {};
     Activity activity = {};
+    std::string database = {};  ///< empty for the default database
 };
 
 /// The role that owns all tables.

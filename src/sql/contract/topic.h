@@ -156,17 +156,33 @@ struct Topic {
     std::string pipeline = {};
     /// The raw setting `external.definition` of an external table or location. Otherwise empty.
     std::string external = {};
+    /// The raw setting `sql.object` (schema/object.h) of a database, schema, enum, domain or
+    /// function. Such a topic has no records, and is not a relation.
+    std::string object = {};
+    /// The setting `sql.row.ids`: SQL may key the rows by hidden ids if there is no PRIMARY KEY.
+    bool allows_row_ids = false;
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }
     /// The id under which live queries store their read position in this topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
+    [[nodiscard]] std::string_view object_kind() const {
+        return std::string_view(object).substr(0, object.find(' '));
+    }
+    [[nodiscard]] std::string_view object_definition() const {
+        return std::string_view(object).substr(std::min(object_kind().size() + 1, object.size()));
+    }
     [[nodiscard]] bool is_live() const { return !live.query.empty(); }
     /// A materialized view is keyed, although none of its columns is part of the key.
     [[nodiscard]] bool is_materialized() const { return is_live() && model == "table"; }
+    /// The record keys are generated row ids, which no column shows (docs/decisions/0066).
+    [[nodiscard]] bool has_row_ids() const {
+        return allows_row_ids && model == "table" && !is_live() &&
+               std::ranges::none_of(fields, &Field::is_key);
+    }
     /// If true, the latest record of each key is a row. Otherwise every record is a row.
     [[nodiscard]] bool is_keyed() const {
-        return std::ranges::any_of(fields, &Field::is_key) || is_materialized();
+        return std::ranges::any_of(fields, &Field::is_key) || is_materialized() || has_row_ids();
     }
     /// The single non-key column holds the whole record value, rather than one JSON member.
     [[nodiscard]] bool is_document() const { return model == "document"; }

@@ -14,6 +14,7 @@
 #include "schema/external.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
+#include "schema/object.h"
 #include "schema/sequence.h"
 
 namespace dlog::metadata {
@@ -64,6 +65,7 @@ bool is_definition_setting(std::string_view name) {
                                                   schema::kSequenceSetting,
                                                   schema::kAuthorsSetting,
                                                   schema::kExternalSetting,
+                                                  schema::kObjectSetting,
                                                   schema::kLiveQuerySetting,
                                                   schema::kLiveInputsSetting,
                                                   schema::kLiveOwnerSetting,

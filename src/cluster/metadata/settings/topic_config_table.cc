@@ -335,6 +335,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "The users who wrote the view and the column defaults. Set by the cluster. "
                     "Delete it to become their author."},
      .synonyms = {}},
+    {.definition = {"sql.object", kString, "",
+                    "The kind and definition of a SQL object that has no records: a database, "
+                    "schema, enum, domain or function. Set by its CREATE statement."},
+     .synonyms = {}},
     {.definition =
          {"unclean.leader.election.enable", kBoolean, "false",
           "Whether a partition that has had no quorum for five seconds elects a leader among the "

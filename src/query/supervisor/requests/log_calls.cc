@@ -16,6 +16,7 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "schema/external.h"
+#include "schema/object.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/commit_times.h"
 #include "supervisor/requests/find_ranges.h"
@@ -312,6 +313,8 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
         // different rows.
         DLOG_TRY_ASSIGN(const node::TopicView* const found,
                         find_expected(core_, topic.name, topic.id, topic.version));
+        if (found->topic->configs.contains(schema::kObjectSetting))
+            return contract::fail(sqlstate::kWrongObjectType, '"' + topic.name + "\" is no table");
         if (found->topic->configs.contains(schema::kExternalSetting)) {
             return contract::fail(sqlstate::kWrongObjectType,
                                   "cannot write to \"" + topic.name + "\": it is external",

@@ -45,6 +45,7 @@
 #include "schema/external.h"
 #include "schema/indexes.h"
 #include "schema/live.h"
+#include "schema/object.h"
 #include "schema/pipeline.h"
 #include "schema/sequence.h"
 #include "supervisor/column_policy.h"
@@ -238,6 +239,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         if (pipeline && !pipeline->signature.empty() && may(Operation::kRead, view.topic->name))
             topic.pipeline = as_bytes(text);
     }
+    topic.object = as_bytes(setting_of(view, schema::kObjectSetting));
     topic.external = as_bytes(setting_of(view, schema::kExternalSetting));
     topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
@@ -276,6 +278,7 @@ ipc::TopicList NodeLog::empty_list() const {
     list.is_metered = has_fetch_quota();
     list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
     list.has_catalog = has_catalog(core_);
+    list.has_namespaces = core_.view->state().feature_level() >= metadata::kNamespacesLevel;
     list.has_live_options = core_.view->state().feature_level() >= metadata::kLiveOptionsLevel;
     return list;
 }

@@ -41,6 +41,7 @@
 #include "record/builder.h"
 #include "replicas/partition_owner.h"
 #include "schema/external.h"
+#include "schema/object.h"
 #include "tiermanager/status.h"
 
 namespace dlog::kafka {
@@ -492,6 +493,10 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     if (!work.may_write_live && is_live(*topic)) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               std::string(kLiveTopicText));
+    }
+    if (topic->topic->configs.contains(schema::kObjectSetting)) {
+        return reject_produce(answer, ErrorCode::kInvalidTopicException,
+                              "The topic is a SQL object, such as a schema, and has no records.");
     }
     if (topic->topic->configs.contains(schema::kExternalSetting)) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
