@@ -122,6 +122,7 @@ dlog_module(mapped TEST_LIBRARIES dlog_sim)
 # sql
 dlog_module(locking)
 dlog_module(contract)
+dlog_module(names)
 dlog_module(pgtypes)
 dlog_module(builtins)
 dlog_module(pgcatalog COLD)

@@ -1,0 +1,127 @@
+#include "names/scope.h"
+
+#include <algorithm>
+
+#include "base/ascii.h"
+#include "base/joined.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "base/sql_lexer.h"
+
+namespace dlog::names {
+namespace {
+
+using contract::fail;
+using Resolved = contract::Result<std::optional<Name>>;
+
+constexpr std::string_view kDefaultDatabase = "dlog";
+
+std::optional<std::string> existing_schema(const Scope& scope, const std::string& schema) {
+    if (equal_ignoring_case(schema, kPublic)) return std::string(kPublic);
+    if (!check_namespace_name("schema", schema)) return std::nullopt;
+    const auto topic = scope.directory.find_namespace(schema_topic(scope.database, schema));
+    if (!topic) return std::nullopt;
+    return topic->substr(database_topic(scope.database).size(), schema.size());
+}
+
+/// A leading dot would turn the prefix of a schema into that of a database.
+Resolved member_of(const Scope& scope, std::string schema, const std::string& object) {
+    if (object.starts_with('.') && schema != kPublic)
+        return fail(sqlstate::kInvalidName, "a name in a schema cannot start with a dot");
+    return Name{scope.database, std::move(schema), object};
+}
+
+Resolved resolve_qualified(const Scope& scope, Kind kind, const std::string& written,
+                           const std::string& object, bool is_new) {
+    if (is_system_schema(written)) return std::nullopt;
+    if (scope.database.empty() && written == "dlog_records") return std::nullopt;
+    // DuckDB's names for the default schema and its catalog keep their meaning.
+    const bool is_alias = written == "main" || written == kDefaultDatabase;
+    const auto schema = scope.find_schema(is_alias ? std::string(kPublic) : written);
+    const bool is_optional = !is_new && (kind == Kind::kType || kind == Kind::kFunction);
+    // `a.f()` may also be DuckDB's method call on the column `a`.
+    if (is_optional && (!schema || !scope.directory.has(kind, {scope.database, *schema, object})))
+        return std::nullopt;
+    if (schema) return member_of(scope, *schema, object);
+    return fail(sqlstate::kInvalidSchemaName,
+                "schema " + in_quotes(written, '"') + " does not exist");
+}
+
+Resolved resolve_in_path(const Scope& scope, Kind kind, const std::string& object, bool is_new) {
+    if (!is_new && scope.directory.is_implicit(kind, object)) return std::nullopt;
+    std::vector<std::string> schemas = scope.schemas();
+    std::erase_if(schemas, is_system_schema);
+    const bool is_relation = kind == Kind::kRelation || kind == Kind::kIndex;
+    if (!is_new && !(is_relation && schemas.size() == 1))
+        for (const std::string& schema : schemas)
+            if (Name name{scope.database, schema, object}; scope.directory.has(kind, name))
+                return member_of(scope, schema, object);
+    if (!is_new && !is_relation) return std::nullopt;
+    if (!schemas.empty()) return member_of(scope, schemas.front(), object);
+    const std::string hint = "No schema of search_path exists. Qualify the name, or SET the path.";
+    if (is_new)
+        return fail(sqlstate::kInvalidSchemaName, "no schema has been selected to create in", hint);
+    return fail(sqlstate::kUndefinedTable, "relation " + in_quotes(object, '"') + " does not exist",
+                hint);
+}
+
+}  // namespace
+
+std::vector<std::string> Scope::schemas() const {
+    std::vector<std::string> found;
+    for (const std::string& name : path) {
+        const bool is_catalog = name == "pg_catalog" || name == "information_schema";
+        const auto schema = is_catalog ? name : existing_schema(*this, name);
+        if (schema && std::ranges::count(found, *schema) == 0) found.push_back(*schema);
+    }
+    return found;
+}
+
+std::optional<std::string> Scope::find_schema(const std::string& schema) const {
+    if (auto found = existing_schema(*this, schema)) return found;
+    if (!check_namespace_name("schema", schema) ||
+        directory.may_know(schema_topic(database, schema)))
+        return std::nullopt;
+    return schema;
+}
+
+Resolved Scope::resolve(Kind kind, std::span<const std::string> parts, bool is_new) const {
+    const auto written = [&] { return joined(parts, ".", [](const auto& part) { return part; }); };
+    if (parts.empty() || parts.size() > 3)
+        return fail(sqlstate::kSyntaxError,
+                    "improper qualified name (too many dotted names): " + written());
+    if (parts.size() == 3 && parts[0] != (database.empty() ? kDefaultDatabase : database)) {
+        if (is_system_schema(parts[0]) || (!is_new && kind == Kind::kFunction)) return std::nullopt;
+        // Clients reach the default database under several names.
+        if (!database.empty() || directory.find_namespace(database_topic(parts[0])))
+            return fail(sqlstate::kFeatureNotSupported,
+                        "cross-database references are not implemented: " + written());
+    }
+    const std::string& object = parts.back();
+    const bool is_public = parts.size() == 1 || parts[parts.size() - 2] == kPublic;
+    // A full name resolves to itself, so that bound SQL can be bound again.
+    if (is_public && object.contains('.'))
+        if (Name name = split(object); name.database == database && name.object != object)
+            return name;
+    if (parts.size() == 1) return resolve_in_path(*this, kind, object, is_new);
+    return resolve_qualified(*this, kind, parts[parts.size() - 2], object, is_new);
+}
+
+Name Scope::split(std::string_view topic) const {
+    return name_of(topic, [&](const std::string& prefix) {
+        return prefix == database_topic(database) || directory.find_namespace(prefix) == prefix;
+    });
+}
+
+std::vector<std::string> parse_path(std::string_view setting, std::string_view user) {
+    std::vector<std::string> path;
+    SqlLexer lexer(setting);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.kind == SqlToken::Kind::kSign) continue;
+        path.push_back(token.value());
+        if (path.back() == "$user") path.back() = user;
+    }
+    return path;
+}
+
+}  // namespace dlog::names
