@@ -44,7 +44,9 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
           home.log, number, home.pages, node_,
           wait_hooks(home.threads, queue_,
                      [this] { log_->trust_topics(home_.pages.topics_version(home_.core)); }))),
-      conversation_(backend::make_conversation(std::move(kind), &home.apis, log_.get())) {}
+      conversation_(backend::make_conversation(kind, &home.apis, log_.get())) {
+    log_->set_database(wire::database_of(kind));
+}
 
 void ServedSession::advance(std::int64_t topics_version, Buffer input) {
     const std::lock_guard lock(mutex_);

@@ -43,6 +43,7 @@ OpenPostgres to_message(std::string user, const wire::PostgresClient& client) {
     message.user = std::move(user);
     for (const auto& [name, value] : client.parameters) message.parameters.push_back({name, value});
     message.cancel_process = client.cancel_key.process;
+    message.database = client.database;
     message.cancel_secret = client.cancel_key.secret;
     return message;
 }
@@ -51,6 +52,7 @@ OpenStatement to_message(std::string user, const wire::HttpStatement& statement)
     OpenStatement message;
     message.user = std::move(user);
     message.format = number_of(statement);
+    message.database = statement.database;
     message.at_ms = statement.at.ms;
     message.uses_record_time = statement.uses_record_time;
     if (const auto* const format = std::get_if<wire::SparqlFormat>(&statement.format)) {
@@ -80,6 +82,7 @@ wire::PostgresClient client_in(const OpenPostgres& message) {
     wire::PostgresClient client;
     for (const auto& [name, value] : message.parameters)
         client.parameters.emplace_back(name, value);
+    client.database = message.database;
     client.cancel_key = {.process = message.cancel_process, .secret = message.cancel_secret};
     return client;
 }
@@ -88,7 +91,8 @@ std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, st
     wire::HttpStatement statement{.text = std::move(text),
                                   .format = wire::NoRows(),
                                   .at = Timestamp{message.at_ms},
-                                  .uses_record_time = message.uses_record_time};
+                                  .uses_record_time = message.uses_record_time,
+                                  .database = message.database};
     if (message.format == kNoRows) return statement;
     if (message.format >= kSparql) {
         const auto format = value_of(static_cast<std::int8_t>(message.format - kSparql),

@@ -108,6 +108,8 @@ struct TablePrivileges {
 /// The privileges of one user or role on the topics that are visible to the session.
 struct UserPrivileges {
     bool may_create = false;
+    /// The topics of the schemas and databases in which it may create tables.
+    std::vector<std::string> creatable = {};
     std::vector<TablePrivileges> tables = {};
 };
 
@@ -119,6 +121,8 @@ struct AccessChange {
     /// Inside a transaction, the tables visible to it that the statement could refer to. The node
     /// does not learn of new tables until the commit.
     std::optional<std::vector<std::string>> seen_tables = {};
+    /// The session's setting, by which the names in `text` are resolved.
+    std::string search_path = {};
 };
 
 /// Notifications are the records of this topic: the key is the channel, the value is the payload.
