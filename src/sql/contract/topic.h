@@ -38,6 +38,9 @@ struct Field {
     std::string generation = {};
     /// STORED: SQL also writes the generated value to the record. Reads always compute it.
     bool is_stored = false;
+    /// A copy of the definition of the column's domain (schema/user_types.h), or empty. `type` is
+    /// then the domain's base type, or an array of it.
+    std::string domain = {};
 
     [[nodiscard]] bool is_generated() const { return !generation.empty(); }
     /// The JSON member that holds the column in a record. Only SQL uses `name`.
