@@ -7,7 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,27 +17,41 @@
 
 namespace dlog::names {
 
+/// What a statement does with the object that it names.
+enum class Role : std::uint8_t {
+    kUse,        ///< reads, writes or calls it
+    kTarget,     ///< alters or drops it
+    kOptional,   ///< like kTarget, with IF EXISTS
+    kNew,        ///< creates it
+    kSibling,    ///< creates it in the schema of the statement's first object, as RENAME TO does
+    kTentative,  ///< the word may have another meaning, unless such an object exists
+};
+
 /// A name of a stored object in SQL text.
 struct Reference {
+    /// The forms before kLiteral are identifiers, and those before kColumn name one object.
     enum class Form : std::uint8_t {
         kPlain,
-        kUnaliased,  ///< a table without an alias, in a place where it may have one
-        kColumn,     ///< the `schema.table` of `schema.table.column`
-        kLiteral,    ///< a string that holds a name, as in `nextval('s')`
-        kRawLiteral  ///< a string that holds a topic name without quotes, as in `cypher('g')`
+        kUnaliased,      ///< a table without an alias, in a place where it may have one
+        kInserted,       ///< like kUnaliased, for the target of an INSERT
+        kLiteral,        ///< a string with a name in SQL syntax, as in `nextval('s')`
+        kRawLiteral,     ///< a string with a topic name, as in `cypher('g')`
+        kSetSchema,      ///< `SET SCHEMA s`, which is bound to a RENAME TO
+        kColumn,         ///< the `schema.table` of `schema.table.column`
+        kQuery,          ///< a string with SQL: the body of a function, or the argument of `query`
+        kComputedBegin,  ///< the empty range before an expression that computes a sequence name
+        kComputedEnd,    ///< the empty range after it
+        kUnbindable,     ///< a construct with hidden names, which `parts` describes
     };
 
     /// The bytes of the name, including its qualifiers.
     std::size_t begin = 0;
     std::size_t end = 0;
-    /// Without quotes. Unquoted parts are in lowercase.
+    /// Without quotes. Unquoted parts are in lowercase. For a string, its value is the only part.
     std::vector<std::string> parts = {};
     Kind kind = Kind::kRelation;
     Form form = Form::kPlain;
-    /// The statement creates the object.
-    bool is_new = false;
-    /// The statement says IF EXISTS.
-    bool is_optional = false;
+    Role role = Role::kUse;
 };
 
 /// Finds the references of one statement or expression, in order. The names of common table

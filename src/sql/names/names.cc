@@ -55,7 +55,8 @@ contract::Result<void> check_namespace_name(std::string_view kind, std::string_v
     if (!name.empty() && name.size() <= kBytesMax && std::ranges::all_of(name, is_allowed))
         return {};
     return contract::fail(
-        sqlstate::kInvalidName, "invalid " + std::string(kind) + " name " + in_quotes(name.substr(0, 100), '"'),
+        sqlstate::kInvalidName,
+        "invalid " + std::string(kind) + " name " + in_quotes(name.substr(0, 100), '"'),
         "It becomes part of topic names. Use 1 to 63 ASCII letters, digits, \"_\" and \"-\".");
 }
 

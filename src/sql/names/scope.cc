@@ -6,7 +6,8 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "base/sql_lexer.h"
+#include "base/sql_reader.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::names {
 namespace {
@@ -31,32 +32,45 @@ Resolved member_of(const Scope& scope, std::string schema, const std::string& ob
     return Name{scope.database, std::move(schema), object};
 }
 
+/// The engine would take an unbound name for that of a type or function in the default namespace.
+bool would_escape(const Scope& scope, Kind kind, const std::string& object) {
+    return scope.directory.has(kind, {.object = object}) &&
+           !scope.directory.is_implicit(kind, object);
+}
+
 Resolved resolve_qualified(const Scope& scope, Kind kind, const std::string& written,
                            const std::string& object, bool is_new) {
     if (is_system_schema(written)) return std::nullopt;
     if (scope.database.empty() && written == "dlog_records") return std::nullopt;
     // DuckDB's names for the default schema and its catalog keep their meaning.
     const bool is_alias = written == "main" || written == kDefaultDatabase;
-    const auto schema = scope.find_schema(is_alias ? std::string(kPublic) : written);
-    const bool is_optional = !is_new && (kind == Kind::kType || kind == Kind::kFunction);
-    // `a.f()` may also be DuckDB's method call on the column `a`.
-    if (is_optional && (!schema || !scope.directory.has(kind, {scope.database, *schema, object})))
-        return std::nullopt;
-    if (schema) return member_of(scope, *schema, object);
+    const std::string name = is_alias ? std::string(kPublic) : written;
+    if (!is_new && (kind == Kind::kType || kind == Kind::kFunction)) {
+        // `a.f()` may be DuckDB's method call on the column `a`, and `public.vector` is built in.
+        const std::string schema = existing_schema(scope, name).value_or(name);
+        if (!check_namespace_name("schema", schema) ||
+            (!scope.directory.has(kind, {scope.database, schema, object}) &&
+             !would_escape(scope, kind, object)))
+            return std::nullopt;
+        return member_of(scope, schema, object);
+    }
+    if (const auto schema = scope.find_schema(name)) return member_of(scope, *schema, object);
     return fail(sqlstate::kInvalidSchemaName,
                 "schema " + in_quotes(written, '"') + " does not exist");
 }
 
 Resolved resolve_in_path(const Scope& scope, Kind kind, const std::string& object, bool is_new) {
-    if (!is_new && scope.directory.is_implicit(kind, object)) return std::nullopt;
+    const bool is_relation = kind == Kind::kRelation || kind == Kind::kIndex;
+    if (!is_new && is_relation && scope.directory.is_implicit(kind, object)) return std::nullopt;
     std::vector<std::string> schemas = scope.schemas();
     std::erase_if(schemas, is_system_schema);
-    const bool is_relation = kind == Kind::kRelation || kind == Kind::kIndex;
     if (!is_new && !(is_relation && schemas.size() == 1))
-        for (const std::string& schema : schemas)
-            if (Name name{scope.database, schema, object}; scope.directory.has(kind, name))
-                return member_of(scope, schema, object);
-    if (!is_new && !is_relation) return std::nullopt;
+        for (const std::string& schema : schemas) {
+            if (!scope.directory.has(kind, {scope.database, schema, object})) continue;
+            if (!is_relation && scope.directory.is_implicit(kind, object)) return std::nullopt;
+            return member_of(scope, schema, object);
+        }
+    if (!is_new && !is_relation && !would_escape(scope, kind, object)) return std::nullopt;
     if (!schemas.empty()) return member_of(scope, schemas.front(), object);
     const std::string hint = "No schema of search_path exists. Qualify the name, or SET the path.";
     if (is_new)
@@ -87,11 +101,15 @@ std::optional<std::string> Scope::find_schema(const std::string& schema) const {
 
 Resolved Scope::resolve(Kind kind, std::span<const std::string> parts, bool is_new) const {
     const auto written = [&] { return joined(parts, ".", [](const auto& part) { return part; }); };
+    if (parts.size() > 3 && kind == Kind::kFunction) return std::nullopt;
     if (parts.empty() || parts.size() > 3)
         return fail(sqlstate::kSyntaxError,
                     "improper qualified name (too many dotted names): " + written());
     if (parts.size() == 3 && parts[0] != (database.empty() ? kDefaultDatabase : database)) {
-        if (is_system_schema(parts[0]) || (!is_new && kind == Kind::kFunction)) return std::nullopt;
+        // These are DuckDB's catalogs and method calls.
+        if (is_system_schema(parts[0]) || (database.empty() && parts[1] == "main") ||
+            (!is_new && kind == Kind::kFunction && !existing_schema(*this, parts[1])))
+            return std::nullopt;
         // Clients reach the default database under several names.
         if (!database.empty() || directory.find_namespace(database_topic(parts[0])))
             return fail(sqlstate::kFeatureNotSupported,
@@ -111,6 +129,18 @@ Name Scope::split(std::string_view topic) const {
     return name_of(topic, [&](const std::string& prefix) {
         return prefix == database_topic(database) || directory.find_namespace(prefix) == prefix;
     });
+}
+
+std::vector<std::string> parse_name(std::string_view text) {
+    std::vector<std::string> parts;
+    SqlReader reader(text);
+    do {
+        auto part = schema::take_identifier(reader);
+        if (!part) return {};
+        parts.push_back(*std::move(part));
+    } while (reader.take_sign('.'));
+    if (!reader.is_at_end()) parts.clear();
+    return parts;
 }
 
 std::vector<std::string> parse_path(std::string_view setting, std::string_view user) {

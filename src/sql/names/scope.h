@@ -57,6 +57,8 @@ struct Scope {
     [[nodiscard]] Name split(std::string_view topic) const;
 };
 
+/// Parses `a."B"` into its parts. Returns none for other text.
+[[nodiscard]] std::vector<std::string> parse_name(std::string_view text);
 /// Parses a value of `search_path`, such as `"$user", public`.
 [[nodiscard]] std::vector<std::string> parse_path(std::string_view setting, std::string_view user);
 

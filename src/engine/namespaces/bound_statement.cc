@@ -1,0 +1,120 @@
+#include "namespaces/bound_statement.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "duck/errors.h"
+#include "names/binding.h"
+#include "namespaces/session_scope.h"
+
+namespace dlog::duck {
+namespace {
+
+using contract::Result;
+
+/// Keeps a statement alive while its rows are read, even if it has been replaced.
+class RowsOfRebound final : public contract::Rows {
+  public:
+    RowsOfRebound(std::shared_ptr<contract::Statement> statement,
+                  std::unique_ptr<contract::Rows> rows)
+        : statement_(std::move(statement)), rows_(std::move(rows)) {}
+    Result<const contract::Chunk*> next() override { return rows_->next(); }
+    std::uint64_t affected() const override { return rows_->affected(); }
+    const contract::Pause* pause() const override { return rows_->pause(); }
+
+  private:
+    const std::shared_ptr<contract::Statement> statement_;
+    const std::unique_ptr<contract::Rows> rows_;
+};
+
+class BoundStatement final : public contract::Statement {
+  public:
+    BoundStatement(duckdb::ClientContext& context, std::string_view text,
+                   std::vector<names::Reference> references, BindingHooks hooks)
+        : context_(context),
+          text_(text),
+          references_(std::move(references)),
+          hooks_(std::move(hooks)) {}
+
+    Result<void> bind() {
+        std::string bound;
+        try {
+            hooks_.expect_no_failure();
+            auto result = names::bind(text_, references_, SessionScope(context_));
+            if (!result) return failure(std::move(result).error());
+            bound = *std::move(result);
+        } catch (const std::exception& thrown) {
+            return failure(error_from(duckdb::ErrorData(thrown), {}));
+        }
+        if (current_ && bound == bound_) return {};
+        auto prepared = hooks_.prepare(bound);
+        if (!prepared && bound != text_) prepared.error().position = 0;
+        if (!prepared) return std::unexpected(std::move(prepared).error());
+        const auto is_same = [](const contract::Column& one, const contract::Column& other) {
+            return one.name == other.name && one.type == other.type && one.is_list == other.is_list;
+        };
+        // PostgreSQL's exact message: drivers match it and prepare the statement again.
+        if (first_ && !std::ranges::equal(columns(), (*prepared)->columns(), is_same))
+            return failure({.sqlstate = sqlstate::kFeatureNotSupported,
+                            .message = "cached plan must not change result type",
+                            .hint = "Prepare the statement again."});
+        current_ = *std::move(prepared);
+        if (!first_) first_ = current_;
+        bound_ = std::move(bound);
+        return {};
+    }
+
+    std::string_view tag() const override { return current_->tag(); }
+    std::span<const contract::Column> parameters() const override { return first_->parameters(); }
+    std::span<const contract::Column> columns() const override { return first_->columns(); }
+
+    Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> values) override {
+        DLOG_TRY(bind());
+        return owning(current_->run(values));
+    }
+    Result<std::unique_ptr<contract::Rows>> run_as_file(
+        contract::FileFormat format, std::span<const std::optional<std::string>> values) override {
+        DLOG_TRY(bind());
+        return owning(current_->run_as_file(format, values));
+    }
+
+  private:
+    std::unexpected<contract::Error> failure(contract::Error error) const {
+        hooks_.note_failure();
+        return std::unexpected(std::move(error));
+    }
+
+    Result<std::unique_ptr<contract::Rows>> owning(Result<std::unique_ptr<contract::Rows>> rows) {
+        if (!rows || current_ == first_) return rows;
+        return std::make_unique<RowsOfRebound>(current_, *std::move(rows));
+    }
+
+    duckdb::ClientContext& context_;
+    const std::string text_;
+    const std::vector<names::Reference> references_;
+    const BindingHooks hooks_;
+    std::string bound_;
+    /// Owns the descriptions that the caller has received.
+    std::shared_ptr<contract::Statement> first_;
+    std::shared_ptr<contract::Statement> current_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext& context,
+                                                           std::string_view text,
+                                                           BindingHooks hooks) {
+    std::vector<names::Reference> references = names::find_references(text);
+    if (references.empty()) return hooks.prepare(text);
+    auto statement =
+        std::make_unique<BoundStatement>(context, text, std::move(references), std::move(hooks));
+    DLOG_TRY(statement->bind());
+    return statement;
+}
+
+}  // namespace dlog::duck

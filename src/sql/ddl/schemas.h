@@ -1,0 +1,41 @@
+/// CREATE, ALTER and DROP SCHEMA (docs/schemas.md). Each reader is positioned after SCHEMA.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/sql_reader.h"
+#include "ddl/database.h"
+#include "ddl/table.h"
+
+namespace dlog::ddl {
+
+[[nodiscard]] Done create_schema(Database& database, SqlReader& reader);
+[[nodiscard]] Done alter_schema(Database& database, SqlReader& reader);
+[[nodiscard]] Done drop_schemas(Database& database, SqlReader& reader);
+
+/// Drops the objects in the schema or database whose topic is `prefix`, as far as the user may
+/// describe them, but not that topic. Without `cascades`, fails with 2BP01 if there are any.
+[[nodiscard]] Done drop_members(Database& database, const std::string& prefix, bool cascades);
+
+/// Returns the part of a full name that its database and schema contribute. Indexes and constraints
+/// are stored without it.
+[[nodiscard]] Result<std::string> prefix_of(Database& database, const std::string& name);
+
+/// Returns a full name without its prefix.
+[[nodiscard]] Result<std::string> local_name(Database& database, const std::string& name);
+/// Like `choose_name`, for an index, constraint or sequence of the table. The result has no prefix,
+/// and is free in the table's schema.
+[[nodiscard]] Result<std::string> choose_part_name(Database& database, const Table& table,
+                                                   const std::vector<std::string>& columns,
+                                                   std::string_view ending);
+/// Like `check_free`, for the name of an index of the table.
+[[nodiscard]] Done check_free_index(Database& database, const Table& table,
+                                    const std::string& name);
+
+/// Call it before a table gets a new name. If that is in another schema, it checks the names of the
+/// table's indexes there, and moves the table's sequences.
+[[nodiscard]] Done move_parts(Database& database, Table& table, const std::string& name);
+
+}  // namespace dlog::ddl
