@@ -54,6 +54,10 @@ nav:
           - copy.md
           - registry.md
           - postgres.md
+          - enums.md
+          - schemas.md
+          - functions.md
+          - databases.md
           - transactions.md
           - live.md
           - cdc.md
@@ -198,4 +202,6 @@ nav:
           - decisions/0062-iceberg-in-the-object-store.md
           - decisions/0063-external-tables.md
           - decisions/0064-search-segments.md
+          - decisions/0065-schemas.md
+          - decisions/0066-row-ids-and-writes-in-with.md
   - FAQ: faq.md

@@ -46,7 +46,12 @@ export interface Topic {
     | 'live view'
     | 'live query'
     | 'external'
-    | 'location';
+    | 'location'
+    | 'database'
+    | 'schema'
+    | 'enum'
+    | 'domain'
+    | 'function';
   partitions: number;
   records: number;
   records_in_per_second: number;

@@ -1,4 +1,5 @@
 #include "client/sql_messages.h"
+#include "client/sql_database.h"
 
 #include <utility>
 
@@ -206,9 +207,13 @@ std::optional<std::optional<SqlMessage>> read_sql_message(std::uint8_t type, Byt
 }
 
 Buffer sql_startup(std::string_view user, Duration statement_timeout) {
+    return sql_startup(user, "dlog", statement_timeout);
+}
+
+Buffer sql_startup(std::string_view user, std::string_view database, Duration statement_timeout) {
     Writer writer;
     writer.begin(0).number(kVersion);
-    writer.name("user").name(user).name("database").name("dlog");
+    writer.name("user").name(user).name("database").name(database);
     writer.name("application_name").name("dlog");
     writer.name("statement_timeout").name(std::to_string(statement_timeout.ms()));
     writer.name("").end();

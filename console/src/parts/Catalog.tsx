@@ -17,11 +17,11 @@ export interface Relation {
 }
 
 /// `information_schema` omits materialized views, as in PostgreSQL.
-const statement = `SELECT relname, quote_ident(relname) AS rel, relkind, attname, quote_ident(attname) AS att,
-  format_type(atttypid, NULL) AS type
-FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid
-WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v', 'm', 'f') AND attnum > 0 AND NOT attisdropped
-ORDER BY relname, attnum LIMIT ${columnsMax}`;
+const statement = `SELECT CASE nspname WHEN 'public' THEN '' ELSE nspname || '.' END || c.relname AS relname,
+  c.oid::regclass::text AS rel, relkind, attname, quote_ident(attname) AS att, format_type(atttypid, NULL) AS type
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid
+WHERE nspname NOT IN ('pg_catalog', 'information_schema') AND relkind IN ('r', 'v', 'm', 'f') AND attnum > 0 AND NOT attisdropped
+ORDER BY 1, attnum LIMIT ${columnsMax}`;
 const kinds: Record<string, string> = { v: 'view', m: 'live view', f: 'external' };
 const shortTypes: Record<string, string> = {
   'timestamp with time zone': 'timestamptz',

@@ -33,6 +33,7 @@ constexpr std::string_view kMainMacros[] = {
     "session_user() AS dlog_user()",
     "current_role() AS dlog_user()",
     "\"user\"() AS dlog_user()",
+    "current_catalog() AS current_database()",
     "version() AS 'PostgreSQL 15.0 (DLog), 64-bit'",
     "current_schema() AS dlog_search_path()[1]",
     R"(current_schemas(implicit) AS CASE WHEN implicit AND 'pg_catalog' NOT IN dlog_search_path()
@@ -76,8 +77,6 @@ constexpr std::string_view kMacros[] = {
     "pg_get_triggerdef(trigger) AS NULL::VARCHAR, (trigger, pretty) AS NULL::VARCHAR",
     "pg_get_statisticsobjdef(object) AS NULL::VARCHAR",
     "pg_get_statisticsobjdef_columns(object) AS NULL::VARCHAR",
-    "pg_get_functiondef(function) AS NULL::VARCHAR",
-    "pg_get_function_sqlbody(function) AS NULL::VARCHAR",
     "pg_statistics_obj_is_visible(object) AS NULL::BOOLEAN",
     "pg_relation_is_publishable(relation) AS false",
     "pg_available_extensions() AS TABLE FROM pg_available_extensions",
@@ -235,6 +234,11 @@ void add_catalog_functions(duckdb::ClientContext& context) {
     add_session_value(context, "dlog_user", LogicalType::VARCHAR, user_of);
     add_session_value(context, "dlog_search_path", LogicalType::LIST(LogicalType::VARCHAR),
                       path_of);
+    add_session_value(context, "current_database", LogicalType::VARCHAR,
+                      [](duckdb::ClientContext& session) {
+                          const std::string name = database_of(session);
+                          return Value(name.empty() ? std::string(pgcatalog::kDatabase) : name);
+                      });
     add_age_of_transactions(context);
     for (const std::string_view macro : kMainMacros) add_macro(context, macro, DEFAULT_SCHEMA);
     for (const std::string_view macro : kMacros) add_macro(context, macro, kSchema);

@@ -50,7 +50,7 @@ NodeRows index_progress_rows(duckdb::ClientContext& context) {
     using duckdb::Value;
     const auto visible = SessionCatalog::of(context);
     const auto oid_of = [&](const std::string& name) {
-        const auto* const relation = visible->catalog().find(pgcatalog::kPublicSchema, name);
+        const auto* const relation = visible->catalog().of_topic(name);
         return relation != nullptr ? std::int64_t{relation->oid} : 0;
     };
     const auto builds = IndexProgress::Builds::of(context);

@@ -42,13 +42,13 @@ constexpr std::string_view kUsers = R"(SELECT rolname AS usename, oid AS usesysi
     rolcreatedb AS usecreatedb, rolsuper AS usesuper, rolreplication AS userepl,
     rolbypassrls AS usebypassrls, rolpassword AS passwd FROM dlog_roles() WHERE rolcanlogin)";
 constexpr std::string_view kTableGrants = R"(SELECT 'dlog' AS grantor, grantee,
-    'dlog' AS table_catalog, 'public' AS table_schema, table_name, privilege_type,
+    current_database() AS table_catalog, table_schema, table_name, privilege_type,
     'NO' AS is_grantable, CASE privilege_type WHEN 'SELECT' THEN 'YES' ELSE 'NO' END AS with_hierarchy
     FROM dlog_table_grants())";
 constexpr std::string_view kColumnGrants = R"(SELECT 'dlog' AS grantor, grantee, table_catalog,
     table_schema, table_name, column_name, privilege_type, 'NO' AS is_grantable
-    FROM dlog_table_grants() JOIN information_schema.columns USING (table_name)
-    WHERE table_schema = 'public' AND privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'REFERENCES'))";
+    FROM dlog_table_grants() JOIN information_schema.columns USING (table_schema, table_name)
+    WHERE privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'REFERENCES'))";
 
 constexpr std::array<Derived, 20> kDerived = {{
     {"pg_settings", "pg_show_all_settings"},
@@ -61,7 +61,7 @@ constexpr std::array<Derived, 20> kDerived = {{
         0 AS lockers_total, 0 AS lockers_done, 0 AS current_locker_pid,
         tuples_total AS blocks_total, tuples_done AS blocks_done, tuples_total, tuples_done,
         0 AS partitions_total, 0 AS partitions_done
-        FROM dlog_index_builds(), pg_catalog.pg_database)"},
+        FROM dlog_index_builds(), pg_catalog.pg_database WHERE datname = current_database())"},
     {"pg_roles", "dlog_roles"},
     {"pg_authid", "dlog_roles", "SELECT * EXCLUDE (rolconfig) FROM dlog_roles()"},
     {"pg_user", "dlog_roles", kUsers},

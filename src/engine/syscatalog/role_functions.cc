@@ -10,6 +10,8 @@
 #include "base/trim.h"
 #include "contract/role_oid.h"
 #include "duck/errors.h"
+#include "names/databases.h"
+#include "namespaces/session_scope.h"
 #include "pgcatalog/object_names.h"
 #include "syscatalog/node_calls.h"
 #include "syscatalog/session_catalog.h"
@@ -29,6 +31,7 @@ class PrivilegeCache : public duckdb::ClientContextState {
   public:
     struct Privileges {
         bool may_create = true;
+        std::vector<std::string> creatable = {};
         std::map<std::string, TablePrivileges> tables = {};
     };
 
@@ -56,6 +59,7 @@ class PrivilegeCache : public duckdb::ClientContextState {
         contract::Log& log = *SessionState::of(context)->log;
         if (log.node() != nullptr) {
             contract::UserPrivileges told = value_or_raise(log.node()->privileges_of(role));
+            privileges->creatable = std::move(told.creatable);
             privileges->may_create = told.may_create;
             for (const TablePrivileges& table : told.tables)
                 privileges->tables.emplace(table.table, table);
@@ -168,9 +172,8 @@ bool has_column(const pgcatalog::Relation& table, const Value& column) {
 TablePrivileges privileges_to(const PrivilegeQuery& question, const pgcatalog::Relation& relation) {
     if (relation.is_system()) return {.table = relation.name, .may_read = true};
     const auto privileges = question.privileges();
-    const auto found = privileges->tables.find(relation.name);
-    if (found != privileges->tables.end() && relation.schema == pgcatalog::kPublicSchema)
-        return found->second;
+    const auto found = privileges->tables.find(relation.topic);
+    if (found != privileges->tables.end()) return found->second;
     // The node does not know about temporary tables, or tables created in this transaction.
     const bool may_all = question.role.empty() || question.is_super();
     return {
@@ -195,24 +198,76 @@ Value has_relation_privilege(std::string_view known, bool is_of_column, ClientCo
     });
 }
 
+/// `topic` is that of a schema or database, or empty for the default ones.
+bool has_namespace_privilege(const PrivilegeQuery& question, const std::string& topic,
+                             bool is_create) {
+    const auto privileges = question.privileges();
+    if (topic.empty()) return !is_create || privileges->may_create;
+    const auto found = privileges->tables.find(topic);
+    // The node does not know about a schema that this transaction has created.
+    if (found == privileges->tables.end()) return question.role.empty() || question.is_super();
+    if (is_create) return std::ranges::count(privileges->creatable, topic) > 0;
+    return question.role.empty() || found->second.may_read;
+}
+
 Value has_schema_privilege(ClientContext& context, NodeArguments all) {
     const PrivilegeQuery question(context, all, 2);
     const auto catalog = SessionCatalog::newest(context);
     const pgcatalog::Oid schema =
         oid_in(viewer_of(context, *catalog), pgcatalog::ObjectKind::kSchema, question.arguments[0]);
-    if (pgcatalog::schema_name(schema).empty()) return Value();
-    return question.has_any(" create usage ", [&](const std::string& name) {
-        return name == "usage" || schema == pgcatalog::kTemporarySchema ||
-               (schema == pgcatalog::kPublicSchema && question.privileges()->may_create);
+    const std::string_view name = catalog->catalog().schema_name(schema);
+    if (name.empty()) return Value();
+    return question.has_any(" create usage ", [&](const std::string& privilege) {
+        if (names::is_system_schema(name))
+            return privilege == "usage" || schema == pgcatalog::kTemporarySchema;
+        return has_namespace_privilege(question, names::schema_topic(database_of(context), name),
+                                       privilege == "create");
     });
 }
 
-/// There is only one database, so the database argument is ignored.
 Value has_database_privilege(ClientContext& context, NodeArguments all) {
     const PrivilegeQuery question(context, all, 2);
+    const Value& wanted = question.arguments[0];
+    const auto catalog = SessionCatalog::newest(context);
+    std::string topic;
+    for (const pgcatalog::Object& database : catalog->catalog().databases())
+        if (is_given_by_name(wanted) ? database.name == wanted.ToString()
+                                     : database.oid == wanted.GetValue<std::int64_t>())
+            topic = database.topic->name;
+    if (topic.empty() && is_given_by_name(wanted) && !catalog->catalog().databases().empty() &&
+        !names::is_default_database(wanted.ToString()))
+        raise(sqlstate::kInvalidCatalogName,
+              "database \"" + wanted.ToString() + "\" does not exist");
     return question.has_any(" create connect temp temporary ", [&](const std::string& name) {
-        return name != "create" || question.privileges()->may_create;
+        return has_namespace_privilege(question, topic, name == "create");
     });
+}
+
+/// Resolves a name in a GRANT statement to a topic. `kind` is as in `grants::Privileges`. Returns
+/// NULL for a database that does not exist, and for a built-in type or function.
+Value granted_topic(ClientContext& context, NodeArguments arguments) {
+    const std::string kind = arguments[0].ToString();
+    std::vector<std::string> parts;
+    for (const Value& part : arguments.subspan(1)) parts.push_back(part.ToString());
+    if (kind == "database") {
+        const auto topic = value_or_raise(log_of(context).find(names::database_topic(parts[0])));
+        return topic ? Value(topic->name) : Value();
+    }
+    const SessionScope session(context);
+    const names::Scope& scope = session;
+    if (kind == "schema") {
+        const auto schema = scope.find_schema(parts[0]);
+        if (!schema)
+            raise(sqlstate::kInvalidSchemaName, "schema \"" + parts[0] + "\" does not exist");
+        return names::schema_topic(scope.database, *schema);
+    }
+    using enum names::Kind;
+    const auto name = value_or_raise(scope.resolve(kind == "function" ? kFunction
+                                                   : kind == "type"   ? kType
+                                                                      : kRelation,
+                                                   parts));
+    if (!name) return Value();
+    return names::topic_of(*name) + std::string(kind == "function" ? names::kFunctionEnding : "");
 }
 
 Value has_role(ClientContext& context, NodeArguments all) {
@@ -262,8 +317,11 @@ NodeRows member_rows(duckdb::ClientContext& context) {
 
 NodeRows grant_rows(duckdb::ClientContext& context) {
     contract::Node& node = node_of(context);
+    const auto catalog = SessionCatalog::of(context);
     NodeRows rows;
     for (const TablePrivileges& grant : value_or_raise(node.grants())) {
+        const names::Name table = catalog->catalog().split(grant.table);
+        if (table.database != catalog->catalog().database()) continue;
         const std::pair<const char*, bool> privileges[] = {{"SELECT", grant.may_read},
                                                            {"INSERT", grant.may_write},
                                                            {"UPDATE", grant.may_write},
@@ -271,8 +329,8 @@ NodeRows grant_rows(duckdb::ClientContext& context) {
                                                            {"TRUNCATE", grant.may_empty}};
         for (const auto& [name, is_given] : privileges)
             if (is_given)
-                rows.push_back(
-                    {valid_text_value(grant.grantee), valid_text_value(grant.table), name});
+                rows.push_back({valid_text_value(grant.grantee), valid_text_value(table.schema),
+                                valid_text_value(table.object), name});
     }
     return rows;
 }
@@ -301,7 +359,10 @@ void add_role_tables(duckdb::DatabaseInstance& database) {
                     {{"roleid", oid}, {"member", oid}, {"grantor", oid}, {"admin_option", truth}},
                     member_rows});
     add_node_table(database, {"dlog_table_grants",
-                              {{"grantee", text}, {"table_name", text}, {"privilege_type", text}},
+                              {{"grantee", text},
+                               {"table_schema", text},
+                               {"table_name", text},
+                               {"privilege_type", text}},
                               grant_rows});
 }
 
@@ -350,6 +411,11 @@ void add_role_functions(duckdb::DatabaseInstance& database) {
         add("has_column_privilege", 2, std::bind_front(has_relation_privilege, kOfColumn, true));
         add("has_schema_privilege", 1, has_schema_privilege);
         add("has_database_privilege", 1, has_database_privilege);
+        const LogicalType text = LogicalType::VARCHAR;
+        add_node_function(context, {"dlog_granted_topic",
+                                    {{text, text}, {text, text, text}, {text, text, text, text}},
+                                    text,
+                                    granted_topic});
         add("pg_has_role", 1, has_role);
         add_node_function(
             context,

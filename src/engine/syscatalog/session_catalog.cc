@@ -7,6 +7,8 @@
 #include "base/sql_lexer.h"
 #include "contract/client.h"
 #include "duck/errors.h"
+#include "names/databases.h"
+#include "namespaces/session_scope.h"
 #include "pgcatalog/tables.h"
 #include "syscatalog/catalog_sources.h"
 #include "tables/catalog.h"
@@ -77,29 +79,32 @@ class KeptCatalog : public duckdb::ClientContextState {
     CatalogPtr load(duckdb::ClientContext& context) {
         std::vector<RelationSource> sources;
         if (!SessionState::of(context) || is_describing_views(context))
-            return std::make_shared<SessionCatalog>(sources);
+            return std::make_shared<SessionCatalog>(sources, "");
         auto& database = duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase);
-        for (auto& topic : value_or_raise(LogTransaction::of(context, database).log().topics()))
-            sources.push_back({.topic = std::move(topic)});
+        const auto topics = value_or_raise(LogTransaction::of(context, database).log().topics());
+        const std::string name = database_of(context);
+        const auto is_member = names::member_test(topics, name);
+        for (const contract::TopicPtr& topic : topics)
+            if (is_member(topic->name) ||
+                (topic->object_kind() == "database" && topic->name.ends_with("..")))
+                sources.push_back({.topic = topic});
         const std::size_t topic_count = sources.size();
         add_temporary_sources(context, sources);
         const bool is_own = sources.size() > topic_count;
-        if (!is_own) own_.reset();
-        CatalogPtr last = is_own ? own_ : SharedCatalog::instance().get();
-        if (last && std::ranges::equal(sources, last->sources(), is_same_source)) return last;
+        for (const CatalogPtr& last : {own_, SharedCatalog::instance().get()})
+            if (last && last->catalog().database() == name &&
+                std::ranges::equal(sources, last->sources(), is_same_source))
+                return own_ = last;
         describe_views(context, std::span(sources).first(topic_count));
-        auto made = std::make_shared<SessionCatalog>(std::move(sources));
-        if (is_own)
-            own_ = made;
-        else
-            SharedCatalog::instance().set(made);
-        return made;
+        own_ = std::make_shared<SessionCatalog>(std::move(sources), name);
+        if (!is_own) SharedCatalog::instance().set(own_);
+        return own_;
     }
 
     std::mutex mutex_;
     CatalogPtr current_;
     std::mutex load_mutex_;
-    CatalogPtr own_;  ///< the latest catalog, if it has temporary tables
+    CatalogPtr own_;  ///< the session's latest catalog
 };
 
 }  // namespace
@@ -122,28 +127,21 @@ const pgcatalog::Rows& SessionCatalog::rows(const pgcatalog::Relation& table) {
     return found->second;
 }
 
-std::vector<std::string> search_path_of(duckdb::ClientContext& context) {
+std::string database_of(duckdb::ClientContext& context) {
     const auto session = SessionState::of(context);
-    const auto path =
-        session && session->client ? session->client->setting("search_path") : std::nullopt;
-    if (!path) return {"public"};
-    std::vector<std::string> schemas;
-    SqlLexer lexer(*path);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
-        const std::string name = token.value();
-        const pgcatalog::Oid oid = pgcatalog::find_schema(name);
-        if (oid != 0 && oid != pgcatalog::kTemporarySchema &&
-            std::ranges::count(schemas, name) == 0)
-            schemas.push_back(name);
-    }
-    return schemas;
+    return session && session->log ? std::string(session->log->database()) : std::string();
+}
+
+std::vector<std::string> search_path_of(duckdb::ClientContext& context) {
+    return SessionScope(context).schemas();
 }
 
 pgcatalog::Viewer viewer_of(duckdb::ClientContext& context, const SessionCatalog& catalog,
                             std::span<const pgcatalog::Role> roles) {
-    return {.catalog = catalog.catalog(),
-            .sees_public = std::ranges::count(search_path_of(context), "public") > 0,
-            .roles = roles};
+    pgcatalog::Numbers path;
+    for (const std::string& schema : search_path_of(context))
+        path.push_back(catalog.catalog().find_schema(schema));
+    return {.catalog = catalog.catalog(), .path = std::move(path), .roles = roles};
 }
 
 void in_transaction(duckdb::ClientContext& context, const std::function<void()>& work) {

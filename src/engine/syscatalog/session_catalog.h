@@ -14,8 +14,8 @@ namespace dlog::duck {
 /// Thread-safe: sessions that see the same relations share one instance.
 class SessionCatalog {
   public:
-    explicit SessionCatalog(std::vector<pgcatalog::RelationSource> sources)
-        : sources_(std::move(sources)), catalog_(sources_) {}
+    SessionCatalog(std::vector<pgcatalog::RelationSource> sources, std::string database)
+        : sources_(std::move(sources)), catalog_(sources_, std::move(database)) {}
 
     /// Returns the session's catalog. The topic list is fetched at most once per statement.
     static std::shared_ptr<SessionCatalog> of(duckdb::ClientContext& context);
@@ -34,6 +34,8 @@ class SessionCatalog {
     std::map<pgcatalog::Oid, pgcatalog::Rows> rows_;
 };
 
+/// Returns `Log::database` of the session.
+std::string database_of(duckdb::ClientContext& context);
 /// Returns the schemas in the session's search path, without those that do not exist.
 std::vector<std::string> search_path_of(duckdb::ClientContext& context);
 /// The result must not outlive `catalog` and `roles`.

@@ -9,10 +9,12 @@
 #include <string>
 #include <thread>
 
+#include "base/bytes.h"
 #include "base/sqlstate.h"
 #include "base/trim.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
+#include "digest/hash.h"
 #include "duck/errors.h"
 #include "pgcatalog/catalog.h"
 #include "syscatalog/index_progress.h"
@@ -30,7 +32,6 @@ using duckdb::ClientContext;
 using duckdb::LogicalType;
 using duckdb::Value;
 
-constexpr auto kDatabaseOid = static_cast<std::int32_t>(pgcatalog::kDatabaseOid);
 /// Limits the memory for deduplication. Beyond it, a transaction may send a notification twice.
 constexpr std::size_t kRememberedBytesMax = std::size_t{8} << 20;
 
@@ -66,12 +67,28 @@ Value nothing() {
 
 // ---- locks ----
 
-Lock advisory_lock_in(NodeArguments arguments, bool is_shared) {
-    if (arguments.size() == 1) return {arguments[0].GetValue<std::int64_t>(), false, is_shared};
+Value database_value(std::string_view database) {
+    return Value::INTEGER(static_cast<std::int32_t>(pgcatalog::database_oid(database)));
+}
+
+/// The node has one table of locks. A created database has its own keys, because they are XORed
+/// with a hash of its name.
+std::uint64_t lock_mask(ClientContext& context) {
+    const std::string database = database_of(context);
+    if (database.empty()) return 0;
+    return load_big_endian<std::uint64_t>(
+        digest::hash_of(digest::Hash::kSha256, as_bytes(database)).data());
+}
+
+Lock advisory_lock_in(ClientContext& context, NodeArguments arguments, bool is_shared) {
+    const std::uint64_t mask = lock_mask(context);
+    if (arguments.size() == 1)
+        return {arguments[0].GetValue<std::int64_t>() ^ static_cast<std::int64_t>(mask), false,
+                is_shared};
     const auto bits = [&](std::size_t i) -> std::uint64_t {
         return static_cast<std::uint32_t>(arguments[i].GetValue<std::int32_t>());
     };
-    return {static_cast<std::int64_t>(bits(0) << 32U | bits(1)), true, is_shared};
+    return {static_cast<std::int64_t>((bits(0) << 32U | bits(1)) ^ mask), true, is_shared};
 }
 
 struct LockForm {
@@ -82,7 +99,7 @@ struct LockForm {
 };
 
 Value take_lock(const LockForm& form, ClientContext& context, NodeArguments arguments) {
-    const Lock lock = advisory_lock_in(arguments, form.is_shared);
+    const Lock lock = advisory_lock_in(context, arguments, form.is_shared);
     const std::int64_t timeout_ms = lock_timeout_ms(context);
     const std::int64_t wait_ms = timeout_ms == 0 ? contract::Node::kNoTimeLimit : timeout_ms;
     contract::Node& node = node_of(context);
@@ -102,7 +119,7 @@ Value take_lock(const LockForm& form, ClientContext& context, NodeArguments argu
 
 Value release_lock(bool is_shared, ClientContext& context, NodeArguments arguments) {
     const bool had_lock =
-        value_or_raise(node_of(context).unlock(advisory_lock_in(arguments, is_shared)));
+        value_or_raise(node_of(context).unlock(advisory_lock_in(context, arguments, is_shared)));
     if (!had_lock)
         warn(context, std::string("you don't own a lock of type ") +
                           (is_shared ? "ShareLock" : "ExclusiveLock"));
@@ -141,11 +158,13 @@ Value time_value(std::int64_t us) {
     return us == 0 ? Value() : Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(us));
 }
 
-NodeRows advisory_lock_rows(contract::Node& node) {
+NodeRows advisory_lock_rows(ClientContext& context, const std::set<std::int32_t>& others) {
+    const std::uint64_t mask = lock_mask(context);
     NodeRows rows;
-    for (const auto& [lock, process, waits_since_ms] : value_or_raise(node.locks())) {
-        const auto key = static_cast<std::uint64_t>(lock.key);
-        rows.push_back({"advisory", Value::INTEGER(kDatabaseOid), Value(), Value(), Value(),
+    for (const auto& [lock, process, waits_since_ms] : value_or_raise(node_of(context).locks())) {
+        if (others.contains(process)) continue;
+        const auto key = static_cast<std::uint64_t>(lock.key) ^ mask;
+        rows.push_back({"advisory", database_value(database_of(context)), Value(), Value(), Value(),
                         Value(), Value(), Value::BIGINT(static_cast<std::uint32_t>(key >> 32U)),
                         Value::BIGINT(static_cast<std::uint32_t>(key)),
                         Value::SMALLINT(lock.is_pair ? 2 : 1), std::to_string(process) + "/0",
@@ -156,17 +175,24 @@ NodeRows advisory_lock_rows(contract::Node& node) {
     return rows;
 }
 
-/// As in PostgreSQL, a row lock is listed only while a session waits for it.
+/// As in PostgreSQL, a row lock is listed only while a session waits for it. The locks of other
+/// databases are omitted.
 NodeRows lock_rows_of_node(ClientContext& context) {
     constexpr std::array kModeNames = {"RowShareLock", "RowExclusiveLock", "ShareLock",
                                        "ShareRowExclusiveLock", "ExclusiveLock"};
-    NodeRows rows = advisory_lock_rows(node_of(context));
-    for (const SessionInfo& session : value_or_raise(node_of(context).sessions())) {
+    const std::string database = database_of(context);
+    const auto sessions = value_or_raise(node_of(context).sessions());
+    std::set<std::int32_t> others;
+    for (const SessionInfo& session : sessions)
+        if (session.database != database) others.insert(session.process);
+    NodeRows rows = advisory_lock_rows(context, others);
+    for (const SessionInfo& session : sessions) {
+        if (others.contains(session.process)) continue;
         for (const auto& [table, mode, is_row, waits_since_ms] : session.table_locks) {
             const auto catalog = SessionCatalog::of(context);
-            const auto* const relation = catalog->catalog().find(pgcatalog::kPublicSchema, table);
+            const auto* const relation = catalog->catalog().of_topic(table);
             rows.push_back(
-                {is_row ? "tuple" : "relation", Value::INTEGER(kDatabaseOid),
+                {is_row ? "tuple" : "relation", database_value(database),
                  relation == nullptr ? Value()
                                      : Value::INTEGER(static_cast<std::int32_t>(relation->oid)),
                  Value(), Value(), Value(), Value(), Value(), Value(), Value(),
@@ -229,7 +255,10 @@ Value notify(ClientContext& context, NodeArguments arguments) {
     value_or_raise(staged.check_write(topic));
     if (!is_first(context, !session->block->has_savepoints(), channel, payload)) return nothing();
     std::vector<contract::NewRecord> records = {
-        {.topic = topic, .partition = 0, .key = channel, .value = payload}};
+        {.topic = topic,
+         .partition = 0,
+         .key = contract::channel_key(channel, session->log->database()),
+         .value = payload}};
     if (session->client != nullptr)
         records[0].headers.emplace_back(contract::kSenderHeader,
                                         std::to_string(session->client->process_id()));
@@ -275,8 +304,10 @@ std::vector<Value> activity_row(const SessionInfo& session) {
     const contract::Activity& activity = session.activity;
     const bool is_locked = session.waits_for_lock && !session.is_hidden;
     const bool is_idle = activity.phase > contract::SessionPhase::kActive;
-    return {Value::INTEGER(kDatabaseOid),
-            LogCatalog::kDatabase,
+    const std::string_view database = session.database;
+    return {database == "?" ? Value() : database_value(database),
+            database == "?" ? Value()
+                            : valid_text_value(database.empty() ? pgcatalog::kDatabase : database),
             Value::INTEGER(session.process),
             Value(),
             session.user.empty() ? Value() : Value::INTEGER(session.user_oid),
@@ -378,8 +409,11 @@ void add_address_functions(ClientContext& context) {
 
 NodeRows dropped_table_rows(ClientContext& context) {
     NodeRows rows;
+    const auto catalog = SessionCatalog::of(context);
     for (const auto& topic : value_or_raise(SessionState::of(context)->log->dropped_topics()))
-        if (topic->sequence.empty() && (topic->view.empty() || !topic->fields.empty()))
+        if (catalog->catalog().split(topic->name).database == catalog->catalog().database() &&
+            topic->object.empty() && topic->sequence.empty() &&
+            (topic->view.empty() || !topic->fields.empty()))
             rows.push_back({valid_text_value(topic->name), time_value(topic->defined_ns / 1000),
                             optional_text(topic->owner), valid_text_value(topic->id)});
     return rows;

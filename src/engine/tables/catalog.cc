@@ -8,6 +8,8 @@
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
+#include "names/databases.h"
+#include "names/names.h"
 #include "pgcatalog/catalog.h"
 #include "tables/create_table_as.h"
 #include "tables/keyed_table.h"
@@ -15,6 +17,7 @@
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
 #include "userfunctions/user_functions.h"
+#include "usertypes/type_lookup.h"
 
 namespace dlog::duck {
 namespace {
@@ -41,19 +44,33 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
               const std::function<void(CatalogEntry&)>& each) override {
         if (type != CatalogType::TABLE_ENTRY || !SessionState::of(context)) return;
         auto& transaction = LogTransaction::of(context, catalog);
-        for (const auto& topic : value_or_raise(transaction.log().topics()))
-            if (!topic->is_internal && topic->object.empty() && !ddl::is_external_location(*topic))
+        const auto topics = value_or_raise(transaction.log().topics());
+        const auto is_member = names::member_test(topics, transaction.log().database());
+        for (const auto& topic : topics)
+            if (!topic->is_internal && topic->object.empty() &&
+                !ddl::is_external_location(*topic) && is_member(topic->name))
                 each(transaction.keep(make_table(context, topic)));
     }
     void Scan(CatalogType /*type*/, const std::function<void(CatalogEntry&)>& /*each*/) override {}
 
     optional_ptr<CatalogEntry> LookupEntry(CatalogTransaction transaction,
                                            const duckdb::EntryLookupInfo& lookup) override {
-        if (lookup.GetCatalogType() == CatalogType::SCALAR_FUNCTION_ENTRY) {
+        if (const CatalogType type = lookup.GetCatalogType();
+            type == CatalogType::SCALAR_FUNCTION_ENTRY ||
+            type == CatalogType::TABLE_FUNCTION_ENTRY) {
             auto& client = transaction.GetContext();
             const auto state = SessionState::of(client);
-            return state ? find_user_function(client, *this, *state->log, lookup.GetEntryName())
-                         : nullptr;
+            if (!state) return nullptr;
+            const std::string& name = lookup.GetEntryName();
+            auto* const stored =
+                catalog.Cast<LogCatalog>().find_function(client, *this, type, name);
+            if (stored != nullptr || type == CatalogType::TABLE_FUNCTION_ENTRY) return stored;
+            return find_user_function(client, *this, *state->log, name);
+        }
+        if (lookup.GetCatalogType() == CatalogType::TYPE_ENTRY) {
+            auto& client = transaction.GetContext();
+            if (!SessionState::of(client)) return nullptr;
+            return find_type_entry(client, *this, log_of(client), lookup.GetEntryName());
         }
         if (lookup.GetCatalogType() != CatalogType::TABLE_ENTRY) return nullptr;
         if (catalog.Cast<LogCatalog>().is_reserved(lookup.GetEntryName())) return nullptr;
@@ -64,6 +81,8 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         const std::string& table = lookup.GetEntryName();
         const auto topic = at ? log.find_at(table, *at) : log.find(table);
         if (!topic || !topic->object.empty()) return nullptr;
+        // Binding keeps a statement in its database, but a macro can compute a table's name.
+        if (!topic->name.starts_with(names::database_topic(log.log().database()))) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
             if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
         // The session is not null here: a connection without a session finds no topics.
@@ -108,9 +127,8 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
     }
     optional_ptr<CatalogEntry> CreateFunction(CatalogTransaction /*transaction*/,
                                               duckdb::CreateFunctionInfo& /*info*/) override {
-        reject("functions cannot be stored",
-               "Use CREATE TEMP MACRO to define one for this session, or deploy a WebAssembly "
-               "module with `dlog function deploy --sql`.");
+        reject("macros cannot be stored",
+               "Use CREATE FUNCTION, or CREATE TEMP MACRO to define one for this session.");
     }
     optional_ptr<CatalogEntry> CreateSequence(CatalogTransaction /*transaction*/,
                                               duckdb::CreateSequenceInfo& /*info*/) override {
@@ -118,7 +136,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
     }
     optional_ptr<CatalogEntry> CreateType(CatalogTransaction /*transaction*/,
                                           duckdb::CreateTypeInfo& /*info*/) override {
-        reject("types cannot be stored", "Use CREATE TEMP TYPE to define one for this session.");
+        reject_form("CREATE TYPE");
     }
     optional_ptr<CatalogEntry> CreateTableFunction(
         CatalogTransaction /*transaction*/, duckdb::CreateTableFunctionInfo& /*info*/) override {
@@ -201,15 +219,12 @@ duckdb::ErrorData LogCatalog::SupportsCreateTable(duckdb::BoundCreateTableInfo& 
 }
 
 optional_ptr<CatalogEntry> LogCatalog::CreateSchema(CatalogTransaction /*transaction*/,
-                                                    duckdb::CreateSchemaInfo& info) {
-    if (info.on_conflict == duckdb::OnCreateConflict::IGNORE_ON_CONFLICT &&
-        (info.schema == DEFAULT_SCHEMA || info.schema == "public"))
-        return nullptr;
-    reject("all topics are in one schema, \"public\"");
+                                                    duckdb::CreateSchemaInfo& /*info*/) {
+    reject_form("CREATE SCHEMA");
 }
 
 void LogCatalog::DropSchema(ClientContext& /*context*/, duckdb::DropInfo& /*info*/) {
-    reject("all topics are in one schema, which cannot be dropped");
+    reject_form("DROP SCHEMA");
 }
 
 duckdb::unique_ptr<duckdb::LogicalOperator> LogCatalog::BindCreateIndex(

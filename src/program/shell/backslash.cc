@@ -14,25 +14,29 @@ using Kind = BackslashCommand::Kind;
 
 constexpr std::string_view kWhitespace = " \t\r\n;";
 
+/// Lists relations as `schema.name`, or as `name` in `public`, which is their topic's name in the
+/// default database.
+constexpr std::string_view kRelations =
+    "(SELECT c.oid, CASE WHEN nspname = 'public' OR relpersistence = 't' THEN '' "
+    "ELSE nspname || '.' END || relname AS topic "
+    "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
+    "WHERE relkind IN ('r', 'v', 'm', 'f') "
+    "AND nspname NOT IN ('pg_catalog', 'information_schema')) r";
+
 std::string list_topics() {
-    return "SELECT table_name AS topic FROM information_schema.tables WHERE table_schema NOT IN "
-           "('pg_catalog', 'information_schema') AND NOT starts_with(table_name, '__') "
-           "UNION ALL SELECT matviewname FROM pg_matviews ORDER BY 1;";
+    return "SELECT topic FROM " + std::string(kRelations) +
+           " WHERE NOT starts_with(topic, '__') ORDER BY 1;";
 }
 
 std::string describe(std::string_view topic) {
     if (topic.starts_with('"') && topic.ends_with('"') && topic.size() > 1) {
         topic = topic.substr(1, topic.size() - 2);
     }
-    // As in PostgreSQL, `information_schema` has no materialized views.
-    const std::string name = in_quotes(topic, '\'');
-    return "SELECT \"column\", type FROM (SELECT column_name AS \"column\", data_type AS type, "
-           "ordinal_position AS place FROM information_schema.columns "
-           "WHERE table_schema NOT IN ('pg_catalog', 'information_schema') AND table_name = " +
-           name +
-           " UNION ALL SELECT attname, format_type(atttypid, NULL), attnum FROM pg_attribute "
-           "JOIN pg_class c ON c.oid = attrelid WHERE relkind = 'm' AND attnum > 0 AND relname = " +
-           name + ") ORDER BY place;";
+    return "SELECT attname AS \"column\", format_type(atttypid, NULL) AS type FROM pg_attribute "
+           "JOIN " +
+           std::string(kRelations) +
+           " ON r.oid = attrelid WHERE attnum > 0 AND topic = " + in_quotes(topic, '\'') +
+           " ORDER BY attnum;";
 }
 
 bool is_period(std::string_view text) {
@@ -55,6 +59,14 @@ std::optional<BackslashCommand> parse_backslash(std::string_view line) {
     if (name == "dt" || (name == "d" && rest.empty())) {
         return BackslashCommand{Kind::kAsk, list_topics()};
     }
+    if (name == "l")
+        return BackslashCommand{Kind::kAsk,
+                                "SELECT datname AS database FROM pg_database ORDER BY 1;"};
+    if (name == "dn")
+        return BackslashCommand{Kind::kAsk,
+                                "SELECT nspname AS schema FROM pg_namespace WHERE nspname <> "
+                                "'information_schema' AND NOT starts_with(nspname, 'pg_') "
+                                "ORDER BY 1;"};
     if (name == "d" || name == "d+") return BackslashCommand{Kind::kAsk, describe(rest)};
     if (name == "x") return BackslashCommand{Kind::kExpanded, ""};
     if (name == "format") return BackslashCommand{Kind::kFormat, std::move(rest)};
@@ -74,6 +86,8 @@ std::string_view backslash_help() {
 
   \d            list topics
   \d TOPIC      describe a topic's columns
+  \dn           list schemas
+  \l            list databases
   \x            toggle expanded output (one line per value)
   \format NAME  table, expanded, csv or json
   \timing       toggle statement timing

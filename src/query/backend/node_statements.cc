@@ -9,11 +9,13 @@
 
 #include "backend/copy_writer.h"
 #include "backend/local_statement.h"
+#include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "grants/statement.h"
+#include "names/names.h"
 
 namespace dlog::backend {
 
@@ -91,30 +93,56 @@ StatementPtr prepare_set_role(contract::Session& session, SqlReader reader, bool
         });
 }
 
-/// Returns the statement's target tables that are visible to the session's transaction.
-Result<std::vector<std::string>> find_seen_tables(contract::Session& session,
-                                                  const grants::Statement& statement) {
-    std::vector<std::string> seen;
-    const auto* const privileges = std::get_if<grants::Privileges>(&statement.action);
-    if (privileges == nullptr) return seen;
-    for (const std::string& table : privileges->tables) {
-        if (table == contract::kNotificationsTopic) continue;
-        DLOG_TRY(session.prepare("SELECT 1 FROM " + in_quotes(table, '"')));
-        seen.push_back(table);
-    }
-    if (privileges->target != grants::Target::kAllTables) return seen;
-    DLOG_TRY_ASSIGN(
-        const auto select,
-        session.prepare(
-            "SELECT table_name FROM duckdb_tables() WHERE NOT temporary AND NOT internal "
-            "UNION SELECT view_name FROM duckdb_views() WHERE NOT temporary AND NOT internal"));
+/// Returns the values of a query's first column that are not NULL.
+Result<std::vector<std::string>> select_texts(contract::Session& session, const std::string& sql) {
+    std::vector<std::string> texts;
+    DLOG_TRY_ASSIGN(const auto select, session.prepare(sql));
     DLOG_TRY_ASSIGN(const auto rows, select->run({}));
     for (;;) {
         DLOG_TRY_ASSIGN(const contract::Chunk* const chunk, rows->next());
-        if (chunk == nullptr) return seen;
+        if (chunk == nullptr) return texts;
         for (std::size_t row = 0; row < chunk->row_count; ++row)
-            seen.emplace_back(chunk->columns[0].at<std::string_view>(row));
+            if (!chunk->columns[0].is_null_at(row))
+                texts.emplace_back(chunk->columns[0].at<std::string_view>(row));
     }
+}
+
+/// Resolves the statement's names. In a transaction, also lists the targets that it sees.
+Done resolve_targets(contract::Session& session, const grants::Privileges& privileges,
+                     contract::AccessChange& change) {
+    const auto literal = [](std::string_view text) { return in_quotes(text, '\''); };
+    for (const grants::Names& parts : privileges.names) {
+        if (parts.back() == contract::kNotificationsTopic) {
+            change.topics.push_back(parts.back());
+            continue;
+        }
+        DLOG_TRY_ASSIGN(
+            const auto found,
+            select_texts(session, "SELECT dlog_granted_topic(" + literal(privileges.kind) + ", " +
+                                      joined(parts, ", ", literal) + ')'));
+        // The node decides whether a database exists, because the user may be unable to describe
+        // it.
+        if (found.empty() && privileges.kind == "database")
+            change.topics.push_back(names::database_topic(parts[0]));
+        if (found.empty() && privileges.kind == "relation")
+            return contract::fail(sqlstate::kUndefinedTable,
+                                  in_quotes(parts.back(), '"') + " is not a stored relation");
+        if (found.empty()) continue;
+        change.topics.push_back(found[0]);
+        if (!change.seen_tables) continue;
+        if (privileges.kind == "relation")
+            DLOG_TRY(session.prepare("SELECT 1 FROM public." + in_quotes(found[0], '"')));
+        change.seen_tables->push_back(found[0]);
+    }
+    if (!change.seen_tables || privileges.target != grants::Target::kAllTables) return {};
+    DLOG_TRY_ASSIGN(
+        const auto tables,
+        select_texts(
+            session,
+            "SELECT table_name FROM duckdb_tables() WHERE NOT temporary AND NOT internal "
+            "UNION SELECT view_name FROM duckdb_views() WHERE NOT temporary AND NOT internal"));
+    change.seen_tables->insert(change.seen_tables->end(), tables.begin(), tables.end());
+    return {};
 }
 
 }  // namespace
@@ -186,9 +214,9 @@ Done NodeStatements::change_access(contract::Session& session, const grants::Sta
             "cannot execute " + std::string(statement.tag) + " in a read-only transaction");
     }
     contract::AccessChange change{.text = text, .earlier_count = access_count()};
-    if (!is_alone) {
-        DLOG_TRY_ASSIGN(change.seen_tables, find_seen_tables(session, statement));
-    }
+    if (!is_alone) change.seen_tables.emplace();
+    if (const auto* const privileges = std::get_if<grants::Privileges>(&statement.action))
+        DLOG_TRY(resolve_targets(session, *privileges, change));
     DLOG_TRY_ASSIGN(std::vector<Error> warnings, node->stage_access(change));
     has_staged_access_ = true;
     for (Error& warning : warnings) client_.notice(std::move(warning));

@@ -62,6 +62,7 @@ SessionList to_message(std::span<const contract::SessionInfo> sessions) {
         data.process = session.process;
         data.user = session.user;
         data.user_oid = session.user_oid;
+        data.database = session.database;
         data.is_hidden = session.is_hidden;
         data.client_host = session.addresses.client_host;
         data.client_port = session.addresses.client_port;
@@ -89,7 +90,8 @@ std::vector<contract::SessionInfo> sessions_in(const SessionList& message) {
              .start_ms = data.start_ms,
              .waits_for_lock = data.waits_for_lock,
              .blockers = data.blockers,
-             .activity = take_activity(data)});
+             .activity = take_activity(data),
+             .database = data.database});
         for (const auto& [table, mode, is_row, since_ms] : data.table_locks) {
             sessions.back().table_locks.push_back(
                 {table, static_cast<locking::Mode>(mode), is_row, since_ms});
@@ -129,6 +131,7 @@ std::vector<contract::Role> roles_in(const RoleList& message) {
 PrivilegeList to_message(const contract::UserPrivileges& privileges) {
     PrivilegeList message;
     message.may_create = privileges.may_create;
+    message.creatable = privileges.creatable;
     for (const contract::TablePrivileges& one : privileges.tables) {
         message.tables.push_back(
             {one.table, one.grantee, one.may_read, one.may_write, one.may_empty});
@@ -137,7 +140,8 @@ PrivilegeList to_message(const contract::UserPrivileges& privileges) {
 }
 
 contract::UserPrivileges privileges_in(const PrivilegeList& message) {
-    contract::UserPrivileges privileges{.may_create = message.may_create};
+    contract::UserPrivileges privileges{.may_create = message.may_create,
+                                        .creatable = message.creatable};
     for (const auto& one : message.tables) {
         privileges.tables.push_back(
             {one.table, one.grantee, one.may_read, one.may_write, one.may_empty});

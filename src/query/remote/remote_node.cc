@@ -205,6 +205,7 @@ Result<std::vector<contract::Error>> RemoteNode::stage_access(
     ipc::StageAccess question;
     question.text = as_bytes(change.text);
     question.earlier_count = change.earlier_count;
+    question.topics = change.topics;
     question.seen_tables = change.seen_tables;
     DLOG_TRY_ASSIGN(const auto told, call_node<ipc::WarningList>(question));
     std::vector<contract::Error> warnings;

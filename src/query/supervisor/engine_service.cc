@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/result.h"
 #include "base/sqlstate.h"
 #include "columnar/build_request.h"
 #include "ipc/messages/copies.h"
@@ -14,6 +15,7 @@
 #include "replicas/call_body.h"
 #include "supervisor/client_session.h"
 #include "supervisor/column_policy.h"
+#include "supervisor/databases.h"
 #include "supervisor/privileges.h"
 
 namespace dlog::supervisor {
@@ -72,6 +74,9 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
                                                                           access::Caller caller,
                                                                           wire::SessionKind kind) {
     node::Core& core = *settings_.cores.at(home.core().value);
+    if (auto* const statement = std::get_if<wire::HttpStatement>(&kind)) {
+        DLOG_CO_TRY_ASSIGN(statement->database, select_database(core, caller, statement->database));
+    }
     Privileges privileges(core, std::move(caller));
     ClientSession::FindLane find = [this, core = &core, name = privileges.name(),
                                     user = privileges.caller().principal.text()] {

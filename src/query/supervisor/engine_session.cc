@@ -13,6 +13,7 @@
 #include "ipc/session_messages.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "supervisor/databases.h"
 #include "supervisor/idle_waits.h"
 #include "supervisor/shared_services.h"
 #include "wire/messages.h"
@@ -261,6 +262,10 @@ void EngineSession::lose_engine() {
 }
 
 void EngineSession::check_privileges(const Privileges& now) {
+    if (!info_.database.empty() && !has_database(lane_->core(), info_.database)) {
+        return end({.sqlstate = sqlstate::kAdminShutdown,
+                    .message = "terminating session: its database was dropped"});
+    }
     if (loss_ || now.includes(log_.privileges())) return;
     end({.sqlstate = sqlstate::kAdminShutdown,
          .message = "terminating session: its user has lost a privilege",
@@ -360,6 +365,7 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
                         payload_of(Buffer::copy_of(as_bytes(statement.text))));
     }
     const auto session = std::make_shared<EngineSession>(lane, number, privileges, client);
+    session->set_database(wire::database_of(kind));
     if (asked != nullptr) session->limit_time(asked->time_limit);
     lane->add(number, session);
     lane->keeper().offer(privileges);

@@ -43,6 +43,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     void watch_end(port::Notifier* changed) { watcher_ = changed; }
     [[nodiscard]] Buffer take_notifications();
     [[nodiscard]] bool may_rest() const { return node_.is_listening() || node_.holds_locks(); }
+    void set_database(std::string name) { info_.database = std::move(name); }
     void set_addresses(contract::Addresses addresses) { info_.addresses = std::move(addresses); }
     /// Sets a timeout for the first response chunk, after which the session is interrupted.
     void limit_time(Duration limit);

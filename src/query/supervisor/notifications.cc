@@ -120,7 +120,7 @@ void Notifications::unlisten(const ListenerPtr& listener, const std::string& cha
     if (found->second.empty()) by_channel_.erase(found);
     listener->channels.erase(channel);
     // The channel name starts at byte 9, after the message type, length and sender.
-    const std::string name = channel + '\0';
+    const std::string name = channel.substr(0, channel.find('\0')) + '\0';
     std::erase_if(listener->waiting, [&](const Buffer& message) {
         if (!as_text(message.view()).substr(9).starts_with(name)) return false;
         listener->waiting_bytes -= message.size() + kMessageCost;
@@ -237,7 +237,7 @@ void Notifications::deliver(const record::Record& record, std::set<ListenerPtr>&
     wire::Output output;
     output.begin('A');
     output.number(sender_of(record.headers));
-    output.c_string(found->first);
+    output.c_string(std::string_view(found->first).substr(0, found->first.find('\0')));
     output.c_string(payload);
     output.end();
     const Buffer message = Buffer::copy_of(output.view());

@@ -8,6 +8,7 @@
 
 #include "base/sqlstate.h"
 #include "ipc/node_messages.h"
+#include "names/names.h"
 #include "node/cross_core.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/engine_session.h"
@@ -42,6 +43,10 @@ port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Privileges
             // Hide the user name: even a failed authentication does not reveal which users exist.
             all->push_back({.process = info.process, .is_hidden = true});
         }
+        const bool is_known =
+            info.database.empty() ||
+            viewer->may(access::Operation::kDescribe, names::database_topic(info.database));
+        all->back().database = is_known ? info.database : "?";
     }
     if (places.empty()) co_return;
     const auto answer = co_await lane->ask_engine(std::move(question), {}, kActivityMax);

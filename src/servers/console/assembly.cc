@@ -13,6 +13,7 @@
 #include "schema/columns.h"
 #include "schema/external.h"
 #include "schema/live.h"
+#include "schema/object.h"
 
 namespace dlog::console {
 
@@ -29,6 +30,8 @@ std::string model_of(const metadata::ConfigMap& settings) {
         const auto external = schema::parse_external(text->second);
         return external && external->format.empty() ? "location" : "external";
     }
+    if (const auto text = settings.find(schema::kObjectSetting); text != settings.end())
+        return std::string(schema::object_kind(text->second));
     const auto view = settings.find("view");
     return view != settings.end() && !view->second.empty()
                ? "view"

@@ -43,7 +43,8 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
     auto session = co_await self->service_.connect(
         core.ports.spawn, client->caller,
         wire::PostgresClient{.parameters = std::move(client->parameters),
-                             .cancel_key = cancel_key});
+                             .cancel_key = cancel_key,
+                             .database = std::move(client->database)});
     if (!session) {
         self->keys_.remove(cancel_key);
         if (!self->service_.is_compiling()) {

@@ -13,6 +13,7 @@
 #include "node/core.h"
 #include "port/close_after.h"
 #include "port/secure_connection.h"
+#include "supervisor/databases.h"
 #include "wire/messages.h"
 #include "wire/output.h"
 #include "wire/report.h"
@@ -174,7 +175,13 @@ class StartupPhase {
         output.c_string("dlog_cluster_id");
         output.c_string(guard_.core.shared.dir.meta.cluster_id);
         output.end();
-        co_return co_await send(&output);
+        if (!co_await send(&output)) co_return false;
+        auto database = supervisor::select_database(
+            guard_.core, client_.caller,
+            startup->database.empty() ? startup->user : startup->database, startup->user);
+        if (!database) co_return co_await reject(std::move(database).error());
+        client_.database = *std::move(database);
+        co_return true;
     }
 
     /// Writes NegotiateProtocolVersion: the newest supported version and the unrecognized

@@ -30,6 +30,7 @@ struct Client {
     std::vector<std::pair<std::string, std::string>> parameters = {};
     /// When the client's authentication expires.
     Instant ends = kNever;
+    std::string database = {};  ///< empty for the default database
 };
 
 /// Runs the startup phase. Returns nothing if it fails or exceeds the authentication timeout, or if

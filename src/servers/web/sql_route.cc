@@ -34,6 +34,11 @@ constexpr RowEncoding kShapes[] = {
     {"application/vnd.apache.arrow.stream", wire::RowFormat::kArrow},
 };
 
+std::string requested_database(const http::Request& request) {
+    const std::string* const name = request.head.parameter("database");
+    return name == nullptr ? std::string() : *name;
+}
+
 port::Task<http::Response> handle_sql(supervisor::Service* service, const port::Ports* home,
                                       http::Request request, access::Caller caller) {
     const std::string* const accept = request.head.header("accept");
@@ -53,7 +58,8 @@ port::Task<http::Response> handle_sql(supervisor::Service* service, const port::
                                        wire::HttpStatement{.text = std::move(request.body),
                                                            .format = shape->format,
                                                            .at = at->value_or(kNoTimestamp),
-                                                           .uses_record_time = *record_time},
+                                                           .uses_record_time = *record_time,
+                                                           .database = requested_database(request)},
                                        std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
     co_return ResponseStream::response_of(*std::move(rows), shape->content_type);
@@ -96,7 +102,8 @@ port::Task<http::Response> subscribe(supervisor::Service* service, const port::P
     }
     auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
                                        wire::HttpStatement{.text = "SUBSCRIBE " + options + *query,
-                                                           .format = wire::RowFormat::kEvents},
+                                                           .format = wire::RowFormat::kEvents,
+                                                           .database = requested_database(request)},
                                        std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
     co_return ResponseStream::response_of(*std::move(rows), "text/event-stream");

@@ -80,7 +80,8 @@ struct SessionInfo {
     std::vector<std::int32_t> blockers = {};  ///< process IDs of the sessions that block it
     std::vector<TableLock> table_locks = {};
     Activity activity = {};
-    std::string database = {};  ///< empty for the default database
+    /// Empty for the default database, and "?" for one that the viewer may not describe.
+    std::string database = {};
 };
 
 /// The role that owns all tables.
@@ -121,14 +122,18 @@ struct AccessChange {
     /// Inside a transaction, the tables visible to it that the statement could refer to. The node
     /// does not learn of new tables until the commit.
     std::optional<std::vector<std::string>> seen_tables = {};
-    /// The session's setting, by which the names in `text` are resolved.
-    std::string search_path = {};
+    /// See `grants::Privileges::topics`.
+    std::vector<std::string> topics = {};
 };
 
 /// Notifications are the records of this topic: the key is the channel, the value is the payload.
 inline constexpr std::string_view kNotificationsTopic = "__notifications";
 /// The record header that holds the sender's process ID in decimal.
 inline constexpr std::string_view kSenderHeader = "pid";
+/// In a created database, a zero byte and the database's name follow the channel in the key.
+inline std::string channel_key(const std::string& channel, std::string_view database) {
+    return database.empty() ? channel : channel + '\0' + std::string(database);
+}
 inline constexpr std::size_t kChannelBytesMax = 63;
 inline constexpr std::size_t kPayloadBytesMax = 7999;
 

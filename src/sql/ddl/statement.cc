@@ -5,10 +5,13 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "ddl/databases.h"
 #include "ddl/indexes.h"
+#include "ddl/schemas.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
+#include "ddl/user_types.h"
 #include "ddl/views.h"
 #include "schema/sql_parts.h"
 
@@ -42,8 +45,9 @@ Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comm
         return table;
     }
     if (reader.take({"index"})) {
-        DLOG_TRY_ASSIGN(comment.name, read_relation(reader));
-        return table_of_index(database, comment.name);
+        DLOG_TRY_ASSIGN(const std::string index, read_relation(reader));
+        DLOG_TRY_ASSIGN(comment.name, local_name(database, index));
+        return table_of_index(database, index);
     }
     if (reader.take({"constraint"})) {
         DLOG_TRY_ASSIGN(comment.name, read_name(reader));
@@ -72,6 +76,8 @@ Done comment_on(const Call& call) {
         call.database.notice("the comment is ignored: schemas and extensions cannot have comments");
         return {};
     }
+    if (reader.take({"type"}) || reader.take({"domain"}))
+        return comment_on_type(call.database, reader);
     schema::Comment comment;
     DLOG_TRY_ASSIGN(Table table, read_commented(call.database, reader, comment));
     if (!reader.take({"is"})) return syntax_error(reader);
@@ -181,6 +187,9 @@ Done drop_views_of_kind(const Call& call) {
 }
 
 std::optional<Form> read_create(SqlReader& reader) {
+    if (reader.take({"database"})) return Form{{"CREATE DATABASE"}, with_reader<create_database>};
+    if (reader.take({"type"})) return Form{{"CREATE TYPE"}, with_reader<create_enum>};
+    if (reader.take({"domain"})) return Form{{"CREATE DOMAIN"}, with_reader<create_domain>};
     if (reader.take({"view"})) return Form{{"CREATE VIEW"}, create_stored_view<false>};
     if (reader.take({"or", "replace", "view"}))
         return Form{{"CREATE VIEW"}, create_stored_view<true>};
@@ -213,6 +222,7 @@ std::optional<Form> read_create(SqlReader& reader) {
         return Form{{"CREATE INDEX"}, [](const Call& call) {
                         return create_index(call.database, call.reader, true, call.text);
                     }};
+    if (reader.take({"schema"})) return Form{{"CREATE SCHEMA"}, with_reader<create_schema>};
     if (reader.take({"extension"})) return Form{{"CREATE EXTENSION"}, create_extension};
     return std::nullopt;
 }
@@ -226,9 +236,17 @@ std::optional<Form> read_form(SqlReader& reader) {
         return Form{{"ALTER TABLE"}, [](const Call& call) {
                         return alter_table(call.database, call.reader, call.text);
                     }};
+    if (reader.take({"alter", "type"})) return Form{{"ALTER TYPE"}, with_reader<alter_type>};
+    if (reader.take({"alter", "domain"})) return Form{{"ALTER DOMAIN"}, with_reader<alter_type>};
+    if (reader.take({"drop", "type"})) return Form{{"DROP TYPE"}, with_reader<drop_types>};
+    if (reader.take({"drop", "domain"})) return Form{{"DROP DOMAIN"}, with_reader<drop_types>};
     if (reader.take({"alter", "sequence"}))
         return Form{{"ALTER SEQUENCE"}, with_reader<alter_sequence>};
     if (reader.take({"alter", "index"})) return Form{{"ALTER INDEX"}, with_reader<alter_index>};
+    if (reader.take({"alter", "database"}))
+        return Form{{"ALTER DATABASE"}, with_reader<alter_database>};
+    if (reader.take({"drop", "database"}))
+        return Form{{"DROP DATABASE"}, with_reader<drop_database>};
     if (reader.take({"drop", "table"})) return Form{{"DROP TABLE"}, with_reader<drop_tables>};
     if (reader.take({"undrop", "table"})) return Form{{"UNDROP TABLE"}, with_reader<undrop_table>};
     if (reader.take({"drop", "sequence"}))
@@ -244,6 +262,8 @@ std::optional<Form> read_form(SqlReader& reader) {
     if (reader.take({"drop", "continuous", "query"}))
         return Form{{"DROP CONTINUOUS QUERY"}, drop_views_of_kind<ViewKind::kContinuous>};
     if (reader.take({"drop", "index"})) return Form{{"DROP INDEX"}, with_reader<drop_indexes>};
+    if (reader.take({"alter", "schema"})) return Form{{"ALTER SCHEMA"}, with_reader<alter_schema>};
+    if (reader.take({"drop", "schema"})) return Form{{"DROP SCHEMA"}, with_reader<drop_schemas>};
     if (reader.take({"drop", "extension"})) return Form{{"DROP EXTENSION"}, drop_extensions};
     if (reader.take({"truncate"})) return Form{{"TRUNCATE TABLE"}, with_reader<truncate_tables>};
     if (reader.take({"comment", "on"})) return Form{{"COMMENT"}, comment_on};

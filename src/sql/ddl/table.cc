@@ -6,9 +6,11 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
+#include "schema/row_ids.h"
 
 namespace dlog::ddl {
 
@@ -129,6 +131,8 @@ Result<Table> load_table(Database& database, const std::string& name) {
 Result<Table> read_table(Database& database, const std::string& name) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
     if (topic == nullptr) return Failure(database.missing(name));
+    if (!topic->object.empty())
+        return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a table");
     return table_of(topic);
 }
 
@@ -167,6 +171,17 @@ Settings keyed_settings() {
             {"partitions", "1"}};
 }
 
+void allow_row_ids(Settings& settings) {
+    static const Settings plain = {
+        {"retention.ms", "-1"}, {"retention.bytes", "-1"},         {"verification", "false"},
+        {"encryption", "none"}, {"replication.mode", "partition"}, {"cleanup.policy", "delete"}};
+    const auto is_plain = [&](const auto& usual) {
+        const auto given = settings.find(usual.first);
+        return given == settings.end() || given->second == usual.second;
+    };
+    if (std::ranges::all_of(plain, is_plain)) settings.emplace(schema::kRowIdsSetting, "true");
+}
+
 std::string conflict_table_name(std::string_view table) {
     return std::string(table).append(schema::kConflictTableEnding);
 }
@@ -187,14 +202,18 @@ Done drop_conflict_table(Database& database, const std::string& table) {
 
 Result<std::set<std::string>> relation_names(Database& database, const Table* changed) {
     std::set<std::string> names;
-    const auto add = [&](const Table& table) {
+    const auto add = [&](const Table& table) -> Done {
         names.insert(lower_ascii(table.name));
-        for (const std::string& index : table.index_names()) names.insert(lower_ascii(index));
+        for (const std::string& index : table.index_names()) {
+            DLOG_TRY_ASSIGN(const std::string prefix, prefix_of(database, table.name));
+            names.insert(lower_ascii(prefix + index));
+        }
+        return {};
     };
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics)
-        if (changed == nullptr || topic->name != changed->name) add(table_of(topic));
-    if (changed != nullptr) add(*changed);
+        if (changed == nullptr || topic->name != changed->name) DLOG_TRY(add(table_of(topic)));
+    if (changed != nullptr) DLOG_TRY(add(*changed));
     return names;
 }
 

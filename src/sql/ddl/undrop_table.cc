@@ -22,6 +22,7 @@
 #include "base/sqlstate.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
+#include "ddl/schemas.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
@@ -47,7 +48,7 @@ TopicPtr last_dropped(const std::vector<TopicPtr>& dropped, const std::string& n
     TopicPtr last;
     for (const TopicPtr& topic : dropped)
         if (equal_ignoring_case(topic->name, name) && topic->sequence.empty() &&
-            (!last || rank(*topic) > rank(*last)))
+            topic->object.empty() && (!last || rank(*topic) > rank(*last)))
             last = topic;
     return last;
 }
@@ -224,7 +225,9 @@ Done undrop_table(Database& database, SqlReader& reader) {
     for (const std::string& index : table.index_names()) {
         // A UNIQUE constraint and its index are listed under one name, and renamed together.
         if (std::ranges::count(table.index_names(), index) == 0) continue;
-        DLOG_TRY_ASSIGN(const std::string to, unused_name(database, table, index, taken));
+        DLOG_TRY_ASSIGN(const std::string prefix, prefix_of(database, name));
+        DLOG_TRY_ASSIGN(std::string to, unused_name(database, table, prefix + index, taken));
+        DLOG_TRY_ASSIGN(to, local_name(database, to));
         if (to != index) DLOG_TRY(rename_constraint(database, table, index, to));
     }
     return restore_foreign_keys(database, table, *old);

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "ddl/dependents.h"
 #include "ddl/relations.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
@@ -87,18 +88,23 @@ std::string with_view_columns(std::string_view query, const std::string& columns
     return "SELECT * FROM (" + std::string(query) + ") AS named (" + columns + ')';
 }
 
-Done reject_if_read(Database& database, const std::string& table, const std::string& column,
-                    const std::string& verb, const char* hint) {
-    DLOG_TRY_ASSIGN(const auto topics, database.topics());
-    for (const contract::TopicPtr& topic : topics) {
-        if (!reads(database, *topic, table, column)) continue;
-        const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
-        return fail(sqlstate::kDependentObjectsStillExist,
-                    "cannot " + verb + ' ' + part + "table " + quoted(table) + " because the " +
-                        name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
-                    hint);
-    }
-    return {};
+Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlReader& reader) {
+    reader.take({"column"});
+    DLOG_TRY_ASSIGN(const std::string from, read_name(reader));
+    if (!reader.take({"to"})) return syntax_error(reader);
+    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY_ASSIGN(const auto before, database.column_names("TABLE public." + quoted(view->name)));
+    if (std::ranges::count(before, from) == 0)
+        return fail(sqlstate::kUndefinedColumn, "column " + quoted(from) + " does not exist");
+    if (std::ranges::count(before, to) > 0)
+        return fail(sqlstate::kDuplicateColumn, "column " + quoted(to) + " of relation " +
+                                                    quoted(view->name) + " already exists");
+    std::vector<std::string> after = before;
+    std::ranges::replace(after, from, to);
+    DLOG_TRY(
+        redefine(database, view, with_view_columns(view->view, schema::identifiers_text(after))));
+    return follow_column(database, *view, before, from, to);
 }
 
 }  // namespace
@@ -206,8 +212,11 @@ Done drop_views_of(Database& database, const std::string& table) {
         const std::string name = std::move(gone.back());
         gone.pop_back();
         DLOG_TRY_ASSIGN(const auto topics, database.topics());
-        for (const contract::TopicPtr& view : topics) {
-            if (!reads(database, *view, name, {})) continue;
+        for (const contract::TopicPtr& listed : topics) {
+            if (!reads(database, *listed, name, {})) continue;
+            // Another transaction may be dropping or rewriting the view.
+            DLOG_TRY_ASSIGN(const contract::TopicPtr view, database.lock(listed->name));
+            if (view == nullptr || !reads(database, *view, name, {})) continue;
             const bool is_only_a_view = view->is_live() || view->fields.empty();
             if (!is_only_a_view || !drop_view(database, view)) continue;
             database.notice("drop cascades to " + name_of(*view_kind_of(*view)) + ' ' + view->name);
@@ -218,16 +227,19 @@ Done drop_views_of(Database& database, const std::string& table) {
 }
 
 Done check_no_view(Database& database, const std::string& table, const std::string& column) {
-    return reject_if_read(
-        database, table, column, "drop",
-        column.empty()
-            ? "Add CASCADE to drop both."
-            : "Add CASCADE to drop the column anyway. The view can then no longer be queried.");
-}
-
-Done check_no_view_names(Database& database, const std::string& table, const std::string& column) {
-    return reject_if_read(database, table, column, "rename",
-                          "Drop the view, and create it with the new name afterwards.");
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const contract::TopicPtr& topic : topics) {
+        if (!reads(database, *topic, table, column)) continue;
+        const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
+        return fail(
+            sqlstate::kDependentObjectsStillExist,
+            "cannot drop " + part + "table " + quoted(table) + " because the " +
+                name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
+            column.empty()
+                ? "Add CASCADE to drop both."
+                : "Add CASCADE to drop the column anyway. The view can then no longer be queried.");
+    }
+    return {};
 }
 
 Done check_no_materialized_view(Database& database, const std::string& table,
@@ -248,6 +260,8 @@ Done check_no_materialized_view(Database& database, const std::string& table,
 }
 
 Done check_is_table(const contract::Topic& topic) {
+    if (!topic.object.empty())
+        return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is not a table");
     DLOG_TRY(check_not_live(topic));
     if (is_external_location(topic)) return check_not_external(topic, "drop");
     if (topic.view.empty() || !topic.fields.empty()) return {};
@@ -273,9 +287,10 @@ Done alter_view(Database& database, SqlReader& reader, const std::string& text) 
         DLOG_TRY(set_owner(database, topic, reader));
         return expect_end(reader);
     }
-    if (topic->is_live() || !reader.take({"rename", "to"}))
-        return reject("only the owner of a view, and the name of a stored view, can be altered",
+    if (topic->is_live() || !reader.take({"rename"}))
+        return reject("only the owner of a view, and the names of a stored view, can be altered",
                       "Drop and recreate it.");
+    if (!reader.take({"to"})) return rename_view_column(database, topic, reader);
     DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
     DLOG_TRY(expect_end(reader));
     Table view = table_of(topic);

@@ -9,6 +9,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
+#include "names/databases.h"
+#include "names/names.h"
 #include "schema/constraints.h"
 
 namespace dlog::grants {
@@ -27,6 +29,13 @@ constexpr std::size_t kRulesMax = 100'000;
 
 Rule topic_rule(const std::string& principal, Operation operation, const std::string& topic) {
     return {.resource_name = topic, .principal = principal, .operation = operation};
+}
+
+/// Returns the ACL for all topics of a namespace. That of the default ones covers all topics.
+Rule prefix_rule(const std::string& principal, Operation operation, const std::string& prefix) {
+    Rule rule = topic_rule(principal, operation, prefix.empty() ? "*" : prefix);
+    if (!prefix.empty()) rule.pattern_type = access::PatternType::kPrefixed;
+    return rule;
 }
 
 /// Returns the ACLs that SUPERUSER maps to.
@@ -59,8 +68,12 @@ class Planner {
         }
     }
 
-    Result<void> add(const Privileges& change) {
-        DLOG_TRY_ASSIGN(const std::vector<std::string> tables, tables_of(change));
+    Result<void> add(Privileges change) {
+        DLOG_TRY(keep_existing(change));
+        const std::vector<std::string> tables = tables_of(change);
+        // Using a schema, database, function or type needs only that its topic is visible.
+        const bool is_usage = change.has_common && !tables.empty();
+        change.has_read = change.has_read || is_usage;
         const bool changes_rules = change.target != Target::kFutureSequences &&
                                    (change.has_read || change.has_write || change.has_create);
         if (is_open() && (!change.is_grant || !is_above_rules())) {
@@ -85,7 +98,7 @@ class Planner {
                 DLOG_TRY(revoke(change, tables, principal));
             }
         }
-        warn_of_differences(change);
+        warn_of_differences(change, is_usage);
         return {};
     }
 
@@ -196,7 +209,7 @@ class Planner {
              "no privileges were changed: no ACLs exist yet, so every user has full access",
              "The first ACL must name an administrator: ALTER ROLE CURRENT_USER SUPERUSER.");
     }
-    void warn_of_differences(const Privileges& change) {
+    void warn_of_differences(const Privileges& change, bool is_usage) {
         if (change.has_part_of_write) {
             warn(
                 sqlstate::kWarning,
@@ -205,15 +218,29 @@ class Planner {
         }
         if (change.target == Target::kFutureTables) {
             warn(sqlstate::kWarning,
-                 "default privileges apply to all topics, including existing ones");
+                 change.topics == Names{""}
+                     ? "default privileges apply to all topics, including existing ones"
+                     : "default privileges apply to existing objects too");
+        }
+        if (change.has_create && change.is_grant && change.kind == "schema" &&
+            std::ranges::any_of(change.topics, [&](const auto& one) { return has_nested(one); })) {
+            warn(sqlstate::kWarning, "CREATE on the schema public applies to other schemas too");
+        } else if (change.has_create && change.is_grant &&
+                   std::ranges::count(change.topics, "") > 0 && has_databases()) {
+            warn(sqlstate::kWarning, "CREATE on the default database applies to all databases");
+        }
+        if (is_usage && !change.is_grant && change.target == Target::kSchema) {
+            warn(sqlstate::kWarningPrivilegeNotRevoked, "privileges on its tables stay in effect",
+                 "REVOKE ALL ON ALL TABLES IN SCHEMA removes them.");
         }
         if (change.target == Target::kFutureSequences) {
             warn(sqlstate::kWarning, "sequences have no default privileges of their own",
                  "A sequence has the privileges of the table that owns it.");
         }
-        if (change.has_common && !change.is_grant) {
+        if (change.has_common && !change.is_grant && !is_usage && !change.has_create) {
             warn(sqlstate::kWarningPrivilegeNotRevoked,
-                 "all authenticated users keep CONNECT, TEMPORARY, USAGE and EXECUTE");
+                 "all authenticated users keep CONNECT, TEMPORARY, USAGE and EXECUTE on built-in "
+                 "objects");
         }
     }
 
@@ -282,28 +309,95 @@ class Planner {
         return fail(sqlstate::kUndefinedTable, "relation \"" + name + "\" does not exist");
     }
 
-    [[nodiscard]] Result<std::vector<std::string>> tables_of(const Privileges& change) const {
-        std::vector<std::string> names;
-        for (const std::string& name : change.tables) {
-            DLOG_TRY_ASSIGN(std::string found, table_named(name));
-            if (!found.empty()) names.push_back(std::move(found));
+    [[nodiscard]] bool is_namespace(const std::string& topic) const {
+        const auto found = scope_.tables.find(topic);
+        return found != scope_.tables.end() && !found->second.object.empty();
+    }
+    /// Whether the prefix also covers a schema or database other than its own.
+    [[nodiscard]] bool has_nested(const std::string& prefix) const {
+        return std::ranges::any_of(scope_.tables, [&](const auto& one) {
+            return one.first != prefix && one.first.starts_with(prefix) &&
+                   one.first.ends_with('.') && !one.second.object.empty();
+        });
+    }
+    [[nodiscard]] bool has_databases() const {
+        return std::ranges::any_of(scope_.tables,
+                                   [](const auto& one) { return one.second.object == "database"; });
+    }
+
+    /// Normalizes `change.topics`, and removes those that exist only in the transaction.
+    [[nodiscard]] Result<void> keep_existing(Privileges& change) const {
+        const bool are_prefixes = change.kind == "schema" || change.kind == "database";
+        for (const std::string& topic : std::exchange(change.topics, {})) {
+            const std::string name = topic.substr(0, topic.find_last_not_of('.') + 1);
+            if (!are_prefixes) {
+                DLOG_TRY_ASSIGN(std::string found, table_named(topic));
+                if (!found.empty()) change.topics.push_back(std::move(found));
+            } else if (topic.empty() || is_namespace(topic)) {
+                change.topics.push_back(topic);
+            } else if (scope_.seen && scope_.seen->contains(topic)) {
+                continue;
+            } else if (change.kind == "database" &&
+                       (names::is_default_database(name) || !has_databases())) {
+                change.topics.emplace_back();
+            } else {
+                return fail(change.kind == "schema" ? sqlstate::kInvalidSchemaName
+                                                    : sqlstate::kInvalidCatalogName,
+                            std::string(change.kind) + " \"" + name + "\" does not exist");
+            }
         }
-        if (change.target != Target::kAllTables && change.target != Target::kAllSequences)
-            return names;
+        return {};
+    }
+
+    /// Returns the topics that get ACLs of their own.
+    [[nodiscard]] std::vector<std::string> tables_of(const Privileges& change) const {
+        std::vector<std::string> found;
+        const Target target = change.target;
+        if (target == Target::kTables || target == Target::kObjects ||
+            (target == Target::kSchema && change.has_common)) {
+            found = change.topics;
+            std::erase(found, "");
+            // Users of a created database do not lose it with the schema `public`.
+            if (change.kind == "schema")
+                std::erase_if(found, [](const auto& topic) { return topic.ends_with(".."); });
+        }
+        if (target != Target::kAllTables && target != Target::kAllSequences &&
+            target != Target::kAllFunctions)
+            return found;
         for (const auto& [name, table] : scope_.tables) {
             if (name.starts_with("__") || name.ends_with(schema::kConflictTableEnding)) continue;
-            if (table.is_sequence != (change.target == Target::kAllSequences)) continue;
-            const bool is_later = scope_.seen && !table.is_sequence && !scope_.seen->contains(name);
-            if (!is_later || !change.is_grant) names.push_back(name);
+            if (table.is_sequence != (target == Target::kAllSequences)) continue;
+            if (table.object != (target == Target::kAllFunctions ? "function" : "")) continue;
+            const names::Name parts =
+                names::name_of(name, [&](const auto& topic) { return is_namespace(topic); });
+            if (std::ranges::count(change.topics,
+                                   names::schema_topic(parts.database, parts.schema)) == 0)
+                continue;
+            const bool is_later =
+                scope_.seen && target == Target::kAllTables && !scope_.seen->contains(name);
+            if (!is_later || !change.is_grant) found.push_back(name);
         }
-        return names;
+        return found;
+    }
+
+    /// Returns the ACLs on whole namespaces that the statement adds or removes.
+    static std::vector<Rule> prefix_rules(const Privileges& change, const std::string& principal) {
+        std::vector<Rule> rules;
+        const bool has_tables = change.target == Target::kFutureTables ||
+                                (change.target == Target::kAllTables && !change.is_grant);
+        for (const std::string& prefix : change.topics)
+            for (const Operation operation : operations_of(change))
+                if (has_tables || operation == Operation::kCreate)
+                    rules.push_back(prefix_rule(principal, operation, prefix));
+        return rules;
     }
 
     /// Returns a table's auxiliary topics: its sequences and its conflict table, which may not
     /// exist yet.
     [[nodiscard]] std::vector<std::string> helpers_of(const std::string& table) const {
         const auto found = scope_.tables.find(table);
-        if (found == scope_.tables.end() || found->second.is_sequence || table.starts_with("__"))
+        if (found == scope_.tables.end() || found->second.is_sequence ||
+            !found->second.object.empty() || table.starts_with("__"))
             return {};
         std::vector<std::string> helpers = {table + std::string(schema::kConflictTableEnding)};
         if (const auto owned = sequences_.find(table); owned != sequences_.end()) {
@@ -320,15 +414,13 @@ class Planner {
         return operations;
     }
 
-    void grant(const Privileges& change, std::vector<std::string> tables,
+    void grant(const Privileges& change, const std::vector<std::string>& tables,
                const std::string& principal) {
-        if (change.target == Target::kFutureTables || change.target == Target::kSchema) {
-            tables.emplace_back(access::kWildcard);
-        }
-        std::vector<Rule> rules;
+        std::vector<Rule> rules = prefix_rules(change, principal);
         for (const std::string& table : tables) {
             for (const Operation operation : operations_of(change))
-                rules.push_back(topic_rule(principal, operation, table));
+                if (operation != Operation::kCreate)
+                    rules.push_back(topic_rule(principal, operation, table));
             for (const std::string& helper : helpers_of(table)) {
                 rules.push_back(topic_rule(principal, Operation::kRead, helper));
                 if (change.has_write)
@@ -350,9 +442,7 @@ class Planner {
                         const std::string& principal) {
         const std::vector<Operation> operations = operations_of(change);
         std::map<std::string, std::vector<Operation>> taken;
-        if (change.target != Target::kTables && change.target != Target::kAllSequences) {
-            taken[std::string(access::kWildcard)] = operations;
-        }
+        const std::vector<Rule> wide = prefix_rules(change, principal);
         for (const std::string& table : tables) {
             taken[table] = operations;
             const auto keeps = [&](Operation operation) {
@@ -372,7 +462,9 @@ class Planner {
                                   rule.pattern_type == access::PatternType::kLiteral &&
                                   found != taken.end() &&
                                   std::ranges::count(found->second, rule.operation) > 0;
-            if (is_taken) {
+            Rule anywhere = rule;
+            anywhere.host = access::kWildcard;
+            if (is_taken || std::ranges::count(wide, anywhere) > 0) {
                 removed.push_back(std::move(rule));
             } else if (still_allows(rule, change, tables)) {
                 return fail(sqlstate::kInvalidGrantOperation,
@@ -394,11 +486,17 @@ class Planner {
         if (rule.resource_type == ResourceType::kCluster) return change.has_create;
         if (rule.resource_type != ResourceType::kTopic) return false;
         const bool is_prefix = rule.pattern_type == access::PatternType::kPrefixed;
-        if (change.has_create || (!is_prefix && rule.resource_name == access::kWildcard))
-            return true;
-        return std::ranges::any_of(tables, [&](const std::string& table) {
+        if (!is_prefix && rule.resource_name == access::kWildcard) return true;
+        const auto covers = [&](const std::string& table) {
             return is_prefix ? table.starts_with(rule.resource_name) : table == rule.resource_name;
-        });
+        };
+        if (change.has_create && rule.operation != Operation::kRead)
+            return std::ranges::any_of(change.topics, [&](const std::string& prefix) {
+                return covers(prefix) || rule.resource_name.starts_with(prefix);
+            });
+        if (change.target == Target::kFutureTables)
+            return std::ranges::any_of(change.topics, covers);
+        return std::ranges::any_of(tables, covers);
     }
 
     [[nodiscard]] Result<std::string> member_named(const std::string& name) const {

@@ -9,6 +9,7 @@
 
 #include "grants/roles.h"
 #include "grants/statement.h"
+#include "names/names.h"
 
 namespace dlog::grants {
 namespace {
@@ -23,9 +24,19 @@ struct Cluster {
 
     /// Returns the SQLSTATE of the error or of the first warning, or "done".
     std::string run(const std::string& text) {
-        const auto statement = parse_statement(text);
+        auto statement = parse_statement(text);
         if (!statement) return statement.error().sqlstate;
         if (!*statement) return "other";
+        if (auto* const change = std::get_if<Privileges>(&(*statement)->action)) {
+            for (const Names& parts : change->names) {
+                const std::string schema = parts.size() > 1 ? parts[0] : "public";
+                if (change->kind == "database") change->topics.push_back(parts[0] + "..");
+                if (change->kind == "schema")
+                    change->topics.push_back(names::schema_topic("", parts[0]));
+                if (change->kind == "relation")
+                    change->topics.push_back(names::schema_topic("", schema) + parts.back());
+            }
+        }
         const auto plan = plan_statement(**statement, {tables, seen}, access);
         if (!plan) return plan.error().sqlstate;
         return plan->warnings.empty() ? "done" : plan->warnings.front().sqlstate;
@@ -129,7 +140,7 @@ TEST_CASE("statements that cannot be done say why, and change nothing") {
         {"GRANT SELECT ON t TO \"*\"", "42704"},
         {"GRANT SELECT (id) ON t TO ann", "0A000"},
         {"GRANT SELECT ON t TO ann WITH GRANT OPTION", "0A000"},
-        {"GRANT SELECT ON other.t TO ann", "3F000"},
+        {"GRANT SELECT ON ALL TABLES IN SCHEMA other TO ann", "3F000"},
         {"GRANT FLY ON t TO ann", "0LP01"},
         {"GRANT SELECT ON t", "42601"},
         {"GRANT a TO b", "0A000"},

@@ -223,6 +223,8 @@ Result<contract::UserPrivileges> privileges_of(const Access& access, const Table
             access.rules.may(access.policy, caller, Operation::kCreate, ResourceType::kCluster,
                              access::kClusterName)};
     for (const auto& [name, table] : tables) {
+        if (!table.object.empty() && may(Operation::kCreate, name))
+            privileges.creatable.push_back(name);
         privileges.tables.push_back(
             {.table = name,
              .may_read = may(Operation::kRead, name),

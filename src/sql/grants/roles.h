@@ -18,7 +18,8 @@ namespace dlog::grants {
 struct Table {
     bool is_keyed = false;
     bool is_sequence = false;
-    std::string owner = {};  ///< for a sequence: the table that owns it
+    std::string owner = {};   ///< for a sequence: the table that owns it
+    std::string object = {};  ///< the kind of a topic with `sql.object`
 };
 using Tables = std::map<std::string, Table>;
 

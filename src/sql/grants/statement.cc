@@ -11,6 +11,7 @@
 #include "base/sql_literal.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::grants {
 
@@ -29,6 +30,10 @@ std::unexpected<Error> unsupported(std::string message, std::string hint = {}) {
     return contract::fail(sqlstate::kFeatureNotSupported, std::move(message), std::move(hint));
 }
 
+std::unexpected<Error> too_many_names() {
+    return contract::fail(sqlstate::kProgramLimitExceeded, "a list has more than 1000 names");
+}
+
 std::unexpected<Error> no_delegation() {
     return unsupported(
         "delegating privileges is not supported",
@@ -45,14 +50,14 @@ bool is_hash(std::string_view password) {
 
 /// Maps lowercase privilege names to the flags in `to`, according to the statement's target.
 Result<void> set_privileges(const std::set<std::string>& names, bool is_sequence, Privileges& to) {
-    const bool is_table = to.target != Target::kSchema && to.target != Target::kOther;
+    const bool is_table = to.target < Target::kSchema;
     int write_count = 0;
     for (const std::string& name : names) {
         const auto is = [&](Words words) { return std::ranges::count(words, name) > 0; };
         if (name == "all") {
             to.has_read = to.has_write = is_table;
             to.has_create = to.target == Target::kSchema;
-            to.has_common = to.target == Target::kOther;
+            to.has_common = !is_table;
         } else if (is_table && is({"select", "references"})) {
             to.has_read = true;
         } else if (is_table && (name == "usage" || (is_sequence && name == "update"))) {
@@ -140,24 +145,19 @@ class Parser {
         return name == "public" ? std::string(access::kEveryUser) : name;
     }
 
-    Result<void> check_schema(const std::string& name) const {
-        if (name == "public") return {};
-        return contract::fail(sqlstate::kInvalidSchemaName,
-                              "schema \"" + name + "\" does not exist",
-                              "All tables are in the schema \"public\".");
-    }
-
-    Result<std::string> read_schema() {
-        DLOG_TRY_ASSIGN(std::string name, read_name());
-        DLOG_TRY(check_schema(name));
-        return name;
-    }
-
-    Result<std::string> read_table() {
-        DLOG_TRY_ASSIGN(std::string name, read_name());
-        if (!reader_.take_sign('.')) return name;
-        DLOG_TRY(check_schema(name));
-        return read_name();
+    /// Parses a list of names of one kind. Skips the argument types of functions.
+    Result<void> read_objects(std::string_view kind, Privileges& to) {
+        const std::size_t parts_max = kind == "schema" || kind == "database" ? 1 : 3;
+        to.kind = kind;
+        do {
+            if (to.names.size() == kNamesMax) return too_many_names();
+            Names& parts = to.names.emplace_back();
+            do {
+                DLOG_TRY_ASSIGN(parts.emplace_back(), read_name());
+            } while (parts.size() < parts_max && reader_.take_sign('.'));
+            if (kind == "function") (void)schema::take_bracketed(reader_);
+        } while (reader_.take_sign(','));
+        return {};
     }
 
     Result<std::string> read_grantee() {
@@ -168,10 +168,7 @@ class Parser {
     Result<Names> read_list(Result<std::string> (Parser::*read_one)()) {
         Names names;
         do {
-            if (names.size() == kNamesMax) {
-                return contract::fail(sqlstate::kProgramLimitExceeded,
-                                      "a list has more than 1000 names");
-            }
+            if (names.size() == kNamesMax) return too_many_names();
             DLOG_TRY_ASSIGN(names.emplace_back(), (this->*read_one)());
         } while (reader_.take_sign(','));
         return names;
@@ -198,7 +195,7 @@ class Parser {
     /// Returns true if the objects are sequences.
     Result<bool> read_target(Privileges& to) {
         if (take("all")) {
-            to.target = Target::kOther;
+            to.target = Target::kAllFunctions;
             if (take("tables")) {
                 to.target = Target::kAllTables;
             } else if (take("sequences")) {
@@ -207,7 +204,7 @@ class Parser {
                 return wrong();
             }
             if (!reader_.take({"in", "schema"})) return wrong();
-            DLOG_TRY(read_list(&Parser::read_schema));
+            DLOG_TRY(read_objects("schema", to));
             return to.target == Target::kAllSequences;
         }
         // A table may have a name such as `type`.
@@ -219,11 +216,16 @@ class Parser {
         const bool is_schema = has_kind && take("schema");
         if (is_schema || (has_kind && take("database"))) {
             to.target = Target::kSchema;
-            DLOG_TRY(read_list(is_schema ? &Parser::read_schema : &Parser::read_name));
+            DLOG_TRY(read_objects(is_schema ? "schema" : "database", to));
             return false;
         }
-        if (has_kind &&
-            take_any({"function", "procedure", "routine", "type", "domain", "language"})) {
+        const bool is_type = has_kind && take_any({"type", "domain"});
+        if (is_type || (has_kind && take_any({"function", "procedure", "routine"}))) {
+            to.target = Target::kObjects;
+            DLOG_TRY(read_objects(is_type ? "type" : "function", to));
+            return false;
+        }
+        if (has_kind && take("language")) {
             to.target = Target::kOther;
             while (!reader_.is_at_end() && !reader_.peek().is(to.is_grant ? "to" : "from"))
                 reader_.skip();
@@ -231,7 +233,7 @@ class Parser {
         }
         const bool is_sequence = has_kind && take("sequence");
         if (!is_sequence) (void)take("table");
-        DLOG_TRY_ASSIGN(to.tables, read_list(&Parser::read_table));
+        DLOG_TRY(read_objects("relation", to));
         return is_sequence;
     }
 
@@ -252,13 +254,15 @@ class Parser {
     }
 
     Result<Statement> read_default_privileges() {
+        Privileges privileges{.target = Target::kOther};
         for (int clause = 0; clause < 2; ++clause) {
             // FOR ROLE is ignored: tables have no owner, so the privileges apply to all tables.
             if (reader_.take({"for", "role"}) || reader_.take({"for", "user"}))
                 DLOG_TRY(read_list(&Parser::read_role_name));
-            if (reader_.take({"in", "schema"})) DLOG_TRY(read_list(&Parser::read_schema));
+            if (reader_.take({"in", "schema"})) DLOG_TRY(read_objects("schema", privileges));
         }
-        Privileges privileges{.is_grant = take("grant"), .target = Target::kOther};
+        if (privileges.names.empty()) privileges.names = {{"public"}};
+        privileges.is_grant = take("grant");
         if (!privileges.is_grant && !take("revoke")) return wrong();
         if (reader_.take({"grant", "option"})) return no_delegation();
         DLOG_TRY_ASSIGN(const Names granted, read_list(&Parser::read_granted));

@@ -22,21 +22,29 @@ enum class Target : std::uint8_t {
     kAllSequences,
     kFutureTables,  ///< ALTER DEFAULT PRIVILEGES
     kFutureSequences,
-    kSchema,  ///< or the database
-    kOther,   ///< functions, types and other objects that all users may use
+    kSchema,   ///< or the database
+    kObjects,  ///< functions or types, by name
+    kAllFunctions,
+    kOther,  ///< objects that all users may use, such as languages
 };
 
 /// GRANT or REVOKE of privileges.
 struct Privileges {
     bool is_grant = true;
     Target target = Target::kTables;
-    std::vector<std::string> tables = {};
+    /// What `names` are: "relation", "schema", "database", "type" or "function".
+    std::string_view kind = "schema";
+    /// The parts of each name, without quotes.
+    std::vector<Names> names = {};
+    /// The topic of each name, which the caller resolves for its session. That of a schema or
+    /// database is the prefix of its members. Built-in functions and types are left out.
+    std::vector<std::string> topics = {};
     bool has_read = false;
     bool has_write = false;
     /// Only some of INSERT, UPDATE and DELETE are named. ACLs do not distinguish them.
     bool has_part_of_write = false;
     bool has_create = false;
-    /// The statement names a privilege that all users have, such as CONNECT.
+    /// The statement names CONNECT, TEMPORARY, USAGE or EXECUTE.
     bool has_common = false;
     Names grantees = {};
 };

@@ -17,8 +17,10 @@ using namespace dlog::grants;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     (void)without_password(text);
-    const auto statement = parse_statement(text);
+    auto statement = parse_statement(text);
     if (!statement || !*statement) return 0;
+    if (auto* const change = std::get_if<Privileges>(&(*statement)->action))
+        for (const Names& parts : change->names) change->topics.push_back(parts.back());
     Access access{
         .policy = {.is_open_without_rules = true}, .caller = {}, .rules = {}, .users = {"ann"}};
     access.rules.add_role("staff");

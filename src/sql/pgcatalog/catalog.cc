@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "base/sql_lexer.h"
+#include "names/binding.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "schema/comments.h"
@@ -42,6 +43,11 @@ constexpr Oid kOidCount = (Oid{1} << 31) - kFirstOid;
 std::uint64_t hash_of(std::string_view text, std::uint64_t hash = 0xCBF29CE484222325) {
     for (const char c : text) hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100000001B3;
     return (hash ^ 0xFFU) * 0x100000001B3;
+}
+
+Oid hashed_place(Oid parent, std::string_view kind, std::string_view name) {
+    const std::uint64_t hash = hash_of(name, hash_of(kind, hash_of(std::to_string(parent))));
+    return static_cast<Oid>((hash >> 8U) % kOidCount);
 }
 
 /// The columns of a topic that declares none.
@@ -116,6 +122,7 @@ class CatalogMaker {
             names.insert(source.topic->name);
             if (source.topic->is_live()) live_names.insert(source.topic->name);
         }
+        add_objects(sources);
         std::vector<std::pair<const RelationSource*, Relation*>> made;
         for (const RelationSource& source : sources)
             if (!is_hidden(*source.topic, names) && !is_part_of_view(*source.topic, live_names))
@@ -153,6 +160,7 @@ class CatalogMaker {
 
     static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
+        if (!topic.object.empty()) return true;
         if (!topic.external.empty() && topic.fields.empty()) return true;  // a location
         // A continuous query's topic holds only its progress.
         return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
@@ -162,8 +170,7 @@ class CatalogMaker {
 
     /// Derives an OID by hashing the names. On a collision, takes the next free OID.
     Oid new_oid(Oid parent, std::string_view kind, std::string_view name = {}) {
-        const std::uint64_t hash = hash_of(name, hash_of(kind, hash_of(std::to_string(parent))));
-        auto place = static_cast<Oid>((hash >> 8U) % kOidCount);
+        Oid place = hashed_place(parent, kind, name);
         while (!taken_.insert(place).second) place = (place + 1) % kOidCount;
         return kFirstOid + place;
     }
@@ -181,12 +188,70 @@ class CatalogMaker {
         return found == nullptr ? nullptr : &catalog_.own_.at(found->oid);
     }
 
+    /// Finds the relation that a setting of `from` names.
+    Relation* find_named(const Relation& from, std::string_view name) {
+        const Relation* const found = from.schema == kTemporarySchema
+                                          ? catalog_.find(kTemporarySchema, name)
+                                          : catalog_.of_topic(name);
+        return found == nullptr ? nullptr : &catalog_.own_.at(found->oid);
+    }
+
+    void add_objects(std::span<const RelationSource> sources) {
+        if (!catalog_.database_.empty())
+            catalog_.namespaces_.insert(names::database_topic(catalog_.database_));
+        for (const RelationSource& source : sources)
+            if (!source.topic->object.empty() && source.topic->name.ends_with('.'))
+                catalog_.namespaces_.insert(source.topic->name);
+        // A topic that was created through Kafka's API must not replace a built-in schema.
+        for (const char* name : {"pg_catalog", "information_schema", "pg_temp", "pg_temp_1"})
+            catalog_.namespaces_.erase(names::schema_topic(catalog_.database_, name));
+        // The topic of a schema sorts before its members, but uncommitted topics may come last.
+        for (const bool wants_namespaces : {true, false})
+            for (const RelationSource& source : sources)
+                if (!source.topic->object.empty() &&
+                    source.topic->name.ends_with('.') == wants_namespaces)
+                    add_object(source.topic);
+    }
+
+    void add_object(const contract::TopicPtr& topic) {
+        for (const std::string* text : {&topic->name, &topic->owner, &topic->object})
+            version_ = hash_of(*text, version_);
+        Object object{topic};
+        object.owner = topic->owner.empty() ? kOwner : topic->owner;
+        if (const auto comments = schema::parse_comments(topic->comments);
+            comments && !comments->empty())
+            object.comment = comments->front().text;
+        const auto [database, schema, name] = catalog_.split(topic->name);
+        const std::string_view kind = topic->object_kind();
+        if (name.empty() && schema == names::kPublic) {
+            object.name = database;
+            object.oid = database_oid(database);
+            catalog_.databases_.push_back(std::move(object));
+        } else if (name.empty()) {
+            object.name = schema;
+            object.oid = new_oid(0, "schema", schema);
+            catalog_.schemas_.push_back(std::move(object));
+        } else if (kind != "schema" && kind != "database") {
+            object.name = name;
+            if (kind == "function" && name.ends_with(names::kFunctionEnding))
+                object.name.resize(name.size() - names::kFunctionEnding.size());
+            object.schema = catalog_.find_schema(schema);
+            object.oid = new_oid(object.schema, kind, name);
+            catalog_.objects_.push_back(std::move(object));
+        }
+    }
+
     Relation& add_topic(const RelationSource& source) {
         const contract::Topic& topic = *source.topic;
-        const Oid schema = source.is_temporary ? kTemporarySchema : kPublicSchema;
+        const names::Name name =
+            source.is_temporary ? names::Name{.object = topic.name} : catalog_.split(topic.name);
+        const Oid schema =
+            source.is_temporary ? kTemporarySchema : catalog_.find_schema(name.schema);
         catalog_.has_temporary_ |= source.is_temporary;
-        Relation& relation = add(
-            {.oid = new_oid(schema, "relation", topic.name), .name = topic.name, .schema = schema});
+        Relation& relation = add({.oid = new_oid(schema, "relation", name.object),
+                                  .name = name.object,
+                                  .schema = schema,
+                                  .topic = source.is_temporary ? "" : topic.name});
         if (!topic.owner.empty()) relation.owner = topic.owner;
         for (const std::string* text :
              {&topic.name, &topic.owner, &topic.view, &topic.live.query, &topic.indexes,
@@ -223,6 +288,8 @@ class CatalogMaker {
             relation.qualified_query =
                 schema::self_contained(source.qualified_view).value_or(relation.query);
         }
+        relation.query = catalog_.unbind(relation.query);
+        relation.qualified_query = catalog_.unbind(relation.qualified_query, true);
         add_columns(relation, source.view_columns    ? *source.view_columns
                               : topic.fields.empty() ? record_fields()
                                                      : topic.fields);
@@ -245,12 +312,13 @@ class CatalogMaker {
                 .type = known->second,
                 .is_required = field.is_key || field.is_required,
                 .default_value = default_text(
-                    schema::self_contained(field.default_value).value_or(""), known->second)};
+                    catalog_.unbind(schema::self_contained(field.default_value).value_or("")),
+                    known->second)};
             if (field.is_generated()) {
                 // Before version 18, pg_dump and psql would print a 'v' column as a DEFAULT.
                 column.generated = 's';
-                column.default_value =
-                    expression_text(schema::self_contained(field.generation).value_or("NULL"));
+                column.default_value = expression_text(
+                    catalog_.unbind(schema::self_contained(field.generation).value_or("NULL")));
             }
             if (!column.default_value.empty())
                 column.default_oid = new_oid(relation.oid, "default", field.name);
@@ -302,7 +370,7 @@ class CatalogMaker {
     /// The fields determine the key's columns. A `constraints` entry may add a name and an order.
     void add_key(Relation& table, const contract::Topic& topic,
                  const std::vector<schema::Constraint>& rules) {
-        schema::Constraint key{.name = topic.name + "_pkey", .kind = ConstraintKind::kPrimaryKey};
+        schema::Constraint key{.name = table.name + "_pkey", .kind = ConstraintKind::kPrimaryKey};
         for (const contract::Field& field : topic.fields)
             if (field.is_key) key.columns.push_back(field.name);
         const auto line = std::ranges::find(rules, key.kind, &schema::Constraint::kind);
@@ -319,7 +387,7 @@ class CatalogMaker {
             column.identity = rule.is_always ? 'a' : 'd';
             column.default_value.clear();
             column.default_oid = 0;
-            if (const Relation* const sequence = catalog_.find(table.schema, rule.name);
+            if (const Relation* const sequence = find_named(table, rule.name);
                 sequence != nullptr && sequence->sequence)
                 column.sequence = sequence->oid;
         }
@@ -356,7 +424,9 @@ class CatalogMaker {
         auto rules = schema::parse_constraints(topic.constraints)
                          .value_or(std::vector<schema::Constraint>());
         std::erase_if(rules, [](schema::Constraint& rule) { return !make_showable(rule); });
-        if (topic.is_keyed() && !topic.is_materialized()) add_key(table, topic, rules);
+        for (schema::Constraint& rule : rules) rule.condition = catalog_.unbind(rule.condition);
+        if (std::ranges::any_of(topic.fields, &contract::Field::is_key) && !topic.is_materialized())
+            add_key(table, topic, rules);
         std::set<std::string_view> with_index;
         for (const schema::Constraint& rule : rules) {
             if (rule.kind == ConstraintKind::kUnique || rule.kind == ConstraintKind::kIndex)
@@ -376,15 +446,15 @@ class CatalogMaker {
 
     void link_view(Relation& view, const RelationSource& source) {
         for (const std::string& name : source.reads) {
-            const Relation* read = catalog_.find(view.schema, name);
-            if (read == nullptr) read = catalog_.find(kPublicSchema, name);
+            const Relation* read = find_named(view, name);
+            if (read == nullptr) read = catalog_.of_topic(name);
             if (read != nullptr && std::ranges::count(view.reads, read->oid) == 0)
                 view.reads.push_back(read->oid);
         }
     }
 
     void link_sequence(const Relation& relation) {
-        Relation* const table = find_own(relation.schema, relation.sequence->owner_table);
+        Relation* const table = find_named(relation, relation.sequence->owner_table);
         if (table == nullptr || table->kind != Kind::kTable) return;
         if (const std::int64_t number = table->column_number(relation.sequence->owner_column))
             table->columns.at(number - 1).sequence = relation.oid;
@@ -410,7 +480,7 @@ class CatalogMaker {
     /// Leaves `other_table` 0 if the referenced table is not visible to the session.
     void link_foreign_key(Constraint& key) {
         Relation& table = catalog_.own_.at(key.table);
-        Relation* const other = find_own(table.schema, key.rule.table);
+        Relation* const other = find_named(table, key.rule.table);
         if (other == nullptr) return;
         key.other_columns = numbers_of(*other, key.rule.table_columns);
         const Relation* const index = referenced_index(*other, key.other_columns);
@@ -463,6 +533,10 @@ Oid find_schema(std::string_view name) {
     return fact ? (*fact)["oid"].number() : 0;
 }
 
+Oid database_oid(std::string_view database) {
+    return database.empty() ? kDatabaseOid : kFirstOid + hashed_place(0, "database", database);
+}
+
 std::int64_t Relation::column_number(std::string_view wanted) const {
     const auto found = std::ranges::find_if(
         columns, [&](const Attribute& each) { return equal_ignoring_case(each.name, wanted); });
@@ -493,13 +567,58 @@ const Relation* find_system_relation(std::string_view schema, std::string_view n
     return nullptr;
 }
 
-Catalog::Catalog(std::span<const RelationSource> sources) {
+Catalog::Catalog(std::span<const RelationSource> sources, std::string database)
+    : database_(std::move(database)) {
     for (const Relation& relation : system_relations()) {
         all_.push_back(&relation);
         by_name_.emplace(std::pair<Oid, std::string_view>(relation.schema, relation.name),
                          &relation);
     }
     CatalogMaker(*this).make(sources);
+}
+
+std::string_view Catalog::schema_name(Oid schema) const {
+    const auto found = std::ranges::find(schemas_, schema, &Object::oid);
+    return found == schemas_.end() ? pgcatalog::schema_name(schema) : found->name;
+}
+
+Oid Catalog::find_schema(std::string_view name) const {
+    if (name == names::kPublic) return kPublicSchema;
+    const auto found = std::ranges::find(schemas_, name, &Object::name);
+    return found == schemas_.end() ? pgcatalog::find_schema(name) : found->oid;
+}
+
+names::HasNamespace Catalog::has_namespace() const {
+    return [this](const std::string& topic) { return namespaces_.contains(topic); };
+}
+
+names::Name Catalog::split(std::string_view topic) const {
+    return names::name_of(topic, has_namespace());
+}
+
+std::string Catalog::unbind(std::string_view sql, bool qualifies_public) const {
+    if (sql.empty() || (namespaces_.empty() && objects_.empty())) return std::string(sql);
+    std::string text = names::unbind(sql, has_namespace(), qualifies_public);
+    if (!qualifies_public) return text;
+    const auto references = names::find_references(text);
+    for (auto each = references.rbegin(); each != references.rend(); ++each) {
+        const bool is_function = each->kind == names::Kind::kFunction;
+        if (each->parts.size() != 1 || (!is_function && each->kind != names::Kind::kType)) continue;
+        const auto is_it = [&](const Object& object) {
+            return object.schema == kPublicSchema && object.name == each->parts[0] &&
+                   (object.topic->object_kind() == "function") == is_function;
+        };
+        // In a created database, a stored object always has its prefix, so this one is built in.
+        if (database_.empty() && std::ranges::any_of(objects_, is_it))
+            text.insert(each->begin, "public.");
+    }
+    return text;
+}
+
+const Relation* Catalog::of_topic(std::string_view topic) const {
+    const names::Name name = split(topic);
+    const Relation* const found = find(find_schema(name.schema), name.object);
+    return found != nullptr && found->topic == topic ? found : nullptr;
 }
 
 const Relation* Catalog::relation(Oid oid) const {

@@ -1,9 +1,11 @@
 /// Topics as PostgreSQL's relations: tables, views, sequences and indexes, each with its oid.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,14 +13,16 @@
 #include <vector>
 
 #include "contract/log.h"
+#include "names/names.h"
 #include "pgcatalog/rows.h"
 #include "pgcatalog/types.h"
 #include "schema/constraints.h"
 #include "schema/sequence.h"
+#include "schema/user_types.h"
 
 namespace dlog::pgcatalog {
 
-/// The only database, and the role that owns it and every object that has no other owner.
+/// The default database, and the role that owns it and every object that has no other owner.
 inline constexpr std::string_view kDatabase = "dlog";
 /// pgAdmin treats a database with a smaller OID as a system database, and hides it.
 inline constexpr Oid kDatabaseOid = 16384;
@@ -36,10 +40,25 @@ inline constexpr Oid kPropertyMethod = 16000;
 /// The foreign server of all external tables, and its wrapper.
 inline constexpr std::string_view kExternalServer = "dlog_external";
 
-/// Empty if there is no such schema.
+/// These two know only the built-in schemas, and return an empty name or 0 for others.
 [[nodiscard]] std::string_view schema_name(Oid schema);
-/// 0 if there is no such schema.
 [[nodiscard]] Oid find_schema(std::string_view name);
+/// `database` is empty for the default database.
+[[nodiscard]] Oid database_oid(std::string_view database);
+
+/// A topic with the setting `sql.object`: a database, schema, type or function.
+struct Object {
+    contract::TopicPtr topic;
+    Oid oid = 0;
+    /// The schema of a type or function.
+    Oid schema = 0;
+    std::string name = {};  ///< without its namespace, and without `names::kFunctionEnding`
+    std::string owner = {};
+    std::string comment = {};
+    /// Set for an enum or domain, with the OIDs of its labels or constraints.
+    std::optional<schema::UserType> type = {};
+    Numbers parts = {};
+};
 
 /// A topic, or a temporary table described as one, plus metadata that only the engine has.
 struct RelationSource {
@@ -66,6 +85,8 @@ struct Attribute {
     char generated = 0;
     /// The sequence that belongs to the column, if there is one.
     Oid sequence = 0;
+    /// An enum, a domain or an array of one, for which `type` is only the representation. Else 0.
+    Oid user_type = 0;
     std::string comment = {};
 };
 
@@ -122,6 +143,7 @@ struct Relation {
     std::string name;
     Oid schema = kPublicSchema;
     Kind kind = Kind::kTable;
+    std::string topic = {};  ///< empty for an index, and for a temporary or system relation
     std::string owner = std::string(kOwner);
     std::vector<Attribute> columns = {};
     /// The row type and its array type; 0 for sequences and indexes.
@@ -148,9 +170,7 @@ struct Relation {
     [[nodiscard]] std::int64_t column_number(std::string_view column) const;
     [[nodiscard]] const Attribute* column(std::int64_t number) const;
     /// It belongs to `pg_catalog` or `information_schema`.
-    [[nodiscard]] bool is_system() const {
-        return schema != kPublicSchema && schema != kTemporarySchema;
-    }
+    [[nodiscard]] bool is_system() const { return oid < kDatabaseOid; }
 };
 
 /// The tables and views of `pg_catalog` and `information_schema`.
@@ -161,20 +181,37 @@ struct Relation {
 /// An immutable snapshot of all relations that are visible to one session.
 class Catalog {
   public:
-    explicit Catalog(std::span<const RelationSource> sources);
+    /// `database` is as in `Log::database`. `sources` must not have members of other databases.
+    explicit Catalog(std::span<const RelationSource> sources, std::string database = {});
     Catalog(const Catalog&) = delete;
     Catalog& operator=(const Catalog&) = delete;
 
     /// Includes the system relations.
     [[nodiscard]] const std::vector<const Relation*>& relations() const { return all_; }
     [[nodiscard]] const std::vector<Constraint>& constraints() const { return constraints_; }
+    /// The created databases, the created schemas of this one, and its types and functions.
+    [[nodiscard]] const std::vector<Object>& databases() const { return databases_; }
+    [[nodiscard]] const std::vector<Object>& schemas() const { return schemas_; }
+    [[nodiscard]] const std::vector<Object>& objects() const { return objects_; }
+    [[nodiscard]] const std::string& database() const { return database_; }
+    [[nodiscard]] std::string_view database_name() const {
+        return database_.empty() ? kDatabase : database_;
+    }
     [[nodiscard]] bool has_temporary() const { return has_temporary_; }
     /// Changes whenever any relation's definition does. Exposed as `xmin`.
     [[nodiscard]] std::int64_t version() const { return version_; }
 
+    /// Like the free functions, but for created schemas too.
+    [[nodiscard]] std::string_view schema_name(Oid schema) const;
+    [[nodiscard]] Oid find_schema(std::string_view name) const;
+    [[nodiscard]] names::Name split(std::string_view topic) const;
+    /// Replaces the topic names in stored SQL by `schema.object`.
+    [[nodiscard]] std::string unbind(std::string_view sql, bool qualifies_public = false) const;
+
     /// These lookups return null if the object does not exist.
     [[nodiscard]] const Relation* relation(Oid oid) const;
     [[nodiscard]] const Relation* find(Oid schema, std::string_view name) const;
+    [[nodiscard]] const Relation* of_topic(std::string_view topic) const;
     [[nodiscard]] const Constraint* constraint(Oid oid) const;
     /// The relation whose `row_type`, `array_type` or `rule` this is.
     [[nodiscard]] const Relation* owner_of(Oid oid) const;
@@ -182,6 +219,13 @@ class Catalog {
   private:
     friend class CatalogMaker;
 
+    [[nodiscard]] names::HasNamespace has_namespace() const;
+
+    std::string database_;
+    std::set<std::string> namespaces_;  ///< their topics
+    std::vector<Object> databases_;
+    std::vector<Object> schemas_;
+    std::vector<Object> objects_;
     std::map<Oid, Relation> own_;
     std::vector<const Relation*> all_;
     std::map<std::pair<Oid, std::string_view>, const Relation*> by_name_;
@@ -200,9 +244,11 @@ struct Role {
 /// A session's name resolution context, which determines the names that need schema qualification.
 struct Viewer {
     const Catalog& catalog;
-    /// `public` is in the search path.
-    bool sees_public = true;
+    /// The schemas of the search path, in order.
+    Numbers path = {kPublicSchema};
     std::span<const Role> roles = {};
+
+    [[nodiscard]] bool sees(Oid schema) const { return std::ranges::count(path, schema) > 0; }
 };
 
 }  // namespace dlog::pgcatalog

@@ -8,7 +8,9 @@
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
+#include "pgcatalog/stored_functions.h"
 #include "pgcatalog/tables.h"
+#include "pgcatalog/user_types.h"
 #include "schema/indexes.h"
 
 namespace dlog::pgcatalog {
@@ -89,10 +91,11 @@ Rows attributes(const Catalog& catalog) {
                                  fact["typcollation"], element_of(column.type.oid) != 0};
             }
             const auto& [length, is_value, alignment, storage, collation, is_array] = known->second;
-            rows.add({relation->oid, column.name, column.type.oid, ++number, is_array,
-                      column.type.modifier, column.is_required, column.default_oid != 0,
-                      column.identity, length, is_value, alignment, storage, collation,
-                      column.generated});
+            rows.add({relation->oid, column.name,
+                      column.user_type != 0 ? column.user_type : column.type.oid, ++number,
+                      is_array, column.user_type != 0 ? -1 : column.type.modifier,
+                      column.is_required, column.default_oid != 0, column.identity, length,
+                      is_value, alignment, storage, collation, column.generated});
         }
     }
     rows.fill("attstattarget attcacheoff", -1);
@@ -272,6 +275,7 @@ Rows extensions(const Catalog& catalog) {
 Rows dependencies(const Catalog& catalog) {
     constexpr Oid kExtensions = 3079;
     Rows rows("classid objid refclassid refobjid refobjsubid deptype");
+    add_function_dependencies(catalog, rows);
     for (const Oid type : {kVector, kVectorArray})
         rows.add({kTypes, type, kExtensions, vector_extension(catalog), 0, 'e'});
     for (const Relation* each : catalog.relations()) {
@@ -302,6 +306,13 @@ Rows dependencies(const Catalog& catalog) {
 Rows descriptions(const Catalog& catalog) {
     Rows rows("objoid classoid objsubid description");
     rows.add({kPublicSchema, kSchemas, 0, kPublicComment});
+    for (const StoredFunction& each : stored_functions(catalog))
+        if (!each.routine.comment.empty())
+            rows.add({each.oid, kProcedures, 0, each.routine.comment});
+    for (const Object& schema : catalog.schemas())
+        if (!schema.comment.empty()) rows.add({schema.oid, kSchemas, 0, schema.comment});
+    for (const Object& each : catalog.objects())
+        if (each.type && !each.comment.empty()) rows.add({each.oid, kTypes, 0, each.comment});
     for (const Relation* each : catalog.relations()) {
         if (!each->comment.empty()) rows.add({each->oid, kClasses, 0, each->comment});
         for (std::size_t i = 0; i < each->columns.size(); ++i)
@@ -317,8 +328,10 @@ Rows descriptions(const Catalog& catalog) {
 
 Rows schemas(const Catalog& catalog) {
     Rows rows("oid nspname nspowner");
+    for (const Object& schema : catalog.schemas())
+        rows.add({schema.oid, schema.name, Oid{contract::role_oid(schema.owner)}});
     if (catalog.has_temporary())
-        rows.add({kTemporarySchema, schema_name(kTemporarySchema), kOwnerOid});
+        rows.add({kTemporarySchema, catalog.schema_name(kTemporarySchema), kOwnerOid});
     return rows;
 }
 
@@ -340,9 +353,17 @@ Rows operator_classes(const Catalog& /*catalog*/) {
     return rows;
 }
 
-Rows databases(const Catalog& /*catalog*/) {
-    Rows rows("oid datname datdba encoding datlocprovider datallowconn datconnlimit dattablespace");
-    rows.add({kDatabaseOid, kDatabase, kOwnerOid, kUtf8, 'c', true, -1, kDefaultTablespace});
+/// Also serves `pg_stat_database`.
+Rows databases(const Catalog& catalog) {
+    Rows rows("oid datid datname datdba");
+    rows.add({kDatabaseOid, kDatabaseOid, kDatabase, kOwnerOid});
+    for (const Object& each : catalog.databases())
+        rows.add({each.oid, each.oid, each.name, Oid{contract::role_oid(each.owner)}});
+    rows.fill("encoding", kUtf8);
+    rows.fill("datlocprovider", 'c');
+    rows.fill("datallowconn", true);
+    rows.fill("datconnlimit", -1);
+    rows.fill("dattablespace", kDefaultTablespace);
     rows.fill("datcollate datctype", "C");
     return rows;
 }
@@ -361,8 +382,8 @@ Rows sequences(const Catalog& catalog) {
             *each->sequence;
         const Oid type = type_of_field(type_text).oid;
         rows.add({each->oid, type, start, increment, most, least, cache, is_cycling,
-                  schema_name(each->schema), each->name, type, start, increment, most, least, cache,
-                  is_cycling, each->owner});
+                  catalog.schema_name(each->schema), each->name, type, start, increment, most,
+                  least, cache, is_cycling, each->owner});
     }
     return rows;
 }
@@ -371,8 +392,8 @@ Rows listed_tables(const Catalog& catalog) {
     Rows rows("schemaname tablename hasindexes hastriggers tableowner");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kTable)
-            rows.add({schema_name(each->schema), each->name, each->has_index, each->has_triggers,
-                      each->owner});
+            rows.add({catalog.schema_name(each->schema), each->name, each->has_index,
+                      each->has_triggers, each->owner});
     rows.fill("hasrules rowsecurity", false);
     return rows;
 }
@@ -381,7 +402,7 @@ Rows listed_views(const Catalog& catalog) {
     Rows rows("schemaname viewname definition viewowner");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kView)
-            rows.add({schema_name(each->schema), each->name,
+            rows.add({catalog.schema_name(each->schema), each->name,
                       each->rule == 0 ? Cell() : view_text({catalog}, *each), each->owner});
     return rows;
 }
@@ -390,7 +411,7 @@ Rows listed_materialized_views(const Catalog& catalog) {
     Rows rows("schemaname matviewname hasindexes definition matviewowner");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kMaterializedView)
-            rows.add({schema_name(each->schema), each->name, each->has_index,
+            rows.add({catalog.schema_name(each->schema), each->name, each->has_index,
                       view_text({catalog}, *each), each->owner});
     rows.fill("ispopulated", true);
     return rows;
@@ -400,7 +421,7 @@ Rows listed_indexes(const Catalog& catalog) {
     Rows rows("schemaname tablename indexname indexdef");
     for (const Relation* each : catalog.relations())
         if (each->index)
-            rows.add({schema_name(each->schema), catalog.relation(each->index->table)->name,
+            rows.add({catalog.schema_name(each->schema), catalog.relation(each->index->table)->name,
                       each->name, index_text({catalog}, *each, false)});
     return rows;
 }
@@ -414,14 +435,8 @@ Rows statistics(const Catalog& catalog, std::string_view view) {
     for (const Relation* each : catalog.relations()) {
         if (each->kind != kind || view.contains(each->is_system() ? "_user_" : "_sys_")) continue;
         const Relation& table = each->index ? *catalog.relation(each->index->table) : *each;
-        rows.add({table.oid, schema_name(table.schema), table.name, each->oid, each->name});
+        rows.add({table.oid, catalog.schema_name(table.schema), table.name, each->oid, each->name});
     }
-    return rows;
-}
-
-Rows database_statistics(const Catalog& /*catalog*/) {
-    Rows rows("datid datname");
-    rows.add({kDatabaseOid, kDatabase});
     return rows;
 }
 
@@ -447,7 +462,7 @@ Rows foreign_servers(const Catalog& catalog) {
     return rows;
 }
 
-constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 26> kTables = {{
+constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 27> kTables = {{
     {"pg_extension", extensions},
     {"pg_available_extensions", extensions},
     {"pg_foreign_table", foreign_tables},
@@ -457,6 +472,7 @@ constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 26> 
     {"pg_attribute", attributes},
     {"pg_attrdef", defaults},
     {"pg_type", types},
+    {"pg_proc", procedure_rows},
     {"pg_rewrite", rules},
     {"pg_index", indexes},
     {"pg_constraint", constraints},
@@ -472,8 +488,8 @@ constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 26> 
     {"pg_views", listed_views},
     {"pg_matviews", listed_materialized_views},
     {"pg_indexes", listed_indexes},
-    {"pg_stat_database", database_statistics},
-    {"pg_stat_database_conflicts", database_statistics},
+    {"pg_stat_database", databases},
+    {"pg_stat_database_conflicts", databases},
 }};
 
 }  // namespace
@@ -487,8 +503,10 @@ Rows catalog_rows(const Catalog& catalog, std::string_view table) {
 }
 
 Rows computed_rows(const Catalog& catalog, const Relation& table) {
-    return table.schema == kCatalogSchema ? catalog_rows(catalog, table.name)
-                                          : information_rows(catalog, table.name);
+    if (table.schema != kCatalogSchema) return information_rows(catalog, table.name);
+    Rows rows = catalog_rows(catalog, table.name);
+    rows.append(user_type_rows(catalog, table.name));
+    return rows;
 }
 
 }  // namespace dlog::pgcatalog

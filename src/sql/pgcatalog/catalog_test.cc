@@ -75,8 +75,7 @@ TEST_CASE("settings become indexes and constraints, without those that name noth
     for (const Relation* relation : catalog.relations())
         if (relation->index) all += index_text({catalog}, *relation, false) + '\n';
     for (const Constraint& constraint : catalog.constraints())
-        all +=
-            constraint_text({.catalog = catalog, .sees_public = false}, constraint, false) + '\n';
+        all += constraint_text({.catalog = catalog, .path = {}}, constraint, false) + '\n';
     CHECK(all == R"(CREATE UNIQUE INDEX orders_pkey ON public.orders USING btree (id)
 CREATE INDEX by_price ON public.orders USING btree (price DESC, id)
 CREATE UNIQUE INDEX users_pkey ON public.users USING btree (id)

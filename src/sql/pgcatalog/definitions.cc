@@ -160,8 +160,8 @@ std::string index_text(const Viewer& viewer, const Relation& relation, bool is_p
     const Relation& table = *viewer.catalog.relation(index.table);
     std::string text = index.is_unique ? "CREATE UNIQUE INDEX " : "CREATE INDEX ";
     text += schema::quoted_name(relation.name) + " ON " +
-            (is_pretty ? relation_name(viewer, table) : qualified_name(table)) + " USING " +
-            schema::quoted_name(index.method);
+            (is_pretty ? relation_name(viewer, table) : qualified_name(viewer.catalog, table)) +
+            " USING " + schema::quoted_name(index.method);
     if (!index.label.empty()) text += ' ' + schema::quoted_name(index.label);
     text += " (" + joined(index.keys, ", ", key_text) + ')';
     if (index.has_equal_nulls) text += " NULLS NOT DISTINCT";
@@ -178,7 +178,9 @@ std::string index_text(const Viewer& viewer, const Relation& relation, bool is_p
 
 std::string constraint_text(const Viewer& viewer, const Constraint& constraint, bool is_pretty) {
     schema::Constraint rule = constraint.rule;
-    if (!rule.condition.empty()) rule.condition = expression_text(rule.condition, is_pretty);
+    if (!rule.condition.empty())
+        rule.condition = expression_text(
+            viewer.catalog.unbind(rule.condition, !viewer.sees(kPublicSchema)), is_pretty);
     std::string text = schema::constraint_definition(rule);
     if (constraint.other_table == 0) return text;
     const std::string before =
@@ -188,7 +190,8 @@ std::string constraint_text(const Viewer& viewer, const Constraint& constraint, 
 }
 
 std::string view_text(const Viewer& viewer, const Relation& view) {
-    const std::string_view query = viewer.sees_public ? view.query : view.qualified_query;
+    const bool starts_with_public = !viewer.path.empty() && viewer.path.front() == kPublicSchema;
+    const std::string_view query = starts_with_public ? view.query : view.qualified_query;
     return ' ' + std::string(trim(query, " \t\r\n;")) + ';';
 }
 

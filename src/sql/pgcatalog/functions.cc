@@ -8,7 +8,9 @@
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
+#include "pgcatalog/stored_functions.h"
 #include "pgcatalog/types.h"
+#include "pgcatalog/user_types.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
@@ -30,9 +32,17 @@ CellResult format_type_of(const Viewer& viewer, Arguments given) {
 
 /// The catalog stores expressions in printed form.
 CellResult get_expression(const Viewer& viewer, Arguments given) {
-    const auto sequence = sequence_in_default(given[0].text());
-    if (!sequence)
-        return is_set(given, 2) ? Cell(expression_text(given[0].text(), true)) : given[0];
+    const std::string_view text = given[0].text();
+    // An enum's name depends on the search path.
+    if (const std::size_t cast = text.rfind("'::"); text.starts_with('\'') && cast != text.npos)
+        if (const Oid type = find_user_type({viewer.catalog}, text.substr(cast + 3)))
+            return std::string(text.substr(0, cast + 3)) + format_type(viewer, type).value();
+    const auto sequence = sequence_in_default(text);
+    if (!sequence) {
+        const std::string text =
+            viewer.catalog.unbind(given[0].text(), !viewer.sees(kPublicSchema));
+        return is_set(given, 2) ? expression_text(text, true) : text;
+    }
     const auto oid = find_object({viewer.catalog}, ObjectKind::kRelation, *sequence);
     if (!oid) return given[0];
     return "nextval(" + in_quotes(object_name(viewer, ObjectKind::kRelation, *oid), '\'') +
@@ -55,7 +65,8 @@ CellResult get_index(const Viewer& viewer, Arguments given) {
 
 CellResult get_constraint(const Viewer& viewer, Arguments given) {
     const Constraint* const constraint = viewer.catalog.constraint(given[0].number());
-    if (constraint == nullptr) return Cell();
+    if (constraint == nullptr)
+        return domain_constraint_text(viewer.catalog, given[0].number(), is_set(given, 1));
     return constraint_text(viewer, *constraint, is_set(given, 1));
 }
 
@@ -67,7 +78,7 @@ CellResult get_view(const Viewer& viewer, Arguments given) {
 CellResult get_rule(const Viewer& viewer, Arguments given) {
     const Relation* const view = viewer.catalog.owner_of(given[0].number());
     if (view == nullptr || view->rule != given[0].number()) return Cell();
-    return "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + qualified_name(*view) +
+    return "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + qualified_name(viewer.catalog, *view) +
            " DO INSTEAD " + view_text(viewer, *view);
 }
 
@@ -82,7 +93,7 @@ CellResult get_serial_sequence(const Viewer& viewer, Arguments given) {
                               "column \"" + std::string(given[1].text()) + "\" of relation \"" +
                                   table->name + "\" does not exist");
     const Relation* const sequence = viewer.catalog.relation(column->sequence);
-    return sequence == nullptr ? Cell() : qualified_name(*sequence);
+    return sequence == nullptr ? Cell() : qualified_name(viewer.catalog, *sequence);
 }
 
 CellResult key_has_property(const Viewer& viewer, Arguments given) {
@@ -110,7 +121,7 @@ CellResult method_has_property(const Viewer& /*viewer*/, Arguments given) {
     return property == "can_exclude" || property == "can_include" ? Cell(false) : Cell();
 }
 
-// ---- PostgreSQL's own functions
+// ---- Functions
 
 std::string plain_type(Oid type) {
     return type_name(type, std::nullopt).value_or("???");
@@ -136,12 +147,27 @@ std::string arguments_text(const Fact& function, std::string_view wanted) {
     return joined(all);
 }
 
-CellResult get_function_arguments(const Viewer& /*viewer*/, Arguments given) {
+template <bool kHasDefaults>
+CellResult get_function_arguments(const Viewer& viewer, Arguments given) {
+    if (const auto stored = find_function(viewer.catalog, given[0].number()))
+        return arguments_of(viewer, *stored, kHasDefaults);
     const auto function = find_fact("pg_proc", given[0].number());
     return function ? arguments_text(*function, "iobv") : Cell();
 }
 
-CellResult get_function_result(const Viewer& /*viewer*/, Arguments given) {
+CellResult get_function_definition(const Viewer& viewer, Arguments given) {
+    const auto stored = find_function(viewer.catalog, given[0].number());
+    return stored ? definition_of(viewer, *stored) : Cell();
+}
+
+CellResult get_function_body(const Viewer& viewer, Arguments given) {
+    const auto stored = find_function(viewer.catalog, given[0].number());
+    return stored && stored->routine.is_standard ? stored->body : Cell();
+}
+
+CellResult get_function_result(const Viewer& viewer, Arguments given) {
+    if (const auto stored = find_function(viewer.catalog, given[0].number()))
+        return result_of(viewer, *stored);
     const auto function = find_fact("pg_proc", given[0].number());
     if (!function) return Cell();
     if (const std::string columns = arguments_text(*function, "t"); !columns.empty())
@@ -166,6 +192,12 @@ CellResult object_comment(const Viewer& viewer, Arguments given) {
         return may_be_in("pg_class") ? unless_empty(relation->comment) : Cell();
     if (const Constraint* const constraint = viewer.catalog.constraint(oid))
         return may_be_in("pg_constraint") ? unless_empty(constraint->comment) : Cell();
+    if (const Object* const type = user_type(viewer.catalog, oid); type && type->oid == oid)
+        return may_be_in("pg_type") ? unless_empty(type->comment) : Cell();
+    for (const Object& schema : viewer.catalog.schemas())
+        if (schema.oid == oid && may_be_in("pg_namespace")) return unless_empty(schema.comment);
+    if (const auto function = find_function(viewer.catalog, oid); function && may_be_in("pg_proc"))
+        return unless_empty(function->routine.comment);
     return oid == kPublicSchema && may_be_in("pg_namespace") ? kPublicComment : Cell();
 }
 
@@ -186,14 +218,18 @@ CellResult table_is_visible(const Viewer& viewer, Arguments given) {
 
 CellResult type_is_visible(const Viewer& viewer, Arguments given) {
     if (given[0].number() == kVector || given[0].number() == kVectorArray)
-        return viewer.sees_public;
+        return viewer.sees(kPublicSchema);
+    if (const Object* const stored = user_type(viewer.catalog, given[0].number()))
+        return is_visible(viewer, *stored);
     if (const Relation* const table = viewer.catalog.owner_of(given[0].number()))
         return is_visible(viewer, *table);
     const auto type = find_fact("pg_type", given[0].number());
     return type ? (*type)["typnamespace"].number() == kCatalogSchema : Cell();
 }
 
-CellResult function_is_visible(const Viewer& /*viewer*/, Arguments given) {
+CellResult function_is_visible(const Viewer& viewer, Arguments given) {
+    if (const auto stored = find_function(viewer.catalog, given[0].number()))
+        return is_visible(viewer, *stored->object);
     const auto function = find_fact("pg_proc", given[0].number());
     return function ? (*function)["pronamespace"].number() == kCatalogSchema : Cell();
 }
@@ -207,7 +243,7 @@ CellResult measure(const Viewer& /*viewer*/, Arguments given) {
     return given[1].is_null() ? Cell() : kMeasure({given[0].number(), given[1].number()});
 }
 
-constexpr std::array<Function, 24> kFunctions = {{
+constexpr std::array<Function, 26> kFunctions = {{
     {"format_type", "nn", 't', format_type_of},
     {"pg_get_expr", "tn tnb", 't', get_expression},
     {"pg_get_indexdef", "n nnb", 't', get_index},
@@ -217,8 +253,10 @@ constexpr std::array<Function, 24> kFunctions = {{
     {"pg_get_serial_sequence", "tt", 't', get_serial_sequence},
     {"pg_index_column_has_property", "rnt", 'b', key_has_property},
     {"pg_indexam_has_property", "nt", 'b', method_has_property},
-    {"pg_get_function_arguments", "n", 't', get_function_arguments},
-    {"pg_get_function_identity_arguments", "n", 't', get_function_arguments},
+    {"pg_get_function_arguments", "n", 't', get_function_arguments<true>},
+    {"pg_get_function_identity_arguments", "n", 't', get_function_arguments<false>},
+    {"pg_get_functiondef", "n", 't', get_function_definition},
+    {"pg_get_function_sqlbody", "n", 't', get_function_body},
     {"pg_get_function_result", "n", 't', get_function_result},
     {"oidvectortypes", "v", 't', vector_types},
     {"obj_description", "n nt", 't', object_comment},

@@ -6,7 +6,9 @@
 
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
+#include "pgcatalog/stored_functions.h"
 #include "pgcatalog/tables.h"
+#include "pgcatalog/user_types.h"
 
 namespace dlog::pgcatalog {
 namespace {
@@ -25,11 +27,12 @@ bool has_rows(const Relation& relation) {
 // ---- Tables and columns
 
 Rows schemata(const Catalog& catalog) {
-    Rows rows("schema_name");
+    Rows rows("schema_name schema_owner");
     const Rows& fixed = fixed_rows("pg_namespace");
-    for (std::size_t row = 0; row < fixed.size(); ++row) rows.add({Fact(fixed, row)["nspname"]});
-    if (catalog.has_temporary()) rows.add({Cell(schema_name(kTemporarySchema))});
-    rows.fill("schema_owner", kOwner);
+    for (std::size_t row = 0; row < fixed.size(); ++row)
+        rows.add({Fact(fixed, row)["nspname"], kOwner});
+    if (catalog.has_temporary()) rows.add({catalog.schema_name(kTemporarySchema), kOwner});
+    for (const Object& schema : catalog.schemas()) rows.add({schema.name, schema.owner});
     return rows;
 }
 
@@ -38,7 +41,7 @@ Rows tables(const Catalog& catalog) {
     for (const Relation* each : catalog.relations()) {
         if (!has_rows(*each)) continue;
         const bool is_view = each->kind == Kind::kView;
-        rows.add({schema_name(each->schema), each->name,
+        rows.add({catalog.schema_name(each->schema), each->name,
                   each->schema == kTemporarySchema    ? "LOCAL TEMPORARY"
                   : is_view                           ? "VIEW"
                   : each->kind == Kind::kForeignTable ? "FOREIGN"
@@ -53,7 +56,7 @@ Rows views(const Catalog& catalog) {
     Rows rows("table_schema table_name view_definition");
     for (const Relation* each : catalog.relations())
         if (each->kind == Kind::kView)
-            rows.add({schema_name(each->schema), each->name,
+            rows.add({catalog.schema_name(each->schema), each->name,
                       each->rule == 0 ? Cell() : view_text({catalog}, *each)});
     rows.fill("check_option", "NONE");
     rows.fill(
@@ -68,7 +71,8 @@ Rows view_table_usage(const Catalog& catalog) {
     for (const Relation* view : catalog.relations())
         for (const Oid oid : view->reads) {
             const Relation& read = *catalog.relation(oid);
-            rows.add({schema_name(view->schema), view->name, schema_name(read.schema), read.name});
+            rows.add({catalog.schema_name(view->schema), view->name,
+                      catalog.schema_name(read.schema), read.name});
         }
     return rows;
 }
@@ -105,6 +109,41 @@ std::array<Cell, 5> identity_cells(const Catalog& catalog, const Attribute& colu
             std::to_string(sequence.least)};
 }
 
+/// Returns `udt_schema` and the columns from `domain_catalog` to `domain_name`, and adjusts `type`.
+std::array<Cell, 4> user_type_cells(const Catalog& catalog, Oid oid, std::array<Cell, 8>& type) {
+    const Object* const own = oid == 0 ? nullptr : user_type(catalog, oid);
+    if (own == nullptr) return {"pg_catalog"};
+    const bool is_array = oid != own->oid;
+    if (!is_array && !own->type->is_enum()) {
+        const Oid base = user_type_of({.name = {}, .type = own->type->base});
+        // Only an enum can be a stored base type, so this recurses once.
+        return {user_type_cells(catalog, base, type)[0], catalog.database_name(),
+                catalog.schema_name(own->schema), own->name};
+    }
+    type = {is_array ? "ARRAY" : "USER-DEFINED"};
+    type.back() = (is_array ? "_" : "") + own->name;
+    return {catalog.schema_name(own->schema)};
+}
+
+Rows domains(const Catalog& catalog) {
+    Rows rows(
+        "data_type character_maximum_length character_octet_length numeric_precision "
+        "numeric_precision_radix numeric_scale datetime_precision udt_name udt_schema "
+        "domain_catalog domain_schema domain_name domain_default");
+    for (const Object& each : catalog.objects()) {
+        if (!each.type || each.type->is_enum()) continue;
+        auto type = type_cells(type_of_field(each.type->base));
+        const auto names = user_type_cells(catalog, each.oid, type);
+        std::vector<Cell> row(type.begin(), type.end());
+        row.insert(row.end(), names.begin(), names.end());
+        row.push_back(unless_empty(column_default_text(
+            catalog,
+            {.name = {}, .type = each.type->base, .default_value = each.type->default_value})));
+        rows.add(std::move(row));
+    }
+    return rows;
+}
+
 /// Also serves `column_udt_usage`.
 Rows columns(const Catalog& catalog) {
     Rows rows(
@@ -112,11 +151,12 @@ Rows columns(const Catalog& catalog) {
         "dtd_identifier is_identity is_updatable data_type character_maximum_length "
         "character_octet_length numeric_precision numeric_precision_radix numeric_scale "
         "datetime_precision udt_name identity_generation identity_start identity_increment "
-        "identity_maximum identity_minimum is_generated generation_expression");
+        "identity_maximum identity_minimum is_generated generation_expression udt_schema "
+        "domain_catalog domain_schema domain_name");
     std::map<std::pair<Oid, std::int64_t>, std::array<Cell, 8>> types;
     for (const Relation* table : catalog.relations()) {
         if (!has_rows(*table)) continue;
-        const std::string_view schema = schema_name(table->schema);
+        const std::string_view schema = catalog.schema_name(table->schema);
         int number = 0;
         for (const Attribute& column : table->columns) {
             ++number;
@@ -132,14 +172,16 @@ Rows columns(const Catalog& catalog) {
                 yes_or_no(table->kind == Kind::kTable && !table->is_system())};
             const auto [type, is_new] = types.try_emplace({column.type.oid, column.type.modifier});
             if (is_new) type->second = type_cells(column.type);
-            row.insert(row.end(), type->second.begin(), type->second.end());
+            auto shown = type->second;
+            const auto names = user_type_cells(catalog, column.user_type, shown);
+            row.insert(row.end(), shown.begin(), shown.end());
             for (Cell& cell : identity_cells(catalog, column)) row.push_back(std::move(cell));
             row.emplace_back(column.generated != 0 ? "ALWAYS" : "NEVER");
             row.push_back(column.generated != 0 ? unless_empty(column.default_value) : Cell());
+            row.insert(row.end(), names.begin(), names.end());
             rows.add(std::move(row));
         }
     }
-    rows.fill("udt_schema", "pg_catalog");
     rows.fill("is_self_referencing identity_cycle", "NO");
     return rows;
 }
@@ -150,7 +192,7 @@ Rows element_types(const Catalog& catalog) {
     for (const Relation* table : catalog.relations())
         for (std::size_t i = 0; i < table->columns.size() && has_rows(*table); ++i)
             if (const auto element = find_fact("pg_type", element_of(table->columns[i].type.oid)))
-                rows.add({schema_name(table->schema), table->name, std::to_string(i + 1),
+                rows.add({catalog.schema_name(table->schema), table->name, std::to_string(i + 1),
                           (*element)["sql_name"], (*element)["typname"],
                           'a' + std::to_string(i + 1)});
     rows.fill("object_type", "TABLE");
@@ -166,11 +208,13 @@ Rows standard_sequences(const Catalog& catalog) {
     for (const Relation* each : catalog.relations()) {
         if (!each->sequence) continue;
         const schema::Sequence& sequence = *each->sequence;
-        const Relation* const table = catalog.find(each->schema, sequence.owner_table);
+        const Relation* const table = each->topic.empty()
+                                          ? catalog.find(each->schema, sequence.owner_table)
+                                          : catalog.of_topic(sequence.owner_table);
         const Attribute* const owner =
             table == nullptr ? nullptr : table->column(table->column_number(sequence.owner_column));
         if (owner != nullptr && owner->identity != 0) continue;
-        rows.add({schema_name(each->schema), each->name, sequence.type,
+        rows.add({catalog.schema_name(each->schema), each->name, sequence.type,
                   numeric_precision(type_of_field(sequence.type)), std::to_string(sequence.start),
                   std::to_string(sequence.least), std::to_string(sequence.most),
                   std::to_string(sequence.increment), yes_or_no(sequence.is_cycling)});
@@ -192,7 +236,7 @@ Rows standard_constraints(const Catalog& catalog, bool wants_only_checks) {
         const schema::Constraint& rule = each.rule;
         if (wants_only_checks && rule.kind != ConstraintKind::kCheck) continue;
         const Relation& table = *catalog.relation(each.table);
-        const std::string_view schema = schema_name(table.schema);
+        const std::string_view schema = catalog.schema_name(table.schema);
         rows.add({schema, rule.name, schema, table.name, kNames.at(std::to_underlying(rule.kind)),
                   yes_or_no(rule.is_deferrable), yes_or_no(rule.is_deferred),
                   rule.kind == ConstraintKind::kUnique ? yes_or_no(!rule.has_equal_nulls) : Cell(),
@@ -200,7 +244,7 @@ Rows standard_constraints(const Catalog& catalog, bool wants_only_checks) {
     }
     for (const Relation* table : catalog.relations()) {
         if (table->kind != Kind::kTable || table->is_system()) continue;
-        const std::string_view schema = schema_name(table->schema);
+        const std::string_view schema = catalog.schema_name(table->schema);
         const std::string start = std::to_string(table->schema) + '_' + std::to_string(table->oid);
         for (std::size_t i = 0; i < table->columns.size(); ++i)
             if (table->columns[i].is_required)
@@ -228,7 +272,7 @@ Rows key_column_usage(const Catalog& catalog) {
     for (const Constraint& each : catalog.constraints()) {
         if (each.rule.kind == ConstraintKind::kCheck) continue;
         const Relation& table = *catalog.relation(each.table);
-        const std::string_view schema = schema_name(table.schema);
+        const std::string_view schema = catalog.schema_name(table.schema);
         for (std::size_t i = 0; i < each.columns.size(); ++i)
             rows.add({schema, each.rule.name, schema, table.name,
                       table.column(each.columns[i])->name, i + 1,
@@ -245,9 +289,10 @@ Rows constraint_usage(const Catalog& catalog, bool wants_columns) {
         if (!wants_columns && each.rule.kind == ConstraintKind::kCheck) continue;
         const bool is_foreign = each.other_table != 0;
         const Relation& table = *catalog.relation(is_foreign ? each.other_table : each.table);
-        const std::string_view schema = schema_name(table.schema);
+        const std::string_view schema = catalog.schema_name(table.schema);
         for (const std::int64_t column : is_foreign ? each.other_columns : each.columns) {
-            rows.add({schema, table.name, table.column(column)->name, schema, each.rule.name});
+            rows.add({schema, table.name, table.column(column)->name,
+                      catalog.schema_name(catalog.relation(each.table)->schema), each.rule.name});
             if (!wants_columns) break;
         }
     }
@@ -261,9 +306,11 @@ Rows referential_constraints(const Catalog& catalog) {
         "update_rule delete_rule");
     for (const Constraint& each : catalog.constraints()) {
         if (each.other_table == 0) continue;
-        const std::string_view schema = schema_name(catalog.relation(each.table)->schema);
+        const std::string_view schema = catalog.schema_name(catalog.relation(each.table)->schema);
         const Relation* const index = catalog.relation(each.index);
-        rows.add({schema, each.rule.name, schema, index == nullptr ? Cell() : index->name,
+        rows.add({schema, each.rule.name,
+                  catalog.schema_name(catalog.relation(each.other_table)->schema),
+                  index == nullptr ? Cell() : index->name,
                   kActions.at(std::to_underlying(each.rule.on_update)),
                   kActions.at(std::to_underlying(each.rule.on_delete))});
     }
@@ -273,11 +320,11 @@ Rows referential_constraints(const Catalog& catalog) {
 
 // ---- The database
 
-Rows collations(const Catalog& /*catalog*/) {
+Rows collations(const Catalog& catalog) {
     Rows rows("collation_name");
     const Rows& fixed = fixed_rows("pg_collation");
     for (std::size_t row = 0; row < fixed.size(); ++row) rows.add({Fact(fixed, row)["collname"]});
-    rows.fill("collation_catalog", kDatabase);
+    rows.fill("collation_catalog", catalog.database_name());
     rows.fill("collation_schema", "pg_catalog");
     rows.fill("pad_attribute", "NO PAD");
     rows.fill("character_set_name", "UTF8");
@@ -291,14 +338,16 @@ Rows character_sets(const Catalog& /*catalog*/) {
     return rows;
 }
 
-constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 18> kViews = {{
+constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 20> kViews = {{
     {"schemata", schemata},
     {"tables", tables},
     {"views", views},
     {"view_table_usage", view_table_usage},
     {"columns", columns},
     {"column_udt_usage", columns},
+    {"domains", domains},
     {"element_types", element_types},
+    {"routines", routine_rows},
     {"sequences", standard_sequences},
     {"table_constraints",
      [](const Catalog& catalog) { return standard_constraints(catalog, false); }},
@@ -325,7 +374,7 @@ Rows information_rows(const Catalog& catalog, std::string_view view) {
     rows.fill(
         "catalog_name table_catalog view_catalog udt_catalog object_catalog sequence_catalog "
         "constraint_catalog unique_constraint_catalog",
-        kDatabase);
+        catalog.database_name());
     return rows;
 }
 

@@ -8,7 +8,9 @@
 #include "base/parse_number.h"
 #include "base/sqlstate.h"
 #include "pgcatalog/facts.h"
+#include "pgcatalog/stored_functions.h"
 #include "pgcatalog/types.h"
+#include "pgcatalog/user_types.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
@@ -41,12 +43,12 @@ struct Name {
     std::string name = {};
 };
 
-std::optional<Name> read_name(std::string_view text) {
+std::optional<Name> read_name(std::string_view text, std::string_view database = kDatabase) {
     Texts parts;
     while (auto part = take_part(text)) {
         parts.push_back(*std::move(part));
         if (text.empty()) {
-            if (parts.size() == 3 && parts[0] != kDatabase) return std::nullopt;
+            if (parts.size() == 3 && parts[0] != database) return std::nullopt;
             return Name{parts.size() > 1 ? parts[parts.size() - 2] : "", parts.back()};
         }
         if (!text.starts_with('.') || parts.size() == 3) break;
@@ -58,16 +60,32 @@ std::optional<Name> read_name(std::string_view text) {
 const Relation* find_exactly(const Viewer& viewer, std::string_view name) {
     for (const Oid schema : {kTemporarySchema, kCatalogSchema})
         if (const Relation* const found = viewer.catalog.find(schema, name)) return found;
-    return viewer.sees_public ? viewer.catalog.find(kPublicSchema, name) : nullptr;
+    for (const Oid schema : viewer.path)
+        if (const Relation* const found = viewer.catalog.find(schema, name)) return found;
+    return nullptr;
+}
+
+const Object* stored_in(const Catalog& catalog, const Numbers& schemas, std::string_view name,
+                        bool is_function) {
+    for (const Oid schema : schemas)
+        for (const Object& object : catalog.objects())
+            if (object.schema == schema && object.name == name &&
+                (object.topic->object_kind() == "function") == is_function)
+                return &object;
+    return nullptr;
 }
 
 const Relation* find_relation(const Viewer& viewer, std::string_view text) {
-    const auto name = read_name(text);
+    const auto name = read_name(text, viewer.catalog.database_name());
     if (!name) return nullptr;
-    const Oid schema = find_schema(name->schema);
+    const Oid schema = viewer.catalog.find_schema(name->schema);
     const Relation* const found = name->schema.empty() ? find_exactly(viewer, name->name)
                                                        : viewer.catalog.find(schema, name->name);
-    if (found != nullptr || text.ends_with('"')) return found;
+    if (found != nullptr) return found;
+    // As in statements, a topic name with a dot also names its table.
+    if (name->name.contains('.') && (name->schema.empty() || schema == kPublicSchema))
+        if (const Relation* const table = viewer.catalog.of_topic(name->name)) return table;
+    if (text.ends_with('"')) return nullptr;
     // As in statements, a lowercase name also matches a topic with uppercase letters.
     for (const Relation* relation : viewer.catalog.relations())
         if (equal_ignoring_case(relation->name, name->name) &&
@@ -78,6 +96,7 @@ const Relation* find_relation(const Viewer& viewer, std::string_view text) {
 
 Oid find_type(const Viewer& viewer, std::string_view text) {
     if (const auto type = parse_type(text)) return type->oid;
+    if (const Oid stored = find_user_type(viewer, text)) return stored;
     const bool is_array = text.ends_with("[]");
     const Relation* const table =
         find_relation(viewer, text.substr(0, text.size() - (is_array ? 2 : 0)));
@@ -151,7 +170,7 @@ Oid find_listed(ObjectKind kind, std::string_view text) {
 Oid find_unqualified(const Viewer& viewer, ObjectKind kind, std::string_view text) {
     const auto name = read_name(text);
     if (!name || !name->schema.empty()) return 0;
-    if (kind == ObjectKind::kSchema) return find_schema(name->name);
+    if (kind == ObjectKind::kSchema) return viewer.catalog.find_schema(name->name);
     const auto role = std::ranges::find(viewer.roles, name->name, &Role::name);
     return role == viewer.roles.end() ? 0 : role->oid;
 }
@@ -187,10 +206,14 @@ std::string object_name(const Viewer& viewer, ObjectKind kind, Oid oid) {
     } else if (kind == ObjectKind::kType) {
         name = format_type(viewer, oid);
     } else if (kind == ObjectKind::kSchema) {
-        if (!schema_name(oid).empty()) name = schema_name(oid);
+        if (const auto plain = viewer.catalog.schema_name(oid); !plain.empty())
+            name = schema::quoted_name(plain);
     } else if (kind == ObjectKind::kRole) {
         const auto role = std::ranges::find(viewer.roles, oid, &Role::oid);
         if (role != viewer.roles.end()) name = schema::quoted_name(role->name);
+    } else if (const auto function = find_function(viewer.catalog, oid); function && !is_operator) {
+        name = kind == ObjectKind::kFunction ? object_name(viewer, *function->object)
+                                             : signature_of(viewer, *function);
     } else {
         name = listed_name(kind, oid);
     }
@@ -209,6 +232,9 @@ contract::Result<Oid> find_object(const Viewer& viewer, ObjectKind kind, std::st
         oid = find_unqualified(viewer, kind, text);
     } else {
         oid = find_listed(kind, text);
+        if (oid == 0 &&
+            (kind == ObjectKind::kFunction || kind == ObjectKind::kFunctionWithArguments))
+            oid = function_named(viewer, text);
     }
     if (oid < 0)
         return contract::fail(sqlstate::kAmbiguousFunction,
@@ -225,19 +251,41 @@ bool is_visible(const Viewer& viewer, const Relation& relation) {
 
 std::string relation_name(const Viewer& viewer, const Relation& relation) {
     return is_visible(viewer, relation) ? schema::quoted_name(relation.name)
-                                        : qualified_name(relation);
+                                        : qualified_name(viewer.catalog, relation);
 }
 
-std::string qualified_name(const Relation& relation) {
+std::string qualified_name(const Catalog& catalog, const Relation& relation) {
     const std::string_view schema =
-        relation.schema == kTemporarySchema ? "pg_temp" : schema_name(relation.schema);
-    return std::string(schema) + '.' + schema::quoted_name(relation.name);
+        relation.schema == kTemporarySchema ? "pg_temp" : catalog.schema_name(relation.schema);
+    return schema::quoted_name(schema) + '.' + schema::quoted_name(relation.name);
+}
+
+bool is_visible(const Viewer& viewer, const Object& object) {
+    const bool is_function = object.topic->object_kind() == "function";
+    return stored_in(viewer.catalog, viewer.path, object.name, is_function) == &object;
+}
+
+std::string object_name(const Viewer& viewer, const Object& object) {
+    if (is_visible(viewer, object)) return schema::quoted_name(object.name);
+    return schema::quoted_name(viewer.catalog.schema_name(object.schema)) + '.' +
+           schema::quoted_name(object.name);
+}
+
+const Object* find_stored(const Viewer& viewer, std::string_view text, bool is_function) {
+    const Catalog& catalog = viewer.catalog;
+    const auto name = read_name(text, catalog.database_name());
+    if (!name) return nullptr;
+    return stored_in(
+        catalog, name->schema.empty() ? viewer.path : Numbers{catalog.find_schema(name->schema)},
+        name->name, is_function);
 }
 
 std::optional<std::string> format_type(const Viewer& viewer, Oid type,
                                        std::optional<std::int64_t> modifier) {
-    if ((type == kVector || type == kVectorArray) && !viewer.sees_public)
+    if ((type == kVector || type == kVectorArray) && !viewer.sees(kPublicSchema))
         return "public." + type_name(type, modifier).value();
+    if (const Object* const stored = user_type(viewer.catalog, type))
+        return object_name(viewer, *stored) + (type == stored->oid ? "" : "[]");
     const Relation* const table = viewer.catalog.owner_of(type);
     if (table == nullptr || type == table->rule) return type_name(type, modifier);
     return relation_name(viewer, *table) + (type == table->array_type ? "[]" : "");

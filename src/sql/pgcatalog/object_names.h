@@ -40,7 +40,13 @@ inline constexpr std::array<std::string_view, 9> kObjectTypes = {
 [[nodiscard]] bool is_visible(const Viewer& viewer, const Relation& relation);
 /// Returns the name, schema-qualified if necessary.
 [[nodiscard]] std::string relation_name(const Viewer& viewer, const Relation& relation);
-[[nodiscard]] std::string qualified_name(const Relation& relation);
+[[nodiscard]] std::string qualified_name(const Catalog& catalog, const Relation& relation);
+/// These two are for the members of `Catalog::objects`.
+[[nodiscard]] bool is_visible(const Viewer& viewer, const Object& object);
+[[nodiscard]] std::string object_name(const Viewer& viewer, const Object& object);
+/// Resolves the SQL name of a function, or else of a type. Returns null if there is none.
+[[nodiscard]] const Object* find_stored(const Viewer& viewer, std::string_view text,
+                                        bool is_function);
 
 /// Like `type_name`, but also handles table row types.
 [[nodiscard]] std::optional<std::string> format_type(const Viewer& viewer, Oid type,

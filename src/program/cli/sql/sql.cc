@@ -22,6 +22,7 @@
 #include "cli/sql/file_copy.h"
 #include "cli/sql/results.h"
 #include "client/record_time.h"
+#include "client/sql_database.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -35,9 +36,9 @@ namespace {
 
 /// Fetches names for tab completion. The limit truncates the list on very large clusters.
 constexpr std::string_view kNames =
-    "SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' UNION "
-    "SELECT matviewname FROM pg_matviews UNION "
-    "SELECT column_name FROM information_schema.columns WHERE table_schema = 'public' LIMIT 20000";
+    "SELECT unnest([table_schema, table_name, column_name]) FROM information_schema.columns "
+    "WHERE table_schema NOT IN ('pg_catalog', 'information_schema') UNION "
+    "SELECT matviewname FROM pg_matviews LIMIT 20000";
 
 std::string history_file() {
     if (const char* const state = std::getenv("XDG_STATE_HOME")) {
@@ -50,8 +51,9 @@ std::string history_file() {
 /// The interactive SQL shell.
 class Shell {
   public:
-    Shell(Session& session, client::SqlSession& sql, ResultStyle style)
-        : session_(session),
+    Shell(Session& session, client::SqlSession& sql, ResultStyle style, std::string database)
+        : database_(std::move(database)),
+          session_(session),
           sql_(sql),
           style_(style),
           editor_(history_file(), [this](std::string_view word) { return complete(word); }) {}
@@ -64,7 +66,7 @@ class Shell {
             std::optional<shell::LineEditor::Line> line;
             const bool is_first = self->reader_.rest().empty();
             const std::string prompt =
-                is_first ? "dlog=> " : "dlog" + std::string(1, self->reader_.state()) + "> ";
+                self->database_ + (is_first ? '=' : self->reader_.state()) + "> ";
             co_await self->session_.ports.spawn.offload([&] { line = self->editor_.read(prompt); });
             if (!line) break;
             if (line->is_interrupted) {
@@ -195,6 +197,7 @@ class Shell {
         return found;
     }
 
+    const std::string database_;
     Session& session_;
     client::SqlSession& sql_;
     ResultStyle style_;
@@ -215,6 +218,7 @@ struct SqlPlan {
     /// The binary output format, "parquet" or "arrow". Empty for text output.
     std::string file_format;
     bool uses_record_time = false;
+    std::string database;  ///< empty for the default database
 };
 
 /// Splits `texts` into statements, and wraps the last one in a COPY that outputs `format`.
@@ -233,11 +237,15 @@ std::vector<std::string> with_file(const std::vector<std::string>& texts,
 }
 
 port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
-    const auto sql = co_await client::open_sql_session(
-        &session.cluster, plan.uses_record_time, session.deadline(), session.statement_timeout);
+    auto opening = plan.database.empty()
+                       ? client::open_sql_session(&session.cluster, plan.uses_record_time,
+                                                  session.deadline(), session.statement_timeout)
+                       : client::open_database(&session.cluster, plan.database, session.deadline(),
+                                               session.statement_timeout);
+    const auto sql = co_await std::move(opening);
     if (!sql) co_return tell(sql.error());
     if (!plan.texts) {
-        Shell shell(session, **sql, plan.style);
+        Shell shell(session, **sql, plan.style, plan.database.empty() ? "dlog" : plan.database);
         co_return co_await Shell::run(&shell);
     }
     if (!plan.file_format.empty()) {
@@ -294,6 +302,7 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
             return tell(kUsage, "--record-time needs --at");
         for (std::string& text : *texts) text = in_sparql(invocation, text);
     }
+    if (!is_sparql) plan.database = invocation.option("database");
     if (!is_shell) plan.texts = *std::move(texts);
     const bool is_table =
         plan.file_format.empty() &&

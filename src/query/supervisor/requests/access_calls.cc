@@ -13,6 +13,7 @@
 #include "client/admin/access.h"
 #include "metadata/topic_config.h"
 #include "port/entropy.h"
+#include "schema/object.h"
 #include "schema/sequence.h"
 #include "supervisor/errors.h"
 #include "supervisor/topic_settings.h"
@@ -128,6 +129,7 @@ grants::Tables AccessCalls::tables(bool is_only_known) const {
         if (is_only_known && !log_.may(Operation::kDescribe, view->topic->name)) continue;
         grants::Table& table = tables[view->topic->name];
         table.is_keyed = metadata::model_of(view->topic->configs) != "log";
+        table.object = schema::object_kind(setting_of(*view, schema::kObjectSetting));
         const std::string_view options = setting_of(*view, schema::kSequenceSetting);
         table.is_sequence = !options.empty();
         if (table.is_sequence)
@@ -141,8 +143,9 @@ std::vector<contract::Role> AccessCalls::roles() const {
 }
 
 Result<std::vector<contract::TablePrivileges>> AccessCalls::grants() const {
-    return grants::list_grants(present_access(), tables(true),
-                               may_at_cluster(Operation::kDescribe));
+    grants::Tables relations = tables(true);
+    std::erase_if(relations, [](const auto& one) { return !one.second.object.empty(); });
+    return grants::list_grants(present_access(), relations, may_at_cluster(Operation::kDescribe));
 }
 
 Result<contract::UserPrivileges> AccessCalls::privileges_of(const std::string& role) const {
@@ -153,6 +156,8 @@ Result<contract::UserPrivileges> AccessCalls::privileges_of(const std::string& r
     }
     contract::UserPrivileges privileges{.may_create = own.may_create_some()};
     for (const auto& [name, table] : tables(true)) {
+        if (!table.object.empty() && log_.may(Operation::kCreate, name))
+            privileges.creatable.push_back(name);
         privileges.tables.push_back(
             {.table = name,
              .may_read = log_.may(Operation::kRead, name),
@@ -192,6 +197,9 @@ Result<std::vector<contract::Error>> AccessCalls::stage(const ipc::StageAccess& 
         after_staged_ = std::move(access);
     }
     Staged next{.statement = *std::move(statement), .seen = {}, .bytes = question.text.size()};
+    if (auto* const privileges = std::get_if<grants::Privileges>(&next.statement.action))
+        privileges->topics = question.topics;
+    for (const std::string& name : question.topics) next.bytes += name.size() + kNameCost;
     std::size_t bytes = 0;
     for (const Staged& staged : staged_) bytes += staged.bytes;
     if (question.seen_tables) {

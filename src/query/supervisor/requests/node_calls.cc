@@ -179,8 +179,9 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::PrepareToNotify /*question*/) {
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::SetListening question) {
     Notifications& notifications = lane_.services().notifications(lane_.core().id());
+    const std::string key = contract::channel_key(question.name, info_.database);
     if (!question.is_on) {
-        if (listener_ != nullptr) notifications.unlisten(listener_, question.name);
+        if (listener_ != nullptr) notifications.unlisten(listener_, key);
         co_return ipc::Done();
     }
     if (!on_notification_ || question.name.size() > contract::kChannelBytesMax ||
@@ -193,7 +194,7 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::SetListening question) {
         listener_ = std::make_shared<Listener>();
         listener_->on_change = on_notification_;
     }
-    DLOG_CO_TRY(co_await notifications.listen(listener_, question.name, &log_.client()));
+    DLOG_CO_TRY(co_await notifications.listen(listener_, key, &log_.client()));
     co_return ipc::Done();
 }
 

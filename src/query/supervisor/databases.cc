@@ -1,0 +1,52 @@
+#include "supervisor/databases.h"
+
+#include <algorithm>
+
+#include "base/quotes.h"
+#include "base/sqlstate.h"
+#include "base/text.h"
+#include "names/databases.h"
+#include "names/names.h"
+#include "schema/object.h"
+#include "supervisor/privileges.h"
+#include "supervisor/topic_settings.h"
+
+namespace dlog::supervisor {
+namespace {
+
+bool is_database(const node::TopicView& view) {
+    return !view.is_hidden() && view.topic->name.ends_with("..") &&
+           !setting_of(view, schema::kObjectSetting).empty();
+}
+
+}  // namespace
+
+bool has_database(const node::Core& core, std::string_view name) {
+    const std::string topic = names::database_topic(name);
+    const node::TopicView* const view = core.view->find(std::string_view(topic));
+    return view != nullptr && is_database(*view) && names::check_namespace_name("database", name);
+}
+
+contract::Result<std::string> select_database(const node::Core& core, const access::Caller& caller,
+                                              std::string_view name, std::string_view user) {
+    if (name.empty() || names::is_default_database(name)) return std::string();
+    if (core.view == nullptr)
+        return contract::fail(sqlstate::kCannotConnectNow, "the node is starting");
+    if (has_database(core, name)) {
+        if (Privileges(core, caller).may(access::Operation::kDescribe, names::database_topic(name)))
+            return std::string(name);
+    } else {
+        if (name == user) return std::string();
+        bool has_any = false;
+        for (const auto& [id, view] : core.view->topics()) has_any = has_any || is_database(*view);
+        if (!has_any) return std::string();
+    }
+    // The error does not reveal whether the database exists.
+    return contract::fail(
+        sqlstate::kInvalidCatalogName,
+        "database " + in_quotes(printable(name.substr(0, 100)), '"') + " does not exist",
+        "Connect to the default database \"dlog\", or run CREATE DATABASE there. If the database "
+        "exists, you need GRANT CONNECT on it.");
+}
+
+}  // namespace dlog::supervisor

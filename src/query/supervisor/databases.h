@@ -1,0 +1,23 @@
+/// Selects the database of a new session (docs/databases.md).
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "access/principal.h"
+#include "contract/error.h"
+#include "node/core.h"
+
+namespace dlog::supervisor {
+
+[[nodiscard]] bool has_database(const node::Core& core, std::string_view name);
+
+/// Returns `name` if it is a created database that the caller may describe, or an empty string if
+/// it selects the default database. Otherwise fails with 3D000. `user` is the name that the client
+/// has sent, which libpq also uses as the default name of the database.
+[[nodiscard]] contract::Result<std::string> select_database(const node::Core& core,
+                                                            const access::Caller& caller,
+                                                            std::string_view name,
+                                                            std::string_view user = {});
+
+}  // namespace dlog::supervisor
