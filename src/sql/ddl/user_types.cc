@@ -1,0 +1,546 @@
+#include "ddl/user_types.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "ddl/column_types.h"
+#include "ddl/columns.h"
+#include "ddl/relations.h"
+#include "ddl/statement.h"
+#include "ddl/syntax.h"
+#include "ddl/table.h"
+#include "ddl/views.h"
+#include "names/binding.h"
+#include "routines/routine.h"
+#include "schema/object.h"
+#include "schema/sql_parts.h"
+#include "schema/user_types.h"
+
+namespace dlog::ddl {
+
+using schema::UserType;
+
+namespace {
+
+/// PostgreSQL's NAMEDATALEN - 1.
+constexpr std::size_t kLabelBytesMax = 63;
+
+struct StoredType {
+    contract::TopicPtr topic;
+    UserType type;
+};
+
+/// Locks the type if the user may alter it, so that no column gets a copy that ALTER has missed.
+Result<std::optional<StoredType>> find_stored_type(Database& database, const std::string& name) {
+    DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.find(name));
+    if (topic && !topic->object.empty() && database.may_alter(topic->name)) {
+        DLOG_TRY_ASSIGN(topic, database.lock(name));
+    }
+    auto type = topic ? schema::parse_user_type(topic->name, topic->object) : std::nullopt;
+    if (!type) return std::nullopt;
+    return StoredType{topic, *std::move(type)};
+}
+
+Failure missing_type(Database& database, const std::string& name) {
+    if (auto error = database.missing(name); error.sqlstate == sqlstate::kInsufficientPrivilege)
+        return Failure(std::move(error));
+    return fail(sqlstate::kUndefinedObject, "type " + quoted(name) + " does not exist");
+}
+
+Result<StoredType> read_stored_type(Database& database, SqlReader& reader) {
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    DLOG_TRY_ASSIGN(auto stored, find_stored_type(database, name));
+    if (!stored) return missing_type(database, name);
+    return *std::move(stored);
+}
+
+Done check_type_name_free(Database& database, const std::string& name) {
+    DLOG_TRY(check_not_reserved(name));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(name));
+    if (!existing) return {};
+    return fail(sqlstate::kDuplicateObject, "type " + quoted(name) + " already exists");
+}
+
+/// Fails unless the engine resolves the name to the stored type, which it rejects for a domain.
+Done check_not_shadowed(Database& database, const std::string& name) {
+    const auto found = database.type_name(quoted(name));
+    if (found ? schema::enum_of(*found).has_value()
+              : found.error().sqlstate == sqlstate::kFeatureNotSupported)
+        return {};
+    return fail(sqlstate::kDuplicateObject, "a built-in type is named " + quoted(name),
+                "Choose another name, or another schema.");
+}
+
+/// Compiles the conditions of a saved domain.
+Done check_conditions(Database& database, const UserType& type) {
+    if (type.checks.empty()) return {};
+    DLOG_TRY(database.column_names("SELECT " + std::string(kDomainFunction) + "(NULL, " +
+                                   in_quotes(type.name, '\'') + ", 0)"));
+    return {};
+}
+
+Done create_type(Database& database, const UserType& type) {
+    DLOG_TRY_ASSIGN(const bool is_allowed, database.has_namespaces());
+    if (!is_allowed)
+        return reject("enums and domains need feature level 21",
+                      "Run `dlog cluster upgrade` once all nodes run this version.");
+    DLOG_TRY(check_type_name_free(database, type.name));
+    const Settings settings = {{std::string(schema::kObjectSetting), schema::object_text(type)},
+                               {"partitions", "1"}};
+    DLOG_TRY(database.create({.name = type.name, .fields = {}, .settings = settings}));
+    DLOG_TRY(check_not_shadowed(database, type.name));
+    return check_conditions(database, type);
+}
+
+Done save_type(Database& database, const contract::TopicPtr& topic, const UserType& type) {
+    return database.alter(
+        topic, {.settings = {{std::string(schema::kObjectSetting), schema::object_text(type)}}});
+}
+
+// ---- Parts of a definition
+
+Result<std::string> read_label(SqlReader& reader) {
+    auto label = schema::take_string(reader);
+    if (!label) return syntax_error(reader);
+    if (label->size() <= kLabelBytesMax) return *std::move(label);
+    return fail(sqlstate::kInvalidName, "invalid enum label: it is longer than 63 bytes");
+}
+
+Failure duplicate_label(const std::string& label) {
+    return fail(sqlstate::kDuplicateObject, "enum label " + quoted(label) + " already exists");
+}
+
+/// Reads the rest of ADD VALUE.
+Done add_label(Database& database, SqlReader& reader, std::vector<std::string>& labels) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    DLOG_TRY_ASSIGN(const std::string label, read_label(reader));
+    auto place = labels.end();
+    if (const bool is_after = reader.take({"after"}); is_after || reader.take({"before"})) {
+        DLOG_TRY_ASSIGN(const std::string neighbor, read_label(reader));
+        place = std::ranges::find(labels, neighbor);
+        if (place == labels.end())
+            return fail(sqlstate::kInvalidParameterValue,
+                        quoted(neighbor) + " is not an existing enum label");
+        if (is_after) ++place;
+    }
+    if (std::ranges::count(labels, label) == 0)
+        labels.insert(place, label);
+    else if (is_optional)
+        database.notice("enum label " + quoted(label) + " already exists, skipping");
+    else
+        return duplicate_label(label);
+    return {};
+}
+
+Done set_domain_default(Database& database, UserType& domain, std::string_view sql) {
+    // Each table's creator would become the author of the call, and lend it their privileges.
+    if (mentions(sql, "nextval"))
+        return reject("the default of a domain cannot use a sequence",
+                      "Give the default to the column.");
+    contract::Field field{.name = domain.name, .type = domain.base};
+    DLOG_TRY(set_default(database, field, sql));
+    domain.default_value = field.default_value;
+    return {};
+}
+
+/// Reads `[CONSTRAINT name] { NOT NULL | NULL | CHECK (condition) }`.
+Done add_domain_constraint(SqlReader& reader, UserType& domain) {
+    const auto is_taken = [&](const std::string& name) {
+        return std::ranges::count(domain.checks, name, &schema::DomainCheck::name) > 0;
+    };
+    std::string name =
+        choose_name(domain.name.substr(domain.name.rfind('.') + 1), {}, "check", is_taken);
+    if (reader.take({"constraint"})) {
+        DLOG_TRY_ASSIGN(name, read_name(reader));
+    }
+    if (const bool is_required = reader.take({"not", "null"});
+        is_required || reader.take({"null"})) {
+        domain.is_required = domain.is_required || is_required;
+        return {};
+    }
+    const auto condition = reader.take({"check"}) ? schema::take_bracketed(reader) : std::nullopt;
+    if (!condition || condition->empty()) return syntax_error(reader);
+    if (is_taken(name))
+        return fail(sqlstate::kDuplicateObject, "constraint " + quoted(name) + " for domain " +
+                                                    quoted(domain.name) + " already exists");
+    domain.checks.push_back({std::move(name), std::string(*condition)});
+    return {};
+}
+
+Done alter_domain(Database& database, SqlReader& reader, UserType& domain) {
+    if (reader.take({"set", "not", "null"})) {
+        domain.is_required = true;
+    } else if (reader.take({"drop", "not", "null"})) {
+        domain.is_required = false;
+    } else if (reader.take({"set", "default"})) {
+        const std::string_view sql = schema::take_until(reader);
+        return sql.empty() ? syntax_error(reader) : set_domain_default(database, domain, sql);
+    } else if (reader.take({"drop", "default"})) {
+        domain.default_value.clear();
+    } else if (reader.take({"add"})) {
+        DLOG_TRY(add_domain_constraint(reader, domain));
+        // Reads would turn the values that violate the constraint into NULL.
+        if (reader.take({"not", "valid"}))
+            database.notice("NOT VALID is ignored: the existing values are checked");
+    } else if (const bool drops = reader.take({"drop", "constraint"});
+               drops || reader.take({"validate", "constraint"})) {
+        const bool is_optional = reader.take({"if", "exists"});
+        DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
+        take_cascade(reader);
+        const auto check = std::ranges::find(domain.checks, name, &schema::DomainCheck::name);
+        if (check != domain.checks.end() && drops)
+            domain.checks.erase(check);
+        else if (check == domain.checks.end() && !is_optional)
+            return fail(sqlstate::kUndefinedObject, "constraint " + quoted(name) + " of domain " +
+                                                        quoted(domain.name) + " does not exist");
+    } else {
+        return reject("unsupported ALTER DOMAIN action: " + upper_ascii(reader.peek().value()),
+                      "It can change the default, NOT NULL, the constraints, name and owner.");
+    }
+    return {};
+}
+
+// ---- Dependent objects
+
+bool is_of_type(const contract::Field& field, const UserType& type) {
+    const auto own =
+        type.is_enum() ? schema::enum_of(field.type) : schema::parse_domain(field.domain);
+    if (!own || own->name != type.name) return false;
+    // A restored table may have a column of a dropped type that had the same name.
+    if (!type.is_enum()) return own->base == type.base || schema::enum_of(own->base);
+    return std::ranges::all_of(
+        own->labels, [&](const auto& label) { return std::ranges::count(type.labels, label) > 0; });
+}
+
+bool names_type(std::string_view sql, const UserType& type) {
+    return !sql.empty() && std::ranges::any_of(names::find_references(sql), [&](const auto& name) {
+        return name.kind == names::Kind::kType && equal_ignoring_case(name.parts.back(), type.name);
+    });
+}
+
+bool function_names_type(const contract::Topic& function, const UserType& type) {
+    std::string sql;
+    for (const routines::Routine& overload : routines::parse_overloads(function.object_definition())
+                                                 .value_or(std::vector<routines::Routine>())) {
+        for (const routines::Parameter& each : overload.parameters) sql += ", NULL::" + each.type;
+        if (!overload.result.empty()) sql += ", NULL::" + overload.result;
+        if (names_type(overload.query(), type)) return true;
+    }
+    return names_type("SELECT NULL" + sql, type);
+}
+
+struct Dependent {
+    std::string description;
+    std::string removal;  ///< the statement that drops it
+    /// It has a copy of the definition, instead of only the type's name.
+    bool has_copy = false;
+};
+
+void add_table_dependents(const Table& table, const UserType& type, std::vector<Dependent>& all) {
+    const std::string alter = "ALTER TABLE IF EXISTS " + quoted(table.name);
+    const std::string of_table = " of table " + quoted(table.name);
+    for (const schema::Constraint& rule : table.constraints) {
+        const auto names_it = [&](const std::string& sql) { return names_type(sql, type); };
+        if (!names_it(rule.condition) && std::ranges::none_of(rule.keys, names_it)) continue;
+        all.push_back({"constraint or index " + quoted(rule.name) + of_table,
+                       rule.kind == schema::ConstraintKind::kIndex
+                           ? "DROP INDEX IF EXISTS " +
+                                 quoted(table.name.substr(0, table.name.rfind('.') + 1) + rule.name)
+                           : alter + " DROP CONSTRAINT IF EXISTS " + quoted(rule.name)});
+    }
+    for (const contract::Field& field : table.fields) {
+        const std::string column = "column " + quoted(field.name) + of_table;
+        if (names_type(field.default_value, type))
+            all.push_back({"the default of " + column,
+                           alter + " ALTER COLUMN " + quoted(field.name) + " DROP DEFAULT"});
+        if (is_of_type(field, type))
+            all.push_back({column,
+                           alter + " DROP COLUMN IF EXISTS " + quoted(field.name) + " CASCADE",
+                           true});
+    }
+}
+
+/// Returns the objects that use the type, among those that the user may describe.
+Result<std::vector<Dependent>> dependents_of(Database& database, const UserType& type) {
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    std::vector<Dependent> all;
+    std::vector<Dependent> in_tables;
+    for (const contract::TopicPtr& topic : topics) {
+        const auto add = [&](const std::string& kind, std::string_view name, bool has_copy) {
+            all.push_back({kind + ' ' + quoted(name),
+                           "DROP " + kind + " IF EXISTS " + quoted(name) + " CASCADE", has_copy});
+        };
+        const auto has_it = [&](const contract::Field& field) { return is_of_type(field, type); };
+        std::string_view name = topic->name;
+        if (const auto other = schema::parse_user_type(topic->name, topic->object)) {
+            if (has_it({.name = {}, .type = other->base})) add("domain", name, true);
+            if (names_type(other->default_value, type)) add("domain", name, false);
+        } else if (topic->object_kind() == "function" && name.ends_with(names::kFunctionEnding)) {
+            name.remove_suffix(names::kFunctionEnding.size());
+            if (function_names_type(*topic, type)) add("function", name, false);
+        } else if (topic->is_live()) {
+            if (names_type(topic->live.query, type) || std::ranges::any_of(topic->fields, has_it))
+                add(topic->is_materialized() ? "materialized view" : "continuous query", name,
+                    false);
+        } else if (names_type(topic->view, type)) {
+            add("view", name, false);
+        } else {
+            add_table_dependents(table_of(topic), type, in_tables);
+        }
+    }
+    all.insert(all.end(), in_tables.begin(), in_tables.end());
+    return all;
+}
+
+void replace_enum(std::string& column_type, const UserType& type) {
+    column_type = schema::enum_text(type).append(schema::brackets_of(column_type));
+}
+
+/// `known` is the type under the name that its columns have, and `type` its new definition.
+Done update_table(Database& database, const std::string& name, const UserType& known,
+                  const UserType& type) {
+    DLOG_TRY_ASSIGN(Table table, load_table(database, name));
+    for (contract::Field& field : table.fields) {
+        if (!is_of_type(field, known)) continue;
+        const contract::Field before = field;
+        if (type.is_enum())
+            replace_enum(field.type, type);
+        else
+            DLOG_TRY(set_domain(database, table, field.name, schema::domain_text(type)));
+        if (field == before) continue;
+        DLOG_TRY(check_no_materialized_view(database, name, field.name));
+        DLOG_TRY(check_not_live(*table.topic));
+    }
+    return save_table(database, table);
+}
+
+Done update_copies(Database& database, const std::string& old_name, const UserType& type) {
+    UserType known = type;
+    known.name = old_name;
+    const auto has_it = [&](const contract::Field& field) { return is_of_type(field, known); };
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const contract::TopicPtr& topic : topics) {
+        if (std::ranges::any_of(topic->fields, has_it))
+            DLOG_TRY(update_table(database, topic->name, known, type));
+        auto domain = schema::parse_user_type(topic->name, topic->object);
+        if (!domain || !has_it({.name = {}, .type = domain->base})) continue;
+        replace_enum(domain->base, type);
+        DLOG_TRY(save_type(database, topic, *domain));
+    }
+    // A user who is denied an unused name may be unable to describe some tables.
+    if (database.missing("dlog_unused_name").sqlstate == sqlstate::kInsufficientPrivilege)
+        database.notice("tables that you may not describe keep the previous definition of " +
+                        quoted(old_name));
+    return {};
+}
+
+Done rename_type(Database& database, SqlReader& reader, StoredType stored) {
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY(check_type_name_free(database, name));
+    DLOG_TRY_ASSIGN(const auto dependents, dependents_of(database, stored.type));
+    for (const Dependent& dependent : dependents)
+        if (!dependent.has_copy)
+            return reject("cannot rename type " + quoted(stored.type.name) + " because " +
+                              dependent.description + " refers to it by name",
+                          "Drop that object, and create it again afterward.");
+    DLOG_TRY(database.rename(stored.topic, name));
+    DLOG_TRY(check_not_shadowed(database, name));
+    return update_copies(database, std::exchange(stored.type.name, name), stored.type);
+}
+
+}  // namespace
+
+Done create_enum(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    UserType type;
+    DLOG_TRY_ASSIGN(type.name, read_relation(reader));
+    if (!reader.take({"as", "enum"}))
+        return reject("CREATE TYPE supports only AS ENUM",
+                      "For a composite type, use jsonb or STRUCT(name type, ...).");
+    if (!reader.take_sign('(')) return syntax_error(reader);
+    std::set<std::string> seen;
+    while (!reader.take_sign(')')) {
+        if (!seen.empty() && !reader.take_sign(',')) return syntax_error(reader);
+        DLOG_TRY_ASSIGN(type.labels.emplace_back(), read_label(reader));
+        if (!seen.insert(type.labels.back()).second) return duplicate_label(type.labels.back());
+    }
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(type.name));
+    return is_optional && existing ? Done() : create_type(database, type);
+}
+
+std::optional<std::string> guarded_create_type(std::string_view statement) {
+    SqlReader outer(statement);
+    const auto body = outer.take({"do"}) ? schema::take_string(outer) : std::nullopt;
+    if (!body || !expect_end(outer)) return std::nullopt;
+    SqlReader block(*body);
+    if (!block.take({"begin", "create", "type"})) return std::nullopt;
+    const std::string definition(schema::take_until(block));
+    const bool is_guarded = block.take_sign(';') &&
+                            block.take({"exception", "when", "duplicate_object", "then", "null"}) &&
+                            block.take_sign(';') && block.take({"end"}) && expect_end(block);
+    return is_guarded ? std::optional("CREATE TYPE IF NOT EXISTS " + definition) : std::nullopt;
+}
+
+Done create_domain(Database& database, SqlReader& reader) {
+    UserType domain;
+    DLOG_TRY_ASSIGN(domain.name, read_relation(reader));
+    reader.take({"as"});
+    DLOG_TRY_ASSIGN(domain.base, read_type(database, reader));
+    // The base type is parsed again for each column, and in a statement FLOAT has eight bytes.
+    if (domain.base.starts_with("FLOAT")) domain.base.replace(0, 5, "REAL");
+    while (reader.peek().kind == SqlToken::Kind::kWord) {
+        if (!reader.take({"default"})) {
+            DLOG_TRY(add_domain_constraint(reader, domain));
+            continue;
+        }
+        const std::string_view sql = schema::take_until(reader, ends_default);
+        DLOG_TRY(sql.empty() ? syntax_error(reader) : set_domain_default(database, domain, sql));
+    }
+    DLOG_TRY(expect_end(reader));
+    return create_type(database, domain);
+}
+
+Done alter_type(Database& database, SqlReader& reader) {
+    DLOG_TRY_ASSIGN(StoredType stored, read_stored_type(database, reader));
+    UserType& type = stored.type;
+    if (reader.take({"rename", "to"})) return rename_type(database, reader, stored);
+    if (reader.take({"owner", "to"})) {
+        DLOG_TRY(set_owner(database, stored.topic, reader));
+        return expect_end(reader);
+    }
+    if (type.is_enum() && reader.take({"rename", "value"}))
+        return reject("RENAME VALUE is not supported: records hold the label as text",
+                      "Use ADD VALUE, and UPDATE the rows.");
+    if (type.is_enum() && !reader.take({"add", "value"}))
+        return reject("unsupported ALTER TYPE action: " + upper_ascii(reader.peek().value()),
+                      "It supports ADD VALUE, RENAME TO and OWNER TO.");
+    DLOG_TRY(type.is_enum() ? add_label(database, reader, type.labels)
+                            : alter_domain(database, reader, type));
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY(save_type(database, stored.topic, type));
+    DLOG_TRY(check_conditions(database, type));
+    return update_copies(database, type.name, type);
+}
+
+Done drop_types(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const auto all, read_relations(reader));
+    const bool cascades = take_cascade(reader);
+    DLOG_TRY(expect_end(reader));
+    for (const std::string& name : all) {
+        DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, name));
+        if (!stored) {
+            // Temporary types belong to the engine.
+            if (database.type_name("temp." + quoted(name)))
+                DLOG_TRY(database.ask("DROP TYPE temp." + quoted(name)));
+            else if (is_optional)
+                database.notice("type " + quoted(name) + " does not exist, skipping");
+            else
+                return missing_type(database, name);
+            continue;
+        }
+        DLOG_TRY_ASSIGN(const auto dependents, dependents_of(database, stored->type));
+        if (!dependents.empty() && !cascades)
+            return fail(sqlstate::kDependentObjectsStillExist,
+                        "cannot drop type " + quoted(name) + " because " +
+                            dependents[0].description + " depends on it",
+                        "Use DROP ... CASCADE to drop the dependent objects too.");
+        // Drop the type first, so that a cycle of dependencies ends.
+        DLOG_TRY(database.purge(stored->topic));
+        for (const Dependent& dependent : dependents) {
+            database.notice("drop cascades to " + dependent.description);
+            DLOG_TRY(run(database, dependent.removal));
+        }
+    }
+    return {};
+}
+
+Done comment_on_type(Database& database, SqlReader& reader) {
+    DLOG_TRY_ASSIGN(const StoredType stored, read_stored_type(database, reader));
+    if (!reader.take({"is"})) return syntax_error(reader);
+    const auto text = reader.take({"null"}) ? "" : schema::take_string(reader);
+    if (!text) return syntax_error(reader);
+    DLOG_TRY(expect_end(reader));
+    Table holder = table_of(stored.topic);
+    holder.set_comment("table", "", *text);
+    return database.alter(
+        stored.topic,
+        {.settings = {{std::string(schema::kCommentsSetting), comments_text(holder.comments)}}});
+}
+
+Result<std::optional<std::string>> find_user_type(Database& database, std::string_view written,
+                                                  std::string* domain) {
+    SqlReader reader(written);
+    const auto name = schema::take_relation(reader);
+    std::string brackets = reader.take({"array"}) && reader.is_at_end() ? "[]" : "";
+    while (reader.take_sign('[')) {
+        (void)schema::take_integer(reader);
+        if (!reader.take_sign(']')) return std::nullopt;
+        brackets += "[]";
+    }
+    if (!name || !reader.is_at_end()) return std::nullopt;
+    DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, *name));
+    if (!stored) return std::nullopt;
+    if (stored->type.is_enum()) return schema::enum_text(stored->type) + brackets;
+    if (domain == nullptr)
+        return reject(
+            "the domain " + quoted(*name) + " can be used only in stored tables and casts",
+            "Use its base type here.");
+    // The base type is untrusted, and must not add clauses to the table's schema.
+    DLOG_TRY_ASSIGN(const std::string base, declared_type(database, stored->type.base));
+    *domain = schema::domain_text(stored->type);
+    return base + brackets;
+}
+
+std::string effective_default(const contract::Field& field, std::string_view sql) {
+    const auto domain = schema::parse_domain(field.domain);
+    if (sql.empty()) {
+        const bool inherits =
+            domain && !field.is_generated() &&
+            schema::brackets_of(domain->base) == schema::brackets_of(field.type) &&
+            !mentions(domain->default_value, "nextval");
+        return inherits ? domain->default_value : "";
+    }
+    SqlReader reader(sql);
+    const SqlToken literal = reader.peek();
+    reader.skip();
+    const auto own = domain ? domain : schema::enum_of(field.type);
+    const bool is_cast = own && literal.kind == SqlToken::Kind::kString && reader.take_sign(':') &&
+                         reader.take_sign(':') && schema::take_relation(reader) == own->name;
+    while (reader.take_sign('[')) reader.take_sign(']');
+    return std::string(is_cast && reader.is_at_end() ? literal.text : sql);
+}
+
+Done set_domain(Database& database, Table& table, const std::string& column,
+                const std::string& domain) {
+    contract::Field& field = *table.find_field(column);
+    if (field.domain == domain) return {};
+    const bool inherits = field.default_value == effective_default(field, {});
+    field.domain = domain;
+    if (inherits) DLOG_TRY(set_default(database, field, {}));
+    return check_domain_values(database, table.name, field);
+}
+
+Done check_domain_values(Database& database, const std::string& table,
+                         const contract::Field& field) {
+    const auto domain = schema::parse_domain(field.domain);
+    if (!domain || (domain->checks.empty() && !domain->is_required)) return {};
+    const auto depth = std::ssize(schema::brackets_of(field.type)) / 2 -
+                       std::ssize(schema::brackets_of(domain->base)) / 2;
+    auto counted = database.ask("SELECT count(" + std::string(kDomainFunction) + '(' +
+                                quoted(field.name) + ", " + in_quotes(domain->name, '\'') + ", " +
+                                std::to_string(depth) + "))::VARCHAR FROM public." + quoted(table));
+    if (counted) return {};
+    counted.error().detail =
+        "The value is in column " + quoted(field.name) + " of " + quoted(table) + '.';
+    return Failure(std::move(counted).error());
+}
+
+}  // namespace dlog::ddl
