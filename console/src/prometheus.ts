@@ -79,15 +79,17 @@ export async function queryRange(query: string, range: Range, signal: AbortSigna
   const count = Math.floor((end - from) / step + 1e-6);
   const start = end - count * step;
   const form = { query, start: start.toFixed(3), end: end.toFixed(3), step: `${step}`, limit: `${seriesMax + 1}` };
-  type Matrix = { result: { metric: Labels; values: [number, string][] }[] };
+  type Matrix = { result: { metric: Labels; values?: [number, string][]; histograms?: unknown[] }[] };
   const { data, warnings = [] } = await askApi<Matrix>('query_range', signal, form);
 
-  const found = data.result.slice(0, seriesMax);
+  if (data.result.some(({ histograms }) => histograms))
+    warnings.push('Native histograms are not charted. Use histogram_quantile(0.99, …) or histogram_count(…).');
+  const found = data.result.slice(0, seriesMax).filter(({ values }) => values);
   const shared = Object.entries(found[0]?.metric ?? {}).filter(
     ([label, value]) => found.length > 1 && found.every(({ metric }) => metric[label] === value),
   );
   const isShared = new Set(shared.map(([label]) => label));
-  const series = found.map(({ metric, values: points }) => {
+  const series = found.map(({ metric, values: points = [] }) => {
     const name = nameOf(Object.fromEntries(Object.entries(metric).filter(([label]) => !isShared.has(label))));
     const one: Series = {
       id: nameOf(metric),
@@ -143,5 +145,7 @@ export function firstQueryOf({ name, type }: Metric): string {
   const rate = `rate(${selectorOf(name)}[5m])`;
   if (type === 'gauge') return selectorOf(name);
   if (name.endsWith('_bucket')) return `histogram_quantile(0.99, sum by (le) (${rate}))`;
-  return type === 'counter' || /_(total|sum|count)$/.test(name) ? rate : selectorOf(name);
+  const isSuffixed = /_(total|sum|count)$/.test(name);
+  if (type === 'histogram' && !isSuffixed) return `histogram_quantile(0.99, sum(${rate}))`;
+  return type === 'counter' || isSuffixed ? rate : selectorOf(name);
 }

@@ -79,6 +79,7 @@ class Written:
     rows: list[dict]  # of dlog_metrics, in the order of their times
     metadata: dict[str, dict]  # by name
     own: list[dict]  # the series in Prometheus' own storage, up to `until_ms`
+    native: dict  # the series till_kg, from the node's API
     until_ms: int
     counters: str  # Prometheus' own metrics
 
@@ -123,7 +124,9 @@ def watch(node: Node, till: http.server.HTTPServer, port: int) -> Written:
         later = f"name = 'till_orders_total' AND value IS NOT NULL AND epoch_ms(timestamp) > {until_ms}"
         eventually(lambda: len(set(map(milliseconds, arrived(later)))) >= 2, "two more scrapes")
         own = json.loads(read(port, "/api/v1/query", query='{job="till"}[10m]', time=until_ms / 1000))
-        return Written(arrived("true"), metadata(), own["data"]["result"], until_ms, read(port, "/metrics"))
+        kept = json.loads(read(node.http_port, "/api/v1/query", query="till_kg[10m]", time=until_ms / 1000))
+        (native,) = kept["data"]["result"]
+        return Written(arrived("true"), metadata(), own["data"]["result"], native, until_ms, read(port, "/metrics"))
 
 
 @pytest.fixture(
@@ -179,12 +182,13 @@ def test_a_series_that_disappears_ends_with_a_stale_marker(written):
         assert living and all("value" in row and "is_stale" not in row for row in living)
         assert (milliseconds(last), last["is_stale"], "value" in last) == (written.until_ms, True, False)
     is_ended = {row["labels"]["le"]: "is_stale" in row for row in written.named("till_kg_bucket")}
-    assert is_ended and all(is_ended.values()) and not written.named("till_kg")
+    assert is_ended and all(is_ended.values()) and written.named("till_kg")[-1]["is_stale"]
     assert not any("is_stale" in row for row in written.named("till_odd")), "a NaN is no stale marker"
 
 
-def test_a_native_histogram_becomes_a_classic_one(written):
+def test_a_native_histogram_is_kept_and_also_becomes_a_classic_one(written):
     (own,) = [series for series in written.own if series["metric"]["__name__"] == "till_kg"]
+    assert written.native == own
     times = [round(time_s * 1000) for time_s, _ in own["histograms"]]
     for name, value in (("till_kg_count", len(WEIGHTS)), ("till_kg_sum", sum(WEIGHTS))):
         found = [(milliseconds(row), row["value"]) for row in written.named(name) if "value" in row]

@@ -245,4 +245,4 @@ def test_the_scripts_of_prometheus_pass():
     counts = {outcome: int(count) for outcome, count in re.findall(r"^cases (.+) = (\d+)$", done.stdout, re.MULTILINE)}
     written = sum(len(re.findall(r"^\s*eval", file.read_text(), re.MULTILINE)) for file in scripts.glob("*.test"))
     assert sum(counts.values()) == written, counts
-    assert counts["passed"] >= 1163, counts
+    assert counts["passed"] >= 2037, counts

@@ -148,6 +148,7 @@ def check_metrics(sql: psycopg.Connection, sent: Checkout) -> None:
         labels = row["labels"]
         assert list(labels) == sorted(labels)
         assert (labels.pop("job"), labels.pop("instance")) == (sent.service, "till-1")
+        assert len(labels.pop("otel_resource_id")) == 16
         assert sent.start <= row["timestamp"] <= datetime.datetime.now(datetime.UTC)
         if row["name"] == "target_info":
             assert (labels["deployment_environment_name"], labels["telemetry_sdk_language"]) == ("test", sent.language)
@@ -158,6 +159,8 @@ def check_metrics(sql: psycopg.Connection, sent: Checkout) -> None:
         assert series not in values
         if row["name"] == "shop_payload_bytes_bucket":
             payloads[float(labels["le"])] = row["value"]
+        elif "histogram" in row:
+            values[series] = (row["histogram"]["count"], sorted(row["histogram"]["positive"].values()))
         else:
             values[series] = row["value"]
         exemplars |= {series: (one["value"], one["labels"]) for one in row.get("exemplars", [])}
@@ -167,6 +170,7 @@ def check_metrics(sql: psycopg.Connection, sent: Checkout) -> None:
         "shop_checkout_duration_seconds_bucket le=0.1": 1, "shop_checkout_duration_seconds_bucket le=1": 3,
         "shop_checkout_duration_seconds_bucket le=+Inf": 4, "shop_checkout_duration_seconds_sum": 4.0625,
         "shop_checkout_duration_seconds_count": 4, "shop_payload_bytes_sum": 19.5, "shop_payload_bytes_count": 4,
+        "shop_payload_bytes": (4, [1, 1, 2]),
     }, sent.complaints
     check_buckets(payloads, [1.5, 3, 3, 12])
     if sent.language != "nodejs":  # Its SDK sends no exemplars.

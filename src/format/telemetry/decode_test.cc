@@ -68,8 +68,10 @@ std::vector<json> rows_of(const Outcome& outcome) {
 std::string samples_of(const Outcome& outcome) {
     std::string text;
     for (const json& row : rows_of(outcome)) {
+        const json other =
+            row.value("histogram", json(row.contains("is_stale") ? "stale" : "none"));
         text += row["name"].get<std::string>() + row["labels"].dump() + ' ' +
-                row.value("value", json(row.contains("is_stale") ? "stale" : "none")).dump() + '\n';
+                row.value("value", other).dump() + '\n';
     }
     return text;
 }
@@ -185,9 +187,10 @@ TEST_CASE("a resource becomes job, instance and target_info") {
         attribute("service.name", R"({"stringValue":"shop"})") + ',' +
             attribute("service.namespace", R"({"stringValue":"eu"})") + ',' +
             attribute("host.name", R"({"stringValue":"h"})"));
-    CHECK(samples_of(outcome) == R"(orders_total{"a_b":"1;true","job":"eu/shop"} -3
-orders_total{"job":"eu/shop"} "stale"
-target_info{"host_name":"h","job":"eu/shop"} 1
+    CHECK(samples_of(outcome) ==
+          R"(orders_total{"a_b":"1;true","job":"eu/shop","otel_resource_id":"b75147cb7ac39cd5"} -3
+orders_total{"job":"eu/shop","otel_resource_id":"b75147cb7ac39cd5"} "stale"
+target_info{"host_name":"h","job":"eu/shop","otel_resource_id":"b75147cb7ac39cd5"} 1
 )");
     CHECK(outcome.accepted == 2);
     CHECK(outcome.metadata.at(0).type == "counter");
@@ -217,7 +220,7 @@ h_bucket{"le":"+Inf"} 6
     CHECK(outcome.exemplars == 1);
 }
 
-TEST_CASE("an exponential histogram has the same bounds at every scale") {
+TEST_CASE("an exponential histogram keeps its buckets, and its classic form has fixed bounds") {
     const auto buckets = [](const std::string& members) {
         return samples_of(Sender().metric(
             R"({"name":"h","exponentialHistogram":{"dataPoints":[{"count":7,"timeUnixNano":)" +
@@ -225,20 +228,64 @@ TEST_CASE("an exponential histogram has the same bounds at every scale") {
     };
     // Three values in (1, 2], and four in (2, 4].
     const std::string coarse = buckets(R"("positive":{"bucketCounts":[3,4]})");
-    CHECK(coarse.starts_with(R"(h_count{} 7
+    CHECK(coarse.starts_with(R"(h{} {"count":7,"positive":{"1":3,"2":4},"schema":0,"sum":0}
+h_count{} 7
 h_bucket{"le":"1"} 0
 h_bucket{"le":"2"} 3
 h_bucket{"le":"4"} 7
 )"));
-    CHECK(coarse == buckets(R"("scale":1,"positive":{"offset":1,"bucketCounts":[3,2,2]})"));
+    const std::string fine = buckets(R"("scale":1,"positive":{"offset":1,"bucketCounts":[3,2,2]})");
+    CHECK(fine.contains(R"("positive":{"2":3,"3":2,"4":2},"schema":1)"));
+    CHECK(fine.ends_with(coarse.substr(coarse.find("h_count"))));
     CHECK(buckets(R"("scale":21)").empty());
 }
 
-TEST_CASE("deltas are dropped with advice") {
-    const Outcome outcome =
-        Sender().metric(R"({"name":"d","sum":{"aggregationTemporality":1,"dataPoints":[{},{}]}})");
-    CHECK(outcome.dropped_count() == 2);
+TEST_CASE("below feature level 21, deltas are dropped with advice and resources have no id") {
+    SeriesLimit limit({}, 7);
+    const Rules rules{.now = kNow,
+                      .earliest = kNow,
+                      .latest = kNow,
+                      .series = &limit,
+                      .is_detailed = false,
+                      .identifies_resources = false};
+    const std::string points = R"("dataPoints":[{"timeUnixNano":)" + kNowNs + "}]}}";
+    const std::string body = R"({"resourceMetrics":[{"resource":{"attributes":[)" +
+                             attribute("a", R"({"stringValue":"b"})") +
+                             R"(]},"scopeMetrics":[{"metrics":[{"name":"g","gauge":{)" + points +
+                             R"(,{"name":"d","sum":{"aggregationTemporality":1,)" + points +
+                             "]}]}]}";
+    const Outcome outcome = decode({Table::kMetrics, Format::kOtlpJson, {}, body}, rules).value();
+    CHECK(samples_of(outcome) == "g{} 0\ntarget_info{\"a\":\"b\"} 1\n");
+    CHECK(outcome.dropped_count() == 1);
     CHECK(outcome.complaint().contains("TEMPORALITY_PREFERENCE=cumulative"));
+}
+
+TEST_CASE("below feature level 21, a native histogram has only its classic form") {
+    SeriesLimit limit({}, 7);
+    const Rules rules{.now = kNow,
+                      .earliest = kNow,
+                      .latest = kNow,
+                      .series = &limit,
+                      .is_detailed = false,
+                      .adds_classic_histograms = false};
+    std::string histogram;
+    protozero::pbf_writer(histogram).add_int64(15, kNow.ms);
+    const std::string body = field(1, label("__name__", "h") + field(4, histogram));
+    CHECK(samples_of(*decode({Table::kMetrics, Format::kRemoteWrite1, {}, body}, rules)) ==
+          "h_count{} 0\nh_sum{} 0\nh_bucket{\"le\":\"+Inf\"} 0\n");
+}
+
+TEST_CASE("a bucket that Prometheus sends itself is not derived from the native histogram") {
+    std::string histogram = field(11, "\x10\x01");  // One value, in the bucket that ends at 1.
+    protozero::pbf_writer(histogram).add_sint64(12, 1);
+    protozero::pbf_writer(histogram).add_int64(15, kNow.ms);
+    const std::string body =
+        field(1, label("__name__", "h_bucket") + label("le", "1.0") + sample(1)) +
+        field(1, label("__name__", "h") + field(4, histogram));
+    const std::string samples =
+        samples_of(*Sender().send(Table::kMetrics, Format::kRemoteWrite1, body));
+    CHECK(samples.contains(R"({"le":"2"} 1)"));
+    CHECK(!samples.contains(R"({"le":"1"})"));
 }
 
 TEST_CASE("both versions of remote write give a series the same labels") {
@@ -274,7 +321,8 @@ TEST_CASE("the stale marker of a native histogram ends all of its classic series
     const std::string stale = sample(std::bit_cast<double>(0x7ff0'0000'0000'0002ULL));
     CHECK(send("h", stale + stale) == "h{} \"stale\"\nh{} \"stale\"\n");
     REQUIRE(!send("g", field(4, histogram)).empty());
-    CHECK(send("g", stale) == R"(g_count{} "stale"
+    CHECK(send("g", stale) == R"(g{} "stale"
+g_count{} "stale"
 g_sum{} "stale"
 g_bucket{"le":"1073741824"} "stale"
 g_bucket{"le":"2147483648"} "stale"

@@ -44,6 +44,13 @@ struct Rules {
     std::optional<Duration> slow_span = {};
     /// Set only for metrics. Must not be used by two requests concurrently.
     SeriesLimit* series = nullptr;
+    /// True if every node can read native histograms and deltas, and the topic has their columns.
+    bool is_detailed = true;
+    /// Whether a native histogram is also stored as classic `_bucket`, `_sum` and `_count` series.
+    bool adds_classic_histograms = true;
+    /// True if every node adds `otel_resource_id`. Otherwise a sender's samples would alternate
+    /// between two series, depending on the node that receives them.
+    bool identifies_resources = true;
 };
 
 /// The result of decoding a request. Its items are spans, log lines, samples or OTLP's data points.

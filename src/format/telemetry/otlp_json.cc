@@ -160,6 +160,7 @@ constexpr Field kFields[] = {
     {kExponentialPoint, "negative", 9, kBuckets},
     {kExponentialPoint, "flags", 10, kVarint},
     {kExponentialPoint, "exemplars", 11, kExemplar},
+    {kExponentialPoint, "zeroThreshold", 14, kDouble},
     {kBuckets, "offset", 1, kZigzag},
     {kBuckets, "bucketCounts", 2, kVarint},
     {kSummary, "dataPoints", 1, kSummaryPoint},

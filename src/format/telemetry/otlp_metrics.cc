@@ -5,6 +5,7 @@
 #include <bit>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,6 +14,8 @@
 
 #include "base/bytes.h"
 #include "base/hex.h"
+#include "codec/crc32c.h"
+#include "digest/hash.h"
 #include "telemetry/decoders.h"
 #include "telemetry/metric_names.h"
 #include "telemetry/otlp_values.h"
@@ -37,6 +40,8 @@ constexpr std::uint64_t kNoRecordedValue = 1;
 constexpr Duration kInfoInterval = seconds(150);
 /// The maximum length of a metric name or unit.
 constexpr std::size_t kNameBytesMax = 1 << 10;
+/// The work charged for hashing a resource.
+constexpr std::size_t kResourceWorkBytes = 256;
 
 /// Field numbers that differ between data point types. 0 means that there is no such field.
 struct PointFields {
@@ -63,7 +68,7 @@ class LabelSet {
   public:
     /// Values whose keys map to the same label name are joined with semicolons.
     void add(std::string name, std::string_view value) {
-        if (value.empty() || labels_.size() > kLabelsMax || bytes_ > kSeriesBytesMax) return;
+        if (value.empty() || is_full()) return;
         value = value.substr(0, kSeriesBytesMax);
         bytes_ += name.size() + value.size();
         std::string& joined = labels_[std::move(name)];
@@ -99,12 +104,29 @@ class LabelSet {
     }
 
     [[nodiscard]] bool empty() const { return labels_.empty(); }
+    /// True if labels may have been truncated or omitted.
+    [[nodiscard]] bool is_full() const {
+        return labels_.size() > kLabelsMax || bytes_ > kSeriesBytesMax;
+    }
 
   private:
     std::map<std::string, std::string> labels_;
     std::size_t bytes_ = 0;
     std::string storage_;
 };
+
+/// Hashes a resource's labels, so the result does not depend on the order of its attributes. An
+/// oversized resource lacks some labels, and is identified by its `message` instead.
+std::string resource_id(const LabelSet& resource, std::string_view message) {
+    constexpr std::size_t kIdBytes = 8;
+    std::vector<Label> labels;
+    resource.list_in(labels);
+    std::string json;
+    append_labels(json, labels);
+    const digest::Bytes hash =
+        digest::hash_of(digest::Hash::kSha256, as_bytes(resource.is_full() ? message : json));
+    return hex(ByteView(hash).first(kIdBytes));
+}
 
 Exemplar read_exemplar(std::string_view bytes) {
     LabelSet set;
@@ -149,32 +171,37 @@ std::vector<Bucket> explicit_buckets(std::string_view point) {
     return buckets;
 }
 
-/// Calls `take(index, count)` for each bucket of the message Buckets.
-template <class Take>
-void for_each_bucket(std::string_view bytes, Take take) {
+/// Reads the message Buckets. Stops collecting once it exceeds `histograms::kBucketsMax`.
+histograms::Buckets exponential_buckets(std::string_view bytes) {
+    histograms::Buckets buckets;
     std::int64_t index = sint32_of(bytes, 1);
+    const auto take = [&](std::uint64_t count) {
+        // An OTLP index refers to the bucket's lower bound, and Prometheus' to its upper bound.
+        ++index;
+        if (count == 0 || buckets.size() > histograms::kBucketsMax) return;
+        buckets.push_back({index, static_cast<double>(count)});
+    };
     for (Message message = open_message(bytes); message.next(2);) {
         if (message.tag_and_type() == varint_field(2)) {
-            take(index++, static_cast<double>(message.get_uint64()));
+            take(message.get_uint64());
         } else if (message.tag_and_type() == bytes_field(2)) {
-            for (const std::uint64_t count : message.get_packed_uint64()) {
-                take(index++, static_cast<double>(count));
-            }
+            for (const std::uint64_t count : message.get_packed_uint64()) take(count);
         } else {
             message.skip();
         }
     }
+    return buckets;
 }
 
-std::vector<Bucket> exponential_buckets(std::string_view point, int scale) {
-    PowerBuckets powers;
-    powers.add_zero_or_negative(static_cast<double>(fixed64_of(point, 7)));
-    for_each_bucket(last_field(point, 9),
-                    [&](std::int64_t, double count) { powers.add_zero_or_negative(count); });
-    // An OTLP index refers to the bucket's lower bound.
-    for_each_bucket(last_field(point, 8),
-                    [&](std::int64_t index, double count) { powers.add(scale, index + 1, count); });
-    return powers.buckets();
+histograms::Histogram exponential_histogram(std::string_view point) {
+    // An invalid scale must not select custom bounds.
+    const int scale = std::max(sint32_of(point, 6), histograms::kSchemaMin - 1);
+    return {.layout = {.schema = scale, .zero_threshold = double_of(point, 14).value_or(0)},
+            .count = static_cast<double>(fixed64_of(point, 4)),
+            .sum = double_of(point, 5).value_or(0),
+            .zero_count = static_cast<double>(fixed64_of(point, 7)),
+            .negative = exponential_buckets(last_field(point, 9)),
+            .positive = exponential_buckets(last_field(point, 8))};
 }
 
 std::vector<Bucket> quantiles(std::string_view point) {
@@ -193,11 +220,15 @@ class MetricsReader {
     void read_resource(std::string_view bytes) {
         LabelSet resource;
         resource.add_attributes(last_field(bytes, 1), 1, "");
-        const std::string space = resource.take("service_namespace");
         const std::string service = resource.take("service_name");
+        const std::string space = service.empty() ? "" : resource.take("service_namespace");
         target_ = {};
-        target_.add("job", space.empty() || service.empty() ? service : space + '/' + service);
+        target_.add("job", space.empty() ? service : space + '/' + service);
         target_.add("instance", resource.take("service_instance_id"));
+        if (intake_.rules.identifies_resources && !resource.empty() && !intake_.is_too_large()) {
+            intake_.spend(kResourceWorkBytes);
+            target_.add("otel_resource_id", resource_id(resource, last_field(bytes, 1)));
+        }
         earliest_ = {INT64_MAX};
         latest_ = kNoTimestamp;
         for_each_field(bytes, 2, [this](std::string_view scope) { read_scope(scope); });
@@ -248,10 +279,15 @@ class MetricsReader {
         const std::string name =
             own_name.size() > kNameBytesMax ? "" : prometheus_name(own_name, unit, type);
         const bool is_delta = varint_of(points, 2) == kDeltaTemporality;
+        const std::uint32_t name_hash = codec::crc32c(as_bytes(own_name));
         const std::uint64_t accepted_before = intake_.outcome.accepted;
         for_each_field(points, 1, [&](std::string_view point) {
-            if (is_delta) return drop_delta(own_name);
-            if (!intake_.is_too_large()) read_point(name, data, point);
+            if (is_delta && !intake_.rules.is_detailed) return drop_delta(own_name);
+            // A retry repeats the point's bytes. Other points of the same millisecond differ in
+            // their times or values, so readers count each id once.
+            std::optional<std::uint32_t> delta_id;
+            if (is_delta) delta_id = codec::extend_crc32c(name_hash, as_bytes(point));
+            if (!intake_.is_too_large()) read_point(name, data, point, delta_id);
         });
         if (intake_.outcome.accepted == accepted_before) return;
         writer_.describe(name, type_name, prometheus_unit(unit), last_field(metric, 2));
@@ -260,12 +296,14 @@ class MetricsReader {
     void drop_delta(std::string_view name) {
         intake_.drop(Reason::kDelta, [name] {
             return "the metric " + shown(name) +
-                   " has delta temporality, and PromQL needs cumulative: set "
+                   " has delta temporality, which needs feature level 21 and the column delta_id "
+                   "in dlog_metrics: finish the upgrade, or set "
                    "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative";
         });
     }
 
-    void read_point(std::string_view name, Data data, std::string_view bytes) {
+    void read_point(std::string_view name, Data data, std::string_view bytes,
+                    std::optional<std::uint32_t> delta_id) {
         const PointFields fields = fields_of(data);
         LabelSet own;
         own.add_attributes(bytes, fields.attributes, "");
@@ -280,20 +318,22 @@ class MetricsReader {
         });
         const Point point{.time = time_of_ns(fixed64_of(bytes, 3)),
                           .is_stale = (varint_of(bytes, fields.flags) & kNoRecordedValue) != 0,
-                          .exemplars = exemplars};
+                          .exemplars = exemplars,
+                          .delta_id = delta_id};
         const std::uint64_t accepted_before = intake_.outcome.accepted;
         if (data == Data::kGauge || data == Data::kSum) {
             writer_.add(point, value_of(bytes, 4));
+        } else if (data == Data::kExponential) {
+            writer_.add(point, exponential_histogram(bytes), double_of(bytes, 5).has_value());
         } else {
-            add_distribution(name, data, bytes, point);
+            add_distribution(data, bytes, point);
         }
         if (intake_.outcome.accepted == accepted_before) return;
         earliest_ = std::min(earliest_, point.time);
         latest_ = std::max(latest_, point.time);
     }
 
-    void add_distribution(std::string_view name, Data data, std::string_view bytes,
-                          const Point& point) {
+    void add_distribution(Data data, std::string_view bytes, const Point& point) {
         Distribution distribution{.is_summary = data == Data::kSummary,
                                   .count = static_cast<double>(fixed64_of(bytes, 4)),
                                   .sum = double_of(bytes, 5)};
@@ -301,21 +341,15 @@ class MetricsReader {
             // A summary's sum is not an optional field, so protobuf omits it when it is zero.
             distribution.sum = distribution.sum.value_or(0);
             distribution.buckets = quantiles(bytes);
-        } else if (data == Data::kHistogram) {
-            distribution.buckets = explicit_buckets(bytes);
-        } else if (const int scale = sint32_of(bytes, 6); PowerBuckets::is_scale(scale)) {
-            distribution.buckets = exponential_buckets(bytes, scale);
         } else {
-            return intake_.drop(Reason::kInvalid, [name] {
-                return "the metric " + shown(name) + " has a scale outside the range -10 to 20";
-            });
+            distribution.buckets = explicit_buckets(bytes);
         }
         writer_.add(point, distribution);
     }
 
     Intake& intake_;
     SeriesWriter writer_;
-    LabelSet target_;  ///< job and instance
+    LabelSet target_;  ///< job, instance and otel_resource_id
     LabelSet scope_;
     std::vector<Label> labels_;
     // The time range of the resource's accepted points.

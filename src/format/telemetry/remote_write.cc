@@ -21,10 +21,10 @@ namespace {
 
 /// The NaN value of Prometheus' staleness marker, which ends a series.
 constexpr std::uint64_t kStaleBits = 0x7ff0'0000'0000'0002;
-/// The schema number of a native histogram with custom bucket bounds.
-constexpr int kCustomBounds = -53;
+/// The reset hint of a gauge histogram. Counter resets are detected from the counts.
+constexpr std::uint64_t kGaugeHint = 3;
 /// The maximum number of buckets or spans on one side of a native histogram.
-constexpr std::size_t kNativeBucketsMax = 1 << 16;
+constexpr std::size_t kNativeBucketsMax = histograms::kBucketsMax;
 constexpr std::size_t kSymbolsMax = 1 << 22;
 
 /// Indexed by the type's enum value, which is the same in both versions.
@@ -82,10 +82,8 @@ struct Side {
         }
     }
 
-    /// Calls `take(index, count)` for each bucket. Returns false if the spans do not match the
-    /// counts.
-    template <class Take>
-    [[nodiscard]] bool for_each(Take take) const {
+    /// Returns false if the spans do not match the counts.
+    [[nodiscard]] bool append_to(histograms::Buckets& buckets) const {
         const std::size_t size = std::max(deltas.size(), counts.size());
         const bool is_whole = deltas.size() == size;
         std::int64_t index = 0;
@@ -99,7 +97,8 @@ struct Side {
                 count = is_whole
                             ? count + static_cast<double>(protozero::decode_zigzag64(deltas[at]))
                             : counts[at];
-                take(index++, count);
+                if (count != 0) buckets.push_back({index, count});
+                ++index;
             }
         }
         return at == size && size <= kNativeBucketsMax;
@@ -109,40 +108,42 @@ struct Side {
 /// The Histogram message, common to both versions.
 struct NativeHistogram {
     Timestamp time;
-    double count = 0;
-    double sum = 0;
-    int schema = 0;
-    double zero_count = 0;
+    histograms::Histogram value = {};  ///< without its buckets
     Side negative = {};
     Side positive = {};
-    std::vector<double> bounds = {};
 
     void read_field(Message& message) {
         switch (message.tag_and_type()) {
             case varint_field(1):
-                count = static_cast<double>(message.get_uint64());
+                value.count = static_cast<double>(message.get_uint64());
                 return;
             case fixed64_field(2):
-                count = message.get_double();
+                value.count = message.get_double();
                 return;
             case fixed64_field(3):
-                sum = message.get_double();
+                value.sum = message.get_double();
                 return;
             case varint_field(4):
-                schema = message.get_sint32();
+                value.layout.schema = message.get_sint32();
+                return;
+            case fixed64_field(5):
+                value.layout.zero_threshold = message.get_double();
                 return;
             case varint_field(6):
-                zero_count = static_cast<double>(message.get_uint64());
+                value.zero_count = static_cast<double>(message.get_uint64());
                 return;
             case fixed64_field(7):
-                zero_count = message.get_double();
+                value.zero_count = message.get_double();
+                return;
+            case varint_field(14):
+                value.is_gauge = message.get_uint64() == kGaugeHint;
                 return;
             case varint_field(15):
                 time = {message.get_int64()};
                 return;
             case bytes_field(16):
             case fixed64_field(16):
-                return take_doubles(message, bounds);
+                return take_doubles(message, value.layout.bounds);
             default:
                 break;
         }
@@ -150,34 +151,6 @@ struct NativeHistogram {
         if (number >= 8 && number <= 10) return negative.read(message, number - 8);
         if (number >= 11 && number <= 13) return positive.read(message, number - 11);
         message.skip();
-    }
-
-    /// Returns nothing if the histogram is not valid.
-    [[nodiscard]] std::optional<std::vector<Bucket>> buckets() const {
-        if (schema == kCustomBounds) return custom_buckets();
-        if (!PowerBuckets::is_scale(schema)) return std::nullopt;
-        PowerBuckets powers;
-        powers.add_zero_or_negative(zero_count);
-        const bool is_valid = negative.for_each([&](std::int64_t, double own) {
-            powers.add_zero_or_negative(own);
-        }) && positive.for_each([&](std::int64_t index, double own) {
-            powers.add(schema, index, own);
-        });
-        return is_valid ? std::optional(powers.buckets()) : std::nullopt;
-    }
-
-    [[nodiscard]] std::optional<std::vector<Bucket>> custom_buckets() const {
-        std::vector<Bucket> buckets;
-        for (const double bound : bounds) buckets.push_back({bound, 0});
-        // The index after the last bound is the +Inf bucket.
-        const bool is_valid = positive.for_each([&](std::int64_t index, double own) {
-            if (index >= 0 && index < std::ssize(buckets)) {
-                buckets[static_cast<std::size_t>(index)].value = own;
-            }
-        });
-        double below = 0;
-        for (Bucket& bucket : buckets) below = bucket.value += below;
-        return is_valid ? std::optional(buckets) : std::nullopt;
     }
 };
 
@@ -271,17 +244,16 @@ class SeriesReader {
         if (intake_.is_too_large()) return;
         NativeHistogram histogram;
         for (Message message = open_message(bytes); message.next();) histogram.read_field(message);
-        auto buckets = histogram.buckets();
-        if (!buckets) {
+        histograms::Histogram& value = histogram.value;
+        if (!histogram.negative.append_to(value.negative) ||
+            !histogram.positive.append_to(value.positive)) {
             return intake_.drop(Reason::kInvalid, [this] {
                 return "a histogram of the metric " + shown(name_) +
-                       " has an unknown schema, or spans that do not fit its buckets";
+                       " has spans that do not fit its buckets";
             });
         }
         const std::uint64_t accepted_before = intake_.outcome.accepted;
-        writer_.add(
-            {histogram.time, is_stale(histogram.sum), exemplars_},
-            {.count = histogram.count, .sum = histogram.sum, .buckets = *std::move(buckets)});
+        writer_.add({histogram.time, is_stale(value.sum), exemplars_}, value);
         intake_.outcome.histograms += intake_.outcome.accepted - accepted_before;
         exemplars_.clear();
     }

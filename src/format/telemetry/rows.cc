@@ -72,9 +72,15 @@ bool Rows::add(const Sample& sample) {
     append_json_member(row_, "labels", sample.labels);
     if (sample.is_stale) {
         append_json_member(row_, "is_stale", "true");
+    } else if (!sample.histogram.empty()) {
+        append_json_member(row_, "histogram", sample.histogram);
     } else if (sample.value) {
         append_name(row_, "value");
         append_double(row_, *sample.value);
+    }
+    if (sample.delta_id && !sample.is_stale) {
+        append_name(row_, "delta_id");
+        append_integer(row_, *sample.delta_id);
     }
     append_json_member(row_, "exemplars", sample.exemplars);
     row_ += '}';

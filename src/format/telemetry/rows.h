@@ -64,6 +64,10 @@ struct Sample {
     /// A staleness marker: the series has ended, and `value` is ignored.
     bool is_stale = false;
     std::string_view exemplars = {};  ///< JSON
+    /// Set if the sample is an increment. It is equal in all copies of a retried data point.
+    std::optional<std::uint32_t> delta_id = {};
+    /// JSON, by `histograms::append_json`. If set, `value` is ignored.
+    std::string_view histogram = {};
 };
 
 struct MetricInfo {

@@ -1,7 +1,6 @@
 /// Writes OTLP and Prometheus metric samples as rows, and enforces the limits.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "histograms/histogram.h"
 #include "telemetry/intake.h"
 #include "telemetry/rows.h"
 
@@ -47,36 +47,12 @@ struct Distribution {
     std::vector<Bucket> buckets = {};
 };
 
-/// Merges the buckets of an exponential histogram into buckets with power-of-two bounds. Classic
-/// histograms can be aggregated only if their bounds are equal, but a sender may change an
-/// exponential histogram's range and scale at any time.
-class PowerBuckets {
-  public:
-    static constexpr int kLeastExponent = -20;
-    static constexpr int kGreatestExponent = 32;
-
-    /// The scale range that OpenTelemetry allows, which includes all Prometheus schemas.
-    [[nodiscard]] static bool is_scale(std::int64_t scale) { return scale >= -10 && scale <= 20; }
-
-    /// Every bound that `buckets` may return.
-    [[nodiscard]] static std::vector<double> all_bounds();
-
-    /// Adds the bucket whose upper bound is 2^(index / 2^scale).
-    void add(int scale, std::int64_t index, double count);
-    void add_zero_or_negative(double count) { not_positive_ += count; }
-    /// Omits leading empty buckets, except the one just below the first value.
-    [[nodiscard]] std::vector<Bucket> buckets() const;
-
-  private:
-    double not_positive_ = 0;
-    std::array<double, kGreatestExponent - kLeastExponent + 1> counts_ = {};
-};
-
 /// One data point of a series or distribution.
 struct Point {
     Timestamp time;
     bool is_stale = false;
     std::span<const Exemplar> exemplars = {};
+    std::optional<std::uint32_t> delta_id = {};  ///< as in `Sample`
 };
 
 /// Call `set_series`, then add the series' points. Each point counts as one request item.
@@ -89,6 +65,8 @@ class SeriesWriter {
     void set_series(std::string_view name, std::vector<Label>& labels);
     void add(const Point& point, double value);
     void add(const Point& point, const Distribution& distribution);
+    /// Validates the histogram. Without `has_sum`, its classic form has no `_sum` series.
+    void add(const Point& point, const histograms::Histogram& histogram, bool has_sum = true);
     /// Adds a row without a value, because Prometheus sends exemplars separately from samples.
     void add_exemplars(std::span<const Exemplar> exemplars);
     /// Adds a derived sample, which does not count as a request item.
@@ -104,7 +82,12 @@ class SeriesWriter {
     /// Returns false if the series exceeds a cardinality limit.
     [[nodiscard]] bool write(std::string_view name, std::span<const Label> labels,
                              const Point& point, std::optional<double> value,
-                             std::uint64_t item_count);
+                             std::uint64_t item_count, std::string_view histogram = {});
+    [[nodiscard]] bool write_classic(const Point& point, const Distribution& distribution);
+    /// Returns false, and drops the point, if the distribution has too many buckets.
+    [[nodiscard]] bool fits(const Distribution& distribution);
+    /// Returns true if the current series recently had a `_bucket` series with this `le`.
+    [[nodiscard]] bool knows_bucket(std::string_view bound);
     [[nodiscard]] bool write_buckets(const Point& point, const Distribution& distribution);
     [[nodiscard]] bool is_known(std::string_view name, std::span<const Label> labels);
 

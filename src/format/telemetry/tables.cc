@@ -16,7 +16,7 @@ constexpr std::string_view kSpanColumns =
     "trace_state TEXT";
 constexpr std::string_view kSampleColumns =
     "timestamp TIMESTAMP WITH TIME ZONE, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN, "
-    "exemplars JSON";
+    "exemplars JSON, histogram JSON, delta_id BIGINT";
 constexpr std::string_view kLogColumns =
     "timestamp TIMESTAMP WITH TIME ZONE, severity TEXT, service TEXT, message TEXT, "
     "trace_id TEXT, span_id TEXT, event_name TEXT, severity_number INTEGER, severity_text TEXT, "
@@ -69,8 +69,11 @@ Settings settings_of(Table table) {
             settings.emplace_back("indexes", "dlog_traces_trace_id_idx btree (trace_id)");
             return settings;
         }
-        case Table::kMetrics:
-            return signal_settings(table, kSampleColumns);
+        case Table::kMetrics: {
+            Settings settings = signal_settings(table, kSampleColumns);
+            settings.emplace_back("clustering.columns", "name,labels,timestamp");
+            return settings;
+        }
         case Table::kLogs:
             return signal_settings(table, kLogColumns);
         case Table::kMetadata:

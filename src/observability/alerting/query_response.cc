@@ -29,9 +29,11 @@ std::optional<double> value_of(const Json& point) {
 
 std::optional<Element> element_of(const Json& json) {
     const auto value = value_of(member(json, "value"));
+    const Json& native = member(json, "histogram");
+    const bool is_native = native.is_array() && native.size() == 2 && native[1].is_object();
     const Json& metric = member(json, "metric");
-    if (!value || !metric.is_object()) return std::nullopt;
-    Element element{.value = *value};
+    if ((!value && !is_native) || !metric.is_object()) return std::nullopt;
+    Element element{.value = value.value_or(0), .histogram = is_native ? native[1].dump() : ""};
     for (auto label = metric.begin(); label != metric.end(); ++label) {
         if (!label->is_string()) return std::nullopt;
         set_label(element.labels, label.key(), label->get_ref<const std::string&>());

@@ -11,7 +11,9 @@ namespace dlog::alerting {
 
 struct Element {
     Labels labels;
-    double value = 0;
+    double value = 0;  ///< 0 for a histogram, as in Prometheus
+    /// The stored form of a native histogram, if the query asked for it with `histograms=stored`.
+    std::string histogram = {};
 };
 using Vector = std::vector<Element>;
 

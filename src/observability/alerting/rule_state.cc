@@ -136,6 +136,7 @@ void RuleState::restore_fired(Timestamp now, const Labels& labels, Timestamp act
 }
 
 Result<void> RuleState::record(Vector result, Effects& effects) {
+    constexpr std::size_t kRecordedHistogramBytesMax = 800'000;  // A row holds 1,000,000 bytes.
     if (group_->limit > 0 && result.size() > group_->limit) {
         return over_limit(group_->limit, result.size(), "series");
     }
@@ -148,7 +149,9 @@ Result<void> RuleState::record(Vector result, Effects& effects) {
         if (!seen.insert(element.labels).second) return same_labels(element.labels);
         bytes += bytes_of(element.labels);
         if (bytes > kAnswerBytesMax) return unexpected<std::string>("the series exceed 16 MiB");
-        samples.push_back({std::move(element.labels), element.value});
+        if (element.histogram.size() > kRecordedHistogramBytesMax)
+            return unexpected<std::string>("a histogram has too many buckets to be stored");
+        samples.push_back({std::move(element.labels), element.value, std::move(element.histogram)});
     }
     write(std::move(samples), effects);
     return {};

@@ -74,6 +74,7 @@ struct Notice {
 struct RuleSample {
     Labels labels;
     std::optional<double> value;  ///< An empty value is a stale marker.
+    std::string histogram = {};   ///< JSON. If set, it is stored instead of the value.
 };
 
 struct Effects {

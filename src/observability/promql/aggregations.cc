@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "promql/native.h"
 #include "promql/operations.h"
 #include "promql/statistics.h"
 #include "promql/text.h"
@@ -31,6 +32,22 @@ Result<std::vector<Group>> groups_of(const Operation& operation) {
     return groups;
 }
 
+/// Computes `sum` or `avg` at a step at which the group has a histogram.
+Result<Value> reduce_histograms(const Operation& operation, const Group& group, std::size_t step) {
+    DLOG_TRY(operation.context.work(group.rows.size() * kHistogramWork));
+    const Expr& vector = operation.expr.operands[0];
+    std::vector<const Histogram*> all;
+    for (const Row* row : group.rows) {
+        if (is_histogram(row->values[step])) all.push_back(row->histograms[step].get());
+        if (!is_float(row->values[step])) continue;
+        operation.context.warn(vector,
+                               "encountered a mix of histograms and floats for aggregation");
+        return Value();
+    }
+    return HistogramMath(operation.context, vector, group.rows.back()->labels)
+        .total(all, operation.expr.text == "avg");
+}
+
 Result<Rows> reduce(const Operation& operation) {
     const Statistic statistic = find_statistic(operation.expr.text);
     DLOG_ASSERT(statistic != nullptr, operation.expr.text);
@@ -40,6 +57,7 @@ Result<Rows> reduce(const Operation& operation) {
             operation.context.check_quantile(operation.expr.operands[0], share);
     }
     DLOG_TRY_ASSIGN(const std::vector<Group> groups, groups_of(operation));
+    const bool adds = operation.expr.text == "sum" || operation.expr.text == "avg";
     Rows rows;
     std::vector<double> values;
     for (const Group& group : groups) {
@@ -51,6 +69,11 @@ Result<Rows> reduce(const Operation& operation) {
                 if (!is_absent(row->values[step])) values.push_back(row->values[step]);
             }
             if (values.empty()) continue;
+            if (adds && std::ranges::any_of(values, is_histogram)) {
+                DLOG_TRY_ASSIGN(Value total, reduce_histograms(operation, group, step));
+                DLOG_TRY(operation.context.set(result, step, std::move(total)));
+                continue;
+            }
             result.values[step] = statistic(values, has_parameter ? operation.scalar(0)[step] : 0);
         }
         rows.push_back(std::move(result));
@@ -112,7 +135,10 @@ Result<Rows> count_values(const Operation& operation) {
             if (const auto bits = std::bit_cast<std::uint64_t>(value); bits != last_bits) {
                 last_bits = bits;
                 DLOG_TRY(operation.context.work(row.labels.key().size() + name.size()));
-                const Labels labels = row.labels.with(name, plain_text(value));
+                const std::string text =
+                    is_histogram(value) ? histogram_text(*row.histograms[step]) : plain_text(value);
+                DLOG_TRY(operation.context.work(text.size()));
+                const Labels labels = row.labels.with(name, text);
                 DLOG_TRY_ASSIGN(result, results.find(group_labels(labels, grouping)));
             }
             double& count = results.values(result)[step];
@@ -126,7 +152,14 @@ Result<Rows> count_values(const Operation& operation) {
 
 Result<Rows> aggregate(const Operation& operation) {
     const std::string& name = operation.expr.text;
-    if (name == "topk" || name == "bottomk") return keep_best(operation);
+    const bool ranks = name == "topk" || name == "bottomk";
+    const bool takes_histograms =
+        name == "sum" || name == "avg" || name == "group" || name.starts_with("count");
+    if (!takes_histograms && remove_histograms(operation.operands.back())) {
+        operation.context.inform(ranks ? operation.expr : operation.expr.operands.back(),
+                                 "ignored histogram in " + name + " aggregation");
+    }
+    if (ranks) return keep_best(operation);
     return name == "count_values" ? count_values(operation) : reduce(operation);
 }
 

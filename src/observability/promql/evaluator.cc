@@ -10,6 +10,8 @@
 #include "base/assert.h"
 #include "base/calendar.h"
 #include "base/result.h"
+#include "promql/deltas.h"
+#include "promql/native_ranges.h"
 #include "promql/operations.h"
 #include "promql/range_functions.h"
 #include "promql/text.h"
@@ -26,10 +28,12 @@ struct Windows {
     /// The time range of samples needed before and after each window's end.
     std::int64_t before_ms = 0;
     std::int64_t after_ms = 0;
+    bool keeps_deltas = false;  ///< as in `Selection`
 };
 
 /// Computes the value of a step from the points in its window. There is at least one point.
-using ValueOf = std::function<double(std::span<const Point> points, std::size_t step)>;
+using ValueOf =
+    std::function<Value(const Series& series, std::span<const Point> points, std::size_t step)>;
 
 void remove_stale_markers(std::vector<Series>& all) {
     for (Series& series : all)
@@ -42,6 +46,7 @@ std::vector<Series> series_of(Rows rows, const Grid& grid) {
     for (Row& row : rows) {
         const std::vector<double> values = std::move(row.values);
         Series& series = all.emplace_back(Series{std::move(row.labels)});
+        series.histograms = std::move(row.histograms);
         series.points.reserve(values.size() -
                               static_cast<std::size_t>(std::ranges::count_if(values, is_absent)));
         for (std::size_t step = 0; step < values.size(); ++step) {
@@ -134,9 +139,15 @@ class Evaluator {
         return rows;
     }
 
-    static Result<Rows> negate(Rows rows) {
+    Result<Rows> negate(Rows rows) {
         for (Row& row : rows) {
-            for (double& value : row.values) value = is_absent(value) ? value : -value;
+            for (double& value : row.values) value = is_float(value) ? -value : value;
+            for (std::size_t step = 0; step < row.histograms.size(); ++step) {
+                if (!is_histogram(row.values[step])) continue;
+                Histogram negated = *row.histograms[step];
+                negated.multiply(-1);
+                DLOG_TRY(context_.set(row, step, std::move(negated)));
+            }
         }
         DLOG_TRY(drop_names(rows));
         return rows;
@@ -206,7 +217,8 @@ class Evaluator {
     Result<void> slide(const std::vector<Series>& all, const Windows& windows, std::size_t first,
                        std::size_t end, const ValueOf& value_of, RowSet& results) {
         for (const Series& series : all) {
-            std::vector<double>* values = nullptr;
+            Row* row = nullptr;
+            const std::size_t weight = series.histograms.empty() ? 1 : kHistogramWork;
             const std::vector<Point>& points = series.points;
             std::size_t from = 0;
             std::size_t to = 0;
@@ -214,15 +226,17 @@ class Evaluator {
                 const std::int64_t end_ms = windows.ends.at(step);
                 while (to < points.size() && points[to].ms <= end_ms + windows.after_ms) ++to;
                 while (from < to && points[from].ms <= end_ms - windows.before_ms) ++from;
-                DLOG_TRY(context_.work(to - from));
+                DLOG_TRY(context_.work((to - from) * weight));
                 if (from == to) continue;
-                const double value = value_of({&points[from], to - from}, step);
-                if (is_absent(value)) continue;
-                if (values == nullptr) {
+                Value value = value_of(series, {&points[from], to - from}, step);
+                if (!value.exists()) continue;
+                if (row == nullptr) {
                     DLOG_TRY_ASSIGN(const std::size_t index, results.find(series.labels));
-                    values = &results.values(index);
+                    row = &results.row(index);
                 }
-                (*values)[step] = value;
+                // The range also has cumulative samples if the sender changed its temporality.
+                if (series.is_delta) value = add_increases(row->at(step), std::move(value));
+                DLOG_TRY(context_.set(*row, step, std::move(value)));
             }
         }
         return {};
@@ -243,7 +257,8 @@ class Evaluator {
                 .last_ms = last_ms,
                 .step_ms = window_ms < windows.ends.step_ms ? windows.ends.step_ms : 0,
                 .window_ms = window_ms,
-                .window_end_ms = last_ms};
+                .window_end_ms = last_ms,
+                .keeps_deltas = windows.keeps_deltas};
     }
 
     /// Reads the steps in batches if their samples do not all fit in memory.
@@ -267,6 +282,7 @@ class Evaluator {
             DLOG_TRY(context_.hold(bytes));
             std::vector<Series> all = std::move(found).finish();
             if (!keeps_stale) remove_stale_markers(all);
+            separate_deltas(all);
             DLOG_TRY(slide(all, windows, first, end, value_of, results));
             context_.release_to(context_.held_bytes() - bytes);
             first = end;
@@ -311,22 +327,27 @@ class Evaluator {
         if (selector.window.edges != Window::Edges::kSmoothed) {
             // A stale marker is the same as no value.
             return over_selector(selector, windows, true,
-                                 [](auto points, auto /*step*/) { return points.back().value; });
+                                 [](const Series& series, auto points, auto /*step*/) {
+                                     return Value(points.back().value, series.histograms);
+                                 });
         }
-        return over_selector(selector, windows, false, [&](auto points, std::size_t step) {
+        const auto smoothed = [&](const Series& series, auto points, std::size_t step) -> Value {
             const std::int64_t ms = windows.ends.at(step);
+            if (has_histograms(series, points))
+                return HistogramRange(context_, selector, series).smoothed(points, ms);
             const auto after = std::ranges::upper_bound(points, ms, {}, &Point::ms);
             if (after == points.begin()) return kAbsent;
             const Point& before = *(after - 1);
             if (before.ms == ms || after == points.end()) return before.value;
             return interpolate(before, *after, ms, false);
-        });
+        };
+        return over_selector(selector, windows, false, smoothed);
     }
 
     Result<Rows> timestamps(const Expr& selector, const Grid& grid) {
         DLOG_TRY_ASSIGN(Windows windows, windows_of(selector.window, grid));
         windows.after_ms = 0;
-        const auto time_of = [](std::span<const Point> points, std::size_t /*step*/) {
+        const auto time_of = [](const Series& /*series*/, auto points, std::size_t /*step*/) {
             const Point& last = points.back();
             return is_absent(last.value) ? kAbsent : static_cast<double>(last.ms) / 1000;
         };
@@ -343,15 +364,26 @@ class Evaluator {
             if (&operand == &range) continue;
             DLOG_TRY_ASSIGN(parameter, evaluate(operand, grid));
         }
-        DLOG_TRY_ASSIGN(const Windows windows, windows_of(range.window, grid));
-        const auto value_of = [&](std::span<const Point> points, std::size_t step) {
+        DLOG_TRY_ASSIGN(Windows windows, windows_of(range.window, grid));
+        windows.keeps_deltas = (call.text == "rate" || call.text == "increase") &&
+                               range.window.edges == Window::Edges::kPlain;
+        RangeFunction sum("sum_over_time");
+        const double seconds =
+            call.text == "rate" ? static_cast<double>(windows.range_ms) / 1000 : 1;
+        const auto value_of = [&](const Series& series, auto points, std::size_t step) -> Value {
             const std::int64_t end_ms = windows.ends.at(step);
-            return function({.points = points,
-                             .start_ms = end_ms - windows.range_ms,
-                             .end_ms = end_ms,
-                             .edges = range.window.edges,
-                             .now_ms = grid.at(step),
-                             .parameter = parameter.empty() ? 0 : parameter[0].values[step]});
+            const Range window{.points = points,
+                               .start_ms = end_ms - windows.range_ms,
+                               .end_ms = end_ms,
+                               .edges = range.window.edges,
+                               .now_ms = grid.at(step),
+                               .parameter = parameter.empty() ? 0 : parameter[0].values[step]};
+            RangeFunction& used = series.is_delta ? sum : function;
+            Value value = has_histograms(series, points)
+                              ? HistogramRange(context_, range, series).apply(used, window)
+                              : Value(used(window));
+            if (series.is_delta) return increase_of(value, seconds);
+            return value;
         };
         std::vector<Rows> results(1);
         DLOG_TRY_ASSIGN(results[0], over_range(range, windows, value_of));
@@ -372,7 +404,8 @@ class Evaluator {
         for (const Row& row : rows) {
             const std::string_view name = row.labels.get(kNameLabel);
             if (name.empty() || name == last_name || name.ends_with("_total") ||
-                name.ends_with("_sum") || name.ends_with("_count") || name.ends_with("_bucket"))
+                name.ends_with("_sum") || name.ends_with("_count") || name.ends_with("_bucket") ||
+                std::ranges::none_of(row.values, is_float))
                 continue;
             last_name = name;
             context_.inform(range,
@@ -394,6 +427,11 @@ class Evaluator {
         remove_stale_markers(all);
         for (Series& series : all) {
             if (range.window.edges == Window::Edges::kPlain) break;
+            if (has_histograms(series, series.points)) {
+                const bool is_anchored = range.window.edges == Window::Edges::kAnchored;
+                return execution_error(std::string(is_anchored ? "anchored" : "smoothed") +
+                                       " modifier is not supported with histograms");
+            }
             const std::int64_t end_ms = windows.ends.start_ms;
             series.points = points_with_edges(
                 {series.points, end_ms - windows.range_ms, end_ms, range.window.edges}, false);

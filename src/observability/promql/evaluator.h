@@ -1,4 +1,4 @@
-/// Evaluates a PromQL query with the semantics of Prometheus 3, for float samples only.
+/// Evaluates a PromQL query with the semantics of Prometheus 3.
 #pragma once
 
 #include <cstddef>

@@ -29,8 +29,19 @@ Result<QueryResult> ask(const std::string& text, Storage& storage,
     return evaluate(parse(text).value(), query, storage);
 }
 
+/// Adds a series of histograms with 100 buckets, with a sample every minute.
+void add_histograms(TestingStorage& storage) {
+    Histogram histogram;
+    for (std::int64_t index = 0; index < 100; ++index) histogram.positive.push_back({index, 1});
+    for (std::int64_t i = 0; i <= 60; ++i) {
+        storage.series[Labels({{kNameLabel, "up"}, {"job", "native"}})].push_back(
+            {i * 60'000, box(storage.histograms, std::make_shared<Histogram>(histogram))});
+    }
+}
+
 TEST_CASE("every function that the parser knows is evaluated") {
     TestingStorage storage = counters();
+    add_histograms(storage);
     for (const Signature& signature : signatures()) {
         std::string text = std::string(signature.name) + '(';
         for (const char letter : signature.arguments) {
@@ -68,6 +79,15 @@ TEST_CASE("a query that needs too much memory is refused") {
         REQUIRE_MESSAGE(!answer, text);
         CHECK(answer.error().message.contains("would load too many samples into memory"));
     }
+}
+
+TEST_CASE("the buckets of histograms count as memory, in samples and in results") {
+    TestingStorage storage;
+    add_histograms(storage);
+    CHECK(ask("count_over_time(up[2m])", storage, 60'000).has_value());
+    CHECK(storage.select_count > 1);
+    CHECK(!ask("last_over_time(up[2m])", storage, 60'000).has_value());
+    CHECK(ask("last_over_time(up[2m])", storage).has_value());
 }
 
 TEST_CASE("a cancelled query ends") {

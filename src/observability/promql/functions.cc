@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/calendar.h"
 #include "base/result.h"
+#include "histograms/estimates.h"
 #include "promql/operations.h"
 
 namespace dlog::promql {
@@ -77,10 +78,19 @@ double seconds_at(const Operation& operation, std::size_t step) {
     return static_cast<double>(operation.grid.at(step)) / 1000;
 }
 
-/// Replaces each value of the first operand by `change(value, step)`.
+constexpr Named<double (*)(const Histogram&)> kHistogramParts[] = {
+    {"histogram_avg", [](const Histogram& one) { return one.sum / one.count; }},
+    {"histogram_count", [](const Histogram& one) { return one.count; }},
+    {"histogram_stddev", [](const Histogram& one) { return std::sqrt(histograms::variance(one)); }},
+    {"histogram_stdvar", histograms::variance},
+    {"histogram_sum", [](const Histogram& one) { return one.sum; }},
+};
+
+/// Replaces each float of the first operand by `change(value, step)`, and ignores histograms.
 template <class Change>
 Result<Rows> map_values(const Operation& operation, Change change) {
     Rows rows = std::move(operation.operands[0]);
+    remove_histograms(rows);
     for (Row& row : rows) {
         DLOG_TRY(operation.context.work(row.values.size()));
         for (std::size_t step = 0; step < row.values.size(); ++step) {
@@ -145,7 +155,7 @@ Result<Rows> scalar(const Operation& operation) {
     return make_scalar(operation, [&](std::size_t step) {
         double only = kAbsent;
         for (const Row& row : operation.operands[0]) {
-            if (is_absent(row.values[step])) continue;
+            if (!is_float(row.values[step])) continue;
             if (!is_absent(only)) return std::nan("");
             only = row.values[step];
         }
@@ -156,6 +166,7 @@ Result<Rows> scalar(const Operation& operation) {
 /// NaN comes last in both directions.
 Result<Rows> sort(const Operation& operation) {
     Rows& rows = operation.operands[0];
+    remove_histograms(rows);
     if (operation.grid.count > 1) {
         operation.context.warn(operation.expr,
                                "sort is ineffective for range queries since results are always "
@@ -176,6 +187,7 @@ Result<Rows> sort(const Operation& operation) {
 
 /// The evaluator handles `timestamp` of a selector. Any other value has the time of its step.
 Result<Rows> timestamp(const Operation& operation) {
+    for (Row& row : operation.operands[0]) std::ranges::replace_if(row.values, is_histogram, 0);
     return map_values(
         operation, [&](double /*value*/, std::size_t step) { return seconds_at(operation, step); });
 }
@@ -188,15 +200,18 @@ Result<Rows> to_vector(const Operation& operation) {
     return std::move(operation.operands[0]);
 }
 
-/// Prometheus ignores float samples in these functions, and DLog stores only floats.
-Result<Rows> of_native_histograms(const Operation& operation) {
-    if (!operation.operands[0].empty()) {
-        operation.context.inform(operation.expr,
-                                 operation.expr.text +
-                                     " needs native histograms, which DLog stores as classic ones: "
-                                     "use the series that end in _sum and _count");
+/// Replaces each native histogram by `part` of it, and ignores floats.
+Result<Rows> histogram_part(const Operation& operation, double (*part)(const Histogram&)) {
+    Rows rows = std::move(operation.operands[0]);
+    for (Row& row : rows) {
+        for (std::size_t step = 0; step < row.values.size(); ++step) {
+            const HistogramPtr histogram = row.at(step).histogram;
+            DLOG_TRY(operation.context.set(row, step, histogram ? part(*histogram) : kAbsent));
+        }
     }
-    return Rows();
+    remove_histograms(rows);
+    DLOG_TRY(drop_names(rows));
+    return rows;
 }
 
 constexpr Named<Result<Rows> (*)(const Operation&)> kOthers[] = {
@@ -204,13 +219,8 @@ constexpr Named<Result<Rows> (*)(const Operation&)> kOthers[] = {
     {"clamp", clamp},
     {"clamp_max", clamp},
     {"clamp_min", clamp},
-    {"histogram_avg", of_native_histograms},
-    {"histogram_count", of_native_histograms},
     {"histogram_fraction", histogram_fraction},
     {"histogram_quantile", histogram_quantile},
-    {"histogram_stddev", of_native_histograms},
-    {"histogram_stdvar", of_native_histograms},
-    {"histogram_sum", of_native_histograms},
     {"label_join", label_join},
     {"label_replace", label_replace},
     {"pi", pi},
@@ -231,6 +241,7 @@ Result<Rows> call_function(const Operation& operation) {
         return map_values(operation,
                           [math](double value, std::size_t /*step*/) { return math(value); });
     if (const auto part = find(kDateParts, name)) return date_part(operation, part);
+    if (const auto part = find(kHistogramParts, name)) return histogram_part(operation, part);
     const auto other = find(kOthers, name);
     DLOG_ASSERT(other != nullptr, name);
     return other(operation);

@@ -1,4 +1,5 @@
-// Quantiles and fractions of classic histograms, whose buckets are series with the label `le`.
+// Quantiles and fractions of native histograms, and of classic ones, whose buckets are series with
+// the label `le`.
 // https://prometheus.io/docs/prometheus/latest/querying/functions/#histogram_quantile
 #include <algorithm>
 #include <cmath>
@@ -7,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "histograms/estimates.h"
 #include "promql/operations.h"
 #include "promql/text.h"
 
@@ -19,9 +21,11 @@ struct Bucket {
     double count = 0;
 };
 
-struct Histogram {
+/// The series of one histogram.
+struct Family {
     Labels labels;
     std::vector<std::pair<double, const Row*>> buckets = {};  ///< sorted by bound
+    const Row* native = nullptr;
 };
 
 std::string for_metric(const Labels& labels) {
@@ -29,11 +33,18 @@ std::string for_metric(const Labels& labels) {
     return name.empty() ? "" : " for metric name " + quote(name);
 }
 
-Result<std::vector<Histogram>> histograms_of(const Operation& operation) {
-    std::vector<Histogram> histograms;
+Result<std::vector<Family>> families_of(const Operation& operation) {
+    std::vector<Family> families;
     std::unordered_map<std::string, std::size_t> indexes;
+    const auto family_of = [&](Labels labels) -> Family& {
+        const auto [found, is_new] = indexes.try_emplace(labels.key(), families.size());
+        if (is_new) families.push_back({std::move(labels)});
+        return families[found->second];
+    };
     for (const Row& row : operation.operands.back()) {
         DLOG_TRY(operation.context.work(row.labels.key().size()));
+        if (!row.histograms.empty()) family_of(row.labels).native = &row;
+        if (std::ranges::none_of(row.values, is_float)) continue;
         const std::optional<double> bound = parse_value(row.labels.get("le"));
         if (!bound || std::isnan(*bound)) {
             operation.context.warn(operation.expr.operands.back(),
@@ -41,34 +52,45 @@ Result<std::vector<Histogram>> histograms_of(const Operation& operation) {
                                        quote(row.labels.get("le")) + for_metric(row.labels));
             continue;
         }
-        Labels labels = row.labels.with("le", "");
-        const auto [found, is_new] = indexes.try_emplace(labels.key(), histograms.size());
-        if (is_new) histograms.push_back({std::move(labels)});
-        histograms[found->second].buckets.emplace_back(*bound, &row);
+        family_of(row.labels.with("le", "")).buckets.emplace_back(*bound, &row);
     }
-    for (Histogram& histogram : histograms) std::ranges::sort(histogram.buckets);
-    return histograms;
+    for (Family& family : families) std::ranges::sort(family.buckets);
+    return families;
 }
 
-/// Calls `value_of(labels, buckets, step)` for each step at which a histogram has buckets. Buckets
-/// with equal bounds, such as `le="1"` and `le="1.0"`, are merged by adding their counts.
-template <class ValueOf>
-Result<Rows> for_histograms(const Operation& operation, ValueOf value_of) {
-    DLOG_TRY_ASSIGN(const std::vector<Histogram> histograms, histograms_of(operation));
+/// Buckets with equal bounds, such as `le="1"` and `le="1.0"`, are merged by adding their counts.
+void read_buckets(const Family& family, std::size_t step, std::vector<Bucket>& buckets) {
+    buckets.clear();
+    for (const auto& [bound, row] : family.buckets) {
+        if (!is_float(row->values[step])) continue;
+        if (buckets.empty() || buckets.back().bound != bound) buckets.push_back({bound});
+        buckets.back().count += row->values[step];
+    }
+}
+
+/// Calls `of_classic(labels, buckets, step)` or `of_native(labels, histogram, step)` for each step
+/// at which a histogram has a value.
+template <class OfClassic, class OfNative>
+Result<Rows> for_histograms(const Operation& operation, OfClassic of_classic, OfNative of_native) {
+    DLOG_TRY_ASSIGN(const std::vector<Family> families, families_of(operation));
+    Context& context = operation.context;
     Rows rows;
     std::vector<Bucket> buckets;
-    for (const Histogram& histogram : histograms) {
-        DLOG_TRY_ASSIGN(Row result,
-                        operation.context.new_row(histogram.labels, operation.grid.count));
+    for (const Family& family : families) {
+        DLOG_TRY_ASSIGN(Row result, context.new_row(family.labels, operation.grid.count));
         for (std::size_t step = 0; step < operation.grid.count; ++step) {
-            DLOG_TRY(operation.context.work(histogram.buckets.size()));
-            buckets.clear();
-            for (const auto& [bound, row] : histogram.buckets) {
-                if (is_absent(row->values[step])) continue;
-                if (buckets.empty() || buckets.back().bound != bound) buckets.push_back({bound});
-                buckets.back().count += row->values[step];
+            const HistogramPtr native = family.native ? family.native->at(step).histogram : nullptr;
+            DLOG_TRY(context.work(family.buckets.size() + (native ? kHistogramWork : 0)));
+            read_buckets(family, step, buckets);
+            if (native && !buckets.empty()) {
+                context.warn(operation.expr.operands.back(),
+                             "vector contains a mix of classic and native histograms" +
+                                 for_metric(family.labels));
+            } else if (native) {
+                result.values[step] = of_native(family.labels, *native, step);
+            } else if (!buckets.empty()) {
+                result.values[step] = of_classic(family.labels, buckets, step);
             }
-            if (!buckets.empty()) result.values[step] = value_of(histogram.labels, buckets, step);
         }
         rows.push_back(std::move(result));
     }
@@ -129,35 +151,55 @@ Result<Rows> histogram_quantile(const Operation& operation) {
     const std::vector<double>& shares = operation.scalar(0);
     for (const double share : shares)
         operation.context.check_quantile(operation.expr.operands[0], share);
+    const auto of_native = [&](const Labels& labels, const Histogram& one, std::size_t step) {
+        const double value = histograms::quantile(one, shares[step]);
+        if (shares[step] >= 0 && shares[step] <= 1 && histograms::has_nan_observations(one)) {
+            operation.context.inform(
+                operation.expr.operands[1],
+                std::string("input to histogram_quantile has NaN observations, result is ") +
+                    (std::isnan(value) ? "NaN" : "skewed higher") + for_metric(labels));
+        }
+        return value;
+    };
     const Labels* reported = nullptr;
-    return for_histograms(
-        operation, [&](const Labels& labels, std::span<Bucket> buckets, std::size_t step) {
-            const double share = shares[step];
-            if (share < 0 || share > 1) return share < 0 ? -HUGE_VAL : HUGE_VAL;
-            if (std::isnan(share) || buckets.back().bound != HUGE_VAL) return std::nan("");
-            if (make_monotonic(buckets) && std::exchange(reported, &labels) != &labels) {
-                operation.context.inform(
-                    operation.expr.operands[1],
-                    "input to histogram_quantile needed to be fixed for monotonicity (see "
-                    "https://prometheus.io/docs/prometheus/latest/querying/functions/"
-                    "#histogram_quantile)" +
-                        for_metric(labels));
-            }
-            return quantile_of(buckets, share);
-        });
+    const auto of_classic = [&](const Labels& labels, std::span<Bucket> buckets, std::size_t step) {
+        const double share = shares[step];
+        if (share < 0 || share > 1) return share < 0 ? -HUGE_VAL : HUGE_VAL;
+        if (std::isnan(share) || buckets.back().bound != HUGE_VAL) return std::nan("");
+        if (make_monotonic(buckets) && std::exchange(reported, &labels) != &labels) {
+            operation.context.inform(
+                operation.expr.operands[1],
+                "input to histogram_quantile needed to be fixed for monotonicity (see "
+                "https://prometheus.io/docs/prometheus/latest/querying/functions/"
+                "#histogram_quantile)" +
+                    for_metric(labels));
+        }
+        return quantile_of(buckets, share);
+    };
+    return for_histograms(operation, of_classic, of_native);
 }
 
 Result<Rows> histogram_fraction(const Operation& operation) {
-    return for_histograms(
-        operation, [&](const Labels& /*labels*/, std::span<Bucket> buckets, std::size_t step) {
-            const double lower = operation.scalar(0)[step];
-            const double upper = operation.scalar(1)[step];
-            const Bucket& last = buckets.back();
-            if (last.bound != HUGE_VAL || last.count == 0 || std::isnan(lower) || std::isnan(upper))
-                return std::nan("");
-            if (lower >= upper) return 0.0;
-            return (rank_of(buckets, upper) - rank_of(buckets, lower)) / last.count;
-        });
+    const auto of_native = [&](const Labels& labels, const Histogram& one, std::size_t step) {
+        if (histograms::has_nan_observations(one)) {
+            operation.context.inform(operation.expr.operands[2],
+                                     "input to histogram_fraction has NaN observations, which are "
+                                     "excluded from all fractions" +
+                                         for_metric(labels));
+        }
+        return histograms::fraction(one, operation.scalar(0)[step], operation.scalar(1)[step]);
+    };
+    const auto of_classic = [&](const Labels& /*labels*/, std::span<Bucket> buckets,
+                                std::size_t step) {
+        const double lower = operation.scalar(0)[step];
+        const double upper = operation.scalar(1)[step];
+        const Bucket& last = buckets.back();
+        if (last.bound != HUGE_VAL || last.count == 0 || std::isnan(lower) || std::isnan(upper))
+            return std::nan("");
+        if (lower >= upper) return 0.0;
+        return (rank_of(buckets, upper) - rank_of(buckets, lower)) / last.count;
+    };
+    return for_histograms(operation, of_classic, of_native);
 }
 
 }  // namespace dlog::promql

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "api/failure.h"
 #include "api/sql_text.h"
@@ -15,7 +16,9 @@
 #include "base/result.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
+#include "histograms/json.h"
 #include "promql/evaluator.h"
+#include "promql/native.h"
 #include "promql/parser.h"
 #include "promql/samples.h"
 #include "promql/text.h"
@@ -58,16 +61,49 @@ void append_point(std::string& to, const Point& point) {
     to.append(",\"").append(value_text(point.value)).append("\"]");
 }
 
-void append_series(std::string& to, const Series& series, Type type) {
-    to += R"({"metric":)";
-    series.labels.append_json(to);
-    to += type == Type::kMatrix ? R"(,"values":[)" : R"(,"value":)";
+/// Writes a histogram as the Prometheus API does, with the bounds of each bucket.
+void append_histogram(std::string& to, const Histogram& histogram) {
+    const auto number = [](double value) { return '"' + value_text(value) + '"'; };
+    const auto bucket_json = [&](const histograms::Interval& bucket) {
+        const auto [has_lower, has_upper] = closed_ends(histogram, bucket);
+        return json_array({has_lower ? (has_upper ? "3" : "1") : "0", number(bucket.lower),
+                           number(bucket.upper), number(bucket.count)});
+    };
+    to += R"({"count":)" + number(histogram.count) + R"(,"sum":)" + number(histogram.sum);
+    if (const auto buckets = histogram.intervals(); !buckets.empty())
+        to += R"(,"buckets":)" + json_array(buckets, bucket_json);
+    to += '}';
+}
+
+using AppendHistogram = void (*)(std::string& to, const Histogram& histogram);
+
+/// Appends the member that holds the floats of a series, or its histograms, if it has any.
+void append_points(std::string& to, const Series& series, Type type, AppendHistogram histogram) {
+    const bool is_list = type == Type::kMatrix;
+    bool is_first = true;
     for (const Point& point : series.points) {
-        if (&point != series.points.data()) to += ',';
-        append_point(to, point);
+        if (is_histogram(point.value) != (histogram != nullptr)) continue;
+        to += ',';
+        if (std::exchange(is_first, false))
+            to.append(histogram ? "\"histogram" : "\"value").append(is_list ? "s\":[" : "\":");
+        if (histogram == nullptr) {
+            append_point(to, point);
+        } else {
+            append_time(to += '[', point.ms);
+            histogram(to += ',', *histogram_of(point.value, series.histograms));
+            to += ']';
+        }
         if (to.size() > api::kBodyBytesMax) return;
     }
-    to += type == Type::kMatrix ? "]}" : "}";
+    if (is_list && !is_first) to += ']';
+}
+
+void append_series(std::string& to, const Series& series, Type type, AppendHistogram histogram) {
+    to += R"({"metric":)";
+    series.labels.append_json(to);
+    append_points(to, series, type, nullptr);
+    if (!series.histograms.empty()) append_points(to, series, type, histogram);
+    to += '}';
 }
 
 /// Clients escape the name `a.b_c` as `U__a_2e_b__c` in a path. Other strings are unchanged.
@@ -280,10 +316,14 @@ class Handler {
             append_time(body_, ms);
             body_ += ',' + json_string(result.text);
         }
+        // Recording rules need the schema and the zero threshold, which the standard form lacks.
+        const AppendHistogram histogram = request_.parameter("histograms") == "stored"
+                                              ? histograms::append_json
+                                              : append_histogram;
         for (const Series& one : result.series) {
             DLOG_TRY(api::check_cancelled(source_));
             if (&one != result.series.data()) body_ += ',';
-            append_series(body_, one, result.type);
+            append_series(body_, one, result.type, histogram);
             if (body_.size() > api::kBodyBytesMax) return too_large();
         }
         body_ += ']';
@@ -340,6 +380,7 @@ class Handler {
         for (const std::size_t count = limited(items.size(), most); items.size() > count;)
             items.erase(std::prev(items.end()));
         body_ += json_array(items, json_of);
+        if (!request_.parameter("stats").empty()) append_counts();
     }
 
     Result<void> series() {

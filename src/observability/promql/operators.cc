@@ -4,9 +4,11 @@
 #include <cmath>
 #include <cstdint>
 #include <iterator>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "promql/native.h"
 #include "promql/operations.h"
 
 namespace dlog::promql {
@@ -39,7 +41,7 @@ double combine(const Expr& expr, double left, double right, double kept) {
 }
 
 bool keeps_name(const Expr& expr) {
-    return is_comparison(expr.op) && !expr.returns_bool;
+    return (is_comparison(expr.op) && !expr.returns_bool) || is_trim(expr.op);
 }
 
 Result<Rows> with_scalar(const Operation& operation) {
@@ -52,6 +54,15 @@ Result<Rows> with_scalar(const Operation& operation) {
         for (std::size_t step = 0; step < scalar.size(); ++step) {
             double& value = row.values[step];
             if (is_absent(value)) continue;
+            if (is_histogram(value) || is_trim(expr.op)) {
+                Value left = row.at(step);
+                Value right = scalar[step];
+                if (!is_scalar_right) std::swap(left, right);
+                DLOG_TRY(operation.context.work(kHistogramWork));
+                DLOG_TRY(operation.context.set(
+                    row, step, combine_histograms(operation.context, expr, left, right)));
+                continue;
+            }
             value = is_scalar_right ? combine(expr, value, scalar[step], value)
                                     : combine(expr, scalar[step], value, value);
         }
@@ -186,12 +197,15 @@ class VectorMatch {
                 if (result == is_made_.size()) is_made_.emplace_back(step_count_);
             }
             DLOG_TRY(claim(group, result, step));
-            const double left = (is_many_right_ ? *one : many).values[step];
-            const double right = (is_many_right_ ? many : *one).values[step];
-            const double value = combine(expr_, left, right, left);
-            if (is_absent(value)) continue;
+            const Value left = (is_many_right_ ? *one : many).at(step);
+            const Value right = (is_many_right_ ? many : *one).at(step);
+            const bool is_native = left.histogram || right.histogram || is_trim(expr_.op);
+            if (is_native) DLOG_TRY(context_.work(kHistogramWork));
+            Value value = is_native ? combine_histograms(context_, expr_, left, right)
+                                    : combine(expr_, left.number, right.number, left.number);
+            if (!value.exists()) continue;
             if (!is_absent(results_.values(result)[step])) return same_labels_error();
-            results_.values(result)[step] = value;
+            DLOG_TRY(context_.set(results_.row(result), step, std::move(value)));
         }
         return {};
     }

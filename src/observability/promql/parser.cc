@@ -34,6 +34,8 @@ constexpr BinaryOperator kOperators[] = {
     {"<=", Operator::kLessOrEqual, 3},
     {">", Operator::kGreater, 3},
     {">=", Operator::kGreaterOrEqual, 3},
+    {"</", Operator::kKeepBelow, 3},
+    {">/", Operator::kKeepAbove, 3},
     {"+", Operator::kAdd, 4},
     {"-", Operator::kSubtract, 4},
     {"*", Operator::kMultiply, 5},
@@ -200,10 +202,6 @@ class Parser {
     bool expression(Expr& expr, int least_precedence) {
         if (!is_shallow(++nesting_) || !unary(expr)) return false;
         while (true) {
-            if (is_at("</") || is_at(">/"))
-                return fail(
-                    peek().position,
-                    "the trim operators </ and >/ are not supported: they need native histograms");
             const BinaryOperator* found = find_operator(peek());
             if (found == nullptr || found->precedence < least_precedence) break;
             wrap(expr, Expr::Kind::kBinary);

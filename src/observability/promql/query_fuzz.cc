@@ -22,6 +22,12 @@ class FuzzStorage final : public TestingStorage {
                     {0, 1}, {30'000, 5}, {60'000, 2}, {90'000, std::nan("")}, {120'000, kAbsent}};
             }
         }
+        std::vector<Point>& native = series[Labels({{kNameLabel, "a"}})];
+        for (const int schema : {1, 0, histograms::kCustomSchema}) {
+            const Histogram one{.layout = {schema}, .count = 2, .sum = 3, .positive = {{0, 2}}};
+            native.push_back(
+                {std::ssize(native) * 30'000, box(histograms, std::make_shared<Histogram>(one))});
+        }
     }
     bool is_cancelled() const override { return ++checks_ > 50; }
 
@@ -37,7 +43,7 @@ void check(const Expr& expr, const Query& query) {
     for (const Series& series : answer->series) {
         if (series.points.empty()) std::abort();
         for (const Point& point : series.points) {
-            if (is_absent(point.value)) std::abort();
+            if (!Value(point.value, series.histograms).exists()) std::abort();
         }
     }
 }

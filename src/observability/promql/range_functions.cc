@@ -23,9 +23,7 @@ double growth(std::span<const Point> points, bool is_counter) {
     return sum;
 }
 
-/// Returns the increase over the range, divided by `seconds`. The samples cover only part of the
-/// range, so the increase is extrapolated to each edge, unless the series appears to start or end
-/// inside the range.
+/// Returns the increase over the range, divided by `seconds`.
 double extrapolated(const Range& range, bool is_counter, double seconds) {
     if (range.edges != Window::Edges::kPlain) {
         const std::vector<Point> points = points_with_edges(range, is_counter);
@@ -33,18 +31,9 @@ double extrapolated(const Range& range, bool is_counter, double seconds) {
         return growth(points, is_counter) / seconds;
     }
     if (range.points.size() < 2) return kAbsent;
-    const Point& first = range.points.front();
-    const Point& last = range.points.back();
     const double grown = growth(range.points, is_counter);
-    const double covered = seconds_between(first.ms, last.ms);
-    const double interval = covered / static_cast<double>(range.points.size() - 1);
-    const auto extension = [&](double gap) { return gap < interval * 1.1 ? gap : interval / 2; };
-    double before = extension(seconds_between(range.start_ms, first.ms));
-    // Do not extrapolate a counter below 0.
-    if (is_counter && grown > 0 && first.value >= 0)
-        before = std::min(before, covered * (first.value / grown));
-    const double after = extension(seconds_between(last.ms, range.end_ms));
-    return grown * ((covered + before + after) / covered / seconds);
+    const auto start = is_counter ? std::optional(range.points.front().value) : std::nullopt;
+    return grown * (extrapolation(range, grown, start) / seconds);
 }
 
 double rate(const Range& range) {
@@ -61,14 +50,6 @@ double instant_rate(const Range& range) {
 
 double instant_delta(const Range& range) {
     return range.points.size() < 2 ? kAbsent : growth(range.points.last(2), false);
-}
-
-/// Returns the points beginning with the last one at or before the range's start, if any. Empty if
-/// there is no point after the start.
-std::span<const Point> from_anchor(const Range& range) {
-    const auto inside = std::ranges::upper_bound(range.points, range.start_ms, {}, &Point::ms);
-    if (inside == range.points.end()) return {};
-    return {inside == range.points.begin() ? inside : inside - 1, range.points.end()};
 }
 
 template <class Counts>
@@ -170,6 +151,28 @@ double RangeFunction::operator()(const Range& range) {
     values_.resize(range.points.size());
     std::ranges::transform(range.points, values_.begin(), &Point::value);
     return statistic_(values_, range.parameter);
+}
+
+// The samples cover only part of the range, so the increase is extrapolated to each edge, unless
+// the series appears to start or end inside the range.
+double extrapolation(const Range& range, double grown, std::optional<double> counter_start) {
+    const Point& first = range.points.front();
+    const Point& last = range.points.back();
+    const double covered = seconds_between(first.ms, last.ms);
+    const double interval = covered / static_cast<double>(range.points.size() - 1);
+    const auto extension = [&](double gap) { return gap < interval * 1.1 ? gap : interval / 2; };
+    double before = extension(seconds_between(range.start_ms, first.ms));
+    // Do not extrapolate a counter below 0.
+    if (counter_start && grown > 0 && *counter_start >= 0)
+        before = std::min(before, covered * (*counter_start / grown));
+    const double after = extension(seconds_between(last.ms, range.end_ms));
+    return (covered + before + after) / covered;
+}
+
+std::span<const Point> from_anchor(const Range& range) {
+    const auto inside = std::ranges::upper_bound(range.points, range.start_ms, {}, &Point::ms);
+    if (inside == range.points.end()) return {};
+    return {inside == range.points.begin() ? inside : inside - 1, range.points.end()};
 }
 
 double interpolate(const Point& before, const Point& after, std::int64_t ms, bool is_counter) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -31,9 +32,10 @@ class RangeFunction {
     /// `name` must be a function that takes a range vector.
     explicit RangeFunction(std::string_view name);
 
+    [[nodiscard]] std::string_view name() const { return name_; }
     /// Fails if the function cannot use this modifier.
     [[nodiscard]] Result<void> check(Window::Edges edges) const;
-    /// Returns `kAbsent` if the range has too few points.
+    /// Returns `kAbsent` if the range has too few points. For histograms, see `native_ranges.h`.
     [[nodiscard]] double operator()(const Range& range);
 
   private:
@@ -42,6 +44,15 @@ class RangeFunction {
     Statistic statistic_ = nullptr;
     std::vector<double> values_;
 };
+
+/// Returns the factor that extends the increase `grown` from the first to the last point to the
+/// whole range. There are at least two points. `counter_start` is a counter's first value.
+[[nodiscard]] double extrapolation(const Range& range, double grown,
+                                   std::optional<double> counter_start);
+
+/// Returns the points beginning with the last one at or before the range's start, if any. Empty if
+/// there is no point after the start.
+[[nodiscard]] std::span<const Point> from_anchor(const Range& range);
 
 /// Returns the points of an anchored or smoothed range: one at each edge, and all between them.
 /// Empty if the series ended before the range.

@@ -1,6 +1,7 @@
 #include "promql/recent_samples.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -12,6 +13,16 @@ namespace {
 std::size_t series_bytes(const std::string& key, const Labels& labels) {
     constexpr std::size_t kEntryBytes = 256;
     return kEntryBytes + key.size() + labels.key().size();
+}
+
+/// Returns the number of bytes allocated.
+template <class Sample>
+std::size_t append_sample(std::vector<Sample>& samples, Sample sample) {
+    // Grow by a quarter, because doubling would leave a third of the memory unused.
+    const std::size_t more = samples.size() == samples.capacity() ? samples.size() / 4 + 4 : 0;
+    samples.reserve(samples.size() + more);
+    samples.push_back(sample);
+    return more * sizeof(Sample);
 }
 
 }  // namespace
@@ -27,15 +38,19 @@ void RecentSamples::add(const SampleRow& row) {
         found = series_.emplace(key_, Entry{*std::move(labels)}).first;
         by_name_[std::string(row.name)].push_back(&found->second);
     }
-    std::vector<Point>& points = found->second.points;
-    if (!points.empty() && row.point.ms <= points.back().ms) found->second.is_sorted = false;
-    if (points.size() == points.capacity()) {
-        // Grow by a quarter, because doubling would leave a third of the memory unused.
-        const std::size_t more = points.size() / 4 + 4;
-        points.reserve(points.size() + more);
-        bytes_ += more * sizeof(Point);
+    Entry& entry = found->second;
+    Point point = row.point;
+    if (row.histogram != nullptr) {
+        bytes_ += row.histogram->bytes();
+        point.value = box(entry.histograms, row.histogram);
     }
-    points.push_back(row.point);
+    if (row.delta_id) {
+        if (!entry.deltas.empty() && point.ms <= entry.deltas.back().ms()) entry.is_sorted = false;
+        bytes_ += append_sample(entry.deltas, {point, *row.delta_id});
+    } else {
+        if (!entry.points.empty() && point.ms <= entry.points.back().ms) entry.is_sorted = false;
+        bytes_ += append_sample(entry.points, point);
+    }
 }
 
 void RecentSamples::forget_before(std::int64_t ms) {
@@ -45,13 +60,24 @@ void RecentSamples::forget_before(std::int64_t ms) {
     for (auto& [key, entry] : series_) {
         std::erase_if(entry.points, [&](const Point& point) { return point.ms < ms; });
         entry.points.shrink_to_fit();
-        if (entry.points.empty()) continue;
-        bytes_ += series_bytes(key, entry.labels) + entry.points.capacity() * sizeof(Point);
+        std::erase_if(entry.deltas, [&](const Delta& delta) { return delta.ms() < ms; });
+        entry.deltas.shrink_to_fit();
+        if (entry.empty()) continue;
+        bytes_ += series_bytes(key, entry.labels) + entry.points.capacity() * sizeof(Point) +
+                  entry.deltas.capacity() * sizeof(Delta);
+        const std::vector<HistogramPtr> pool = std::exchange(entry.histograms, {});
+        const auto keep_histogram = [&](Point& point) {
+            if (!is_histogram(point.value)) return;
+            point.value = box(entry.histograms, histogram_of(point.value, pool));
+            bytes_ += entry.histograms.back()->bytes();
+        };
+        for (Point& point : entry.points) keep_histogram(point);
+        for (Delta& delta : entry.deltas) keep_histogram(delta.point);
     }
     for (auto& [name, entries] : by_name_)
-        std::erase_if(entries, [](const Entry* entry) { return entry->points.empty(); });
+        std::erase_if(entries, [](const Entry* entry) { return entry->empty(); });
     std::erase_if(by_name_, [](const auto& named) { return named.second.empty(); });
-    std::erase_if(series_, [](const auto& keyed) { return keyed.second.points.empty(); });
+    std::erase_if(series_, [](const auto& keyed) { return keyed.second.empty(); });
 }
 
 Result<void> RecentSamples::select(const Selection& selection, const api::Source& source,
@@ -60,11 +86,19 @@ Result<void> RecentSamples::select(const Selection& selection, const api::Source
         for (Entry* entry : entries) {
             DLOG_TRY(api::check_cancelled(source));
             if (!selection.filter.passes(entry->labels)) continue;
-            if (!entry->is_sorted) sort_points(entry->points);
-            entry->is_sorted = true;
+            if (!std::exchange(entry->is_sorted, true)) {
+                sort_points(entry->points, entry->histograms);
+                sort_deltas(entry->deltas, entry->histograms);
+            }
             const auto points =
                 points_between(entry->points, selection.first_ms, selection.last_ms);
-            if (!points.empty()) DLOG_TRY(take(entry->labels, points));
+            const std::vector<Delta>& all = entry->deltas;
+            const auto first = std::ranges::lower_bound(all, selection.first_ms, {}, &Delta::ms);
+            const std::span<const Delta> deltas(
+                first,
+                std::ranges::upper_bound(first, all.end(), selection.last_ms, {}, &Delta::ms));
+            if (points.empty() && deltas.empty()) continue;
+            DLOG_TRY(take(entry->labels, points, entry->histograms, deltas));
         }
         return {};
     };

@@ -28,7 +28,8 @@ class RecentSamples {
     /// Advances `first_ms`, evicting older samples and any series that become empty.
     void forget_before(std::int64_t ms);
 
-    using TakePoints = std::function<Result<void>(const Labels&, std::span<const Point>)>;
+    using TakePoints = std::function<Result<void>(const Labels&, std::span<const Point>,
+                                                  HistogramPool, std::span<const Delta>)>;
     /// Calls `take` for each series with samples in the selection. A series is reported more than
     /// once if its rows encode the same labels differently.
     [[nodiscard]] Result<void> select(const Selection& selection, const api::Source& source,
@@ -38,7 +39,11 @@ class RecentSamples {
     struct Entry {
         Labels labels;
         std::vector<Point> points = {};
+        std::vector<HistogramPtr> histograms = {};
+        std::vector<Delta> deltas = {};
         bool is_sorted = true;
+
+        [[nodiscard]] bool empty() const { return points.empty() && deltas.empty(); }
     };
 
     std::int64_t first_ms_;

@@ -14,19 +14,24 @@ constexpr std::int64_t kMinuteMs = 60'000;
 constexpr std::int64_t kShortestMs = 6 * kMinuteMs;
 /// Eviction visits every series, so it runs rarely.
 constexpr std::int64_t kForgetEveryMs = 10 * kMinuteMs;
-constexpr std::int64_t kPauseMs = 10 * kMinuteMs;
 /// Records read per statement. This bounds the work lost when a query is cancelled.
 constexpr std::int64_t kPieceRecords = 500'000;
 constexpr std::int64_t kStretchRecords = 50'000;
 
-/// Whether the topic's samples can be cached. As for column files, it must lose records only at the
-/// log start, and its values must not be encrypted.
+}  // namespace
+
 bool can_be_kept(const contract::Topic& topic) {
     return topic.columns != contract::ColumnPolicy::kNever && topic.secrecy.empty() &&
            !topic.is_keyed() && topic.view.empty() && topic.external.empty();
 }
 
-}  // namespace
+bool has_open_transaction(std::span<const contract::OffsetRange> ranges) {
+    return std::ranges::any_of(ranges, [](const auto& range) { return !range.excluded.empty(); });
+}
+
+bool lacks_memory(const contract::Error& error) {
+    return error.sqlstate.starts_with("53") || error.sqlstate.starts_with("54");
+}
 
 Result<bool> SampleCache::update(contract::Log& log, api::Source& source, Timestamp now) {
     if (is_updating_) clear();
@@ -35,9 +40,7 @@ Result<bool> SampleCache::update(contract::Log& log, api::Source& source, Timest
     Result<bool> is_complete = catch_up(log, source, now);
     is_updating_ = false;
     // The cache reads all rows, and a huge row must not fail a query that does not need it.
-    const bool lacks_memory = !is_complete && (is_complete.error().sqlstate.starts_with("53") ||
-                                               is_complete.error().sqlstate.starts_with("54"));
-    if (lacks_memory) paused_until_ = {now.ms + kPauseMs};
+    if (!is_complete && lacks_memory(is_complete.error())) paused_until_ = {now.ms + kPauseMs};
     if (now >= paused_until_) return is_complete;
     clear();
     return false;
@@ -59,9 +62,7 @@ Result<bool> SampleCache::catch_up(contract::Log& log, api::Source& source, Time
     // This fails if the user may not read the topic.
     DLOG_TRY_ASSIGN(const std::vector<Ranges> all, log.ranges({&topic, 1}));
     const Ranges& ranges = all.front();
-    // The cache advances by offset, so it would miss a transaction that commits below a cut's end.
-    if (std::ranges::any_of(ranges, [](const auto& range) { return !range.excluded.empty(); }))
-        return false;
+    if (has_open_transaction(ranges)) return false;
     DLOG_TRY_ASSIGN(const bool goes_on, can_resume(log, topic, ranges));
     if (!goes_on) DLOG_TRY(begin(log, topic, ranges, now));
     if (samples_.first_ms() + kForgetEveryMs <= now.ms - kRecentMs)
@@ -142,8 +143,9 @@ Result<void> SampleCache::read(api::Source& source, std::size_t number,
         const std::int64_t end = std::min(partition.next + kPieceRecords, range.end);
         if (stretches.empty() || partition.next - stretches.back().first >= kStretchRecords)
             stretches.push_back({partition.next});
-        DLOG_TRY(SampleTable(source).read_offsets(static_cast<std::int32_t>(number), partition.next,
-                                                  end, samples_.first_ms(), take));
+        DLOG_TRY(SampleTable(source, topic_)
+                     .read_offsets(static_cast<std::int32_t>(number), partition.next, end,
+                                   samples_.first_ms(), take));
         partition.next = end;
     }
     return {};

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <span>
 #include <vector>
 
 #include "api/api.h"
@@ -13,12 +14,22 @@
 #include "contract/log.h"
 #include "contract/read_mark.h"
 #include "promql/recent_samples.h"
+#include "promql/series_index.h"
 
 namespace dlog::promql {
 
 /// The time range of the cache, memory permitting. It exceeds two hours, because a two-hour graph
 /// needs some samples before its start.
 inline constexpr std::int64_t kRecentMs = 135 * 60'000;
+/// A cache that has run out of memory is disabled for this time.
+inline constexpr std::int64_t kPauseMs = 10 * 60'000;
+
+/// Whether the topic's samples can be cached. As for column files, it must lose records only at the
+/// log start, and its values must not be encrypted.
+[[nodiscard]] bool can_be_kept(const contract::Topic& topic);
+/// A cache advances by offset, so it would miss a transaction that commits below a cut's end.
+[[nodiscard]] bool has_open_transaction(std::span<const contract::OffsetRange> ranges);
+[[nodiscard]] bool lacks_memory(const contract::Error& error);
 
 /// Not thread-safe. The cache is rebuilt whenever it cannot verify that the log still contains all
 /// the records it has read.
@@ -83,13 +94,16 @@ class SampleCache {
     Timestamp paused_until_ = {};
 };
 
-/// The sample cache that all sessions of a SQL engine share.
+/// The caches that all sessions of a SQL engine share.
 class SharedSampleCache {
   public:
     virtual ~SharedSampleCache() = default;
     /// Calls `use` under the cache's lock. Skips the call if waiting for the lock times out.
     [[nodiscard]] virtual Result<void> with_lock(
         const api::Source& source, const std::function<Result<void>(SampleCache&)>& use) = 0;
+    /// Like `with_lock`. The index has its own lock, so that building it delays no query.
+    [[nodiscard]] virtual Result<void> with_index(
+        const api::Source& source, const std::function<Result<void>(SeriesIndex&)>& use) = 0;
 };
 
 }  // namespace dlog::promql

@@ -46,7 +46,7 @@ class Fixture final : public api::Source {
         REQUIRE(update(now).value());
         Values all;
         const Filter filter;
-        const auto take = [&](const Labels& /*labels*/, std::span<const Point> points) {
+        const auto take = [&](const Labels& /*labels*/, std::span<const Point> points, auto&&...) {
             for (const Point& point : points) all.push_back(point.value);
             return Result<void>();
         };
@@ -67,7 +67,10 @@ class Fixture final : public api::Source {
                 const std::int64_t us = record.timestamp_ms * 1000;
                 const double value = std::stod(std::string(record.value));
                 const bool is_stale = false;
-                DLOG_TRY(take({1, {{&record.key}, {&labels}, {&us}, {&value}, {&is_stale}}}));
+                const bool is_null = true;
+                const contract::Values null{nullptr, &is_null};
+                DLOG_TRY(take(
+                    {1, {{&record.key}, {&labels}, {&us}, {&value}, {&is_stale}, null, null}}));
             }
         }
         return {};

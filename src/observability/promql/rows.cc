@@ -20,6 +20,19 @@ std::size_t row_bytes(const Labels& labels, std::size_t step_count) {
 
 }  // namespace
 
+void Row::put(std::size_t step, Value value) {
+    values[step] = value.histogram != nullptr ? histogram_reference(step) : value.number;
+    if (value.histogram != nullptr) histograms.resize(values.size());
+    if (!histograms.empty()) histograms[step] = std::move(value.histogram);
+}
+
+Result<void> Context::set_histogram(Row& row, std::size_t step, Value value) {
+    if (row.histograms.empty()) DLOG_TRY(hold(row.values.size() * sizeof(HistogramPtr)));
+    if (value.histogram != nullptr) DLOG_TRY(hold(value.histogram->bytes()));
+    row.put(step, std::move(value));
+    return work(kHistogramWork);
+}
+
 Result<void> Context::hold(std::size_t bytes) {
     if (bytes > free_bytes()) return std::unexpected(too_many_samples());
     held_bytes_ += bytes;
@@ -61,7 +74,11 @@ void Context::check_quantile(const Expr& about, double quantile) {
 
 std::size_t bytes_of(const Rows& rows) {
     std::size_t bytes = 0;
-    for (const Row& row : rows) bytes += row_bytes(row.labels, row.values.size());
+    for (const Row& row : rows) {
+        bytes += row_bytes(row.labels, row.values.size());
+        for (const HistogramPtr& histogram : row.histograms)
+            bytes += sizeof histogram + (histogram != nullptr ? histogram->bytes() : 0);
+    }
     return bytes;
 }
 
@@ -87,6 +104,17 @@ void remove_empty_rows(Rows& rows) {
     std::erase_if(rows, [](const Row& row) { return std::ranges::all_of(row.values, is_absent); });
 }
 
+bool remove_histograms(Rows& rows) {
+    bool had_any = false;
+    for (Row& row : rows) {
+        if (row.histograms.empty()) continue;
+        had_any = had_any || std::ranges::any_of(row.values, is_histogram);
+        std::ranges::replace_if(row.values, is_histogram, kAbsent);
+        row.histograms = std::vector<HistogramPtr>();
+    }
+    return had_any;
+}
+
 Result<void> merge_same_labels(Rows& rows) {
     std::unordered_map<std::string_view, Row*> firsts;
     for (Row& row : rows) {
@@ -97,7 +125,7 @@ Result<void> merge_same_labels(Rows& rows) {
         for (std::size_t step = 0; step < merged.size(); ++step) {
             if (is_absent(row.values[step])) continue;
             if (!is_absent(merged[step])) return same_labels_error();
-            merged[step] = row.values[step];
+            first->second->put(step, row.at(step));
         }
         row.values.clear();
     }

@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "promql/storage.h"
@@ -26,10 +28,35 @@ struct Grid {
     [[nodiscard]] std::int64_t last_ms() const { return at(count - 1); }
 };
 
+/// A float, a native histogram or nothing.
+struct Value {
+    Value(double given = kAbsent) : number(given) {}
+    Value(Histogram given) : histogram(std::make_shared<const Histogram>(std::move(given))) {}
+    /// Resolves a value of a series or row whose histograms are `pool`.
+    Value(double given, HistogramPool pool) {
+        if (is_histogram(given)) {
+            histogram = histogram_of(given, pool);
+        } else {
+            number = given;
+        }
+    }
+
+    [[nodiscard]] bool exists() const { return histogram != nullptr || !is_absent(number); }
+
+    double number = kAbsent;
+    HistogramPtr histogram;
+};
+
 /// One series, with a value or `kAbsent` for each step.
 struct Row {
     Labels labels;
     std::vector<double> values;
+    /// Indexed by step. Empty if the row never had a histogram.
+    std::vector<HistogramPtr> histograms = {};
+
+    [[nodiscard]] Value at(std::size_t step) const { return {values[step], histograms}; }
+    /// Does not charge memory; see `Context::set`.
+    void put(std::size_t step, Value value);
 };
 /// An instant vector at all steps. Rows have distinct labels. A scalar is one row without labels
 /// that has a value at every step.
@@ -40,6 +67,9 @@ struct Notes {
     std::set<std::string> warnings;
     std::set<std::string> infos;
 };
+
+/// The work of reading a typical histogram, in floats.
+inline constexpr std::size_t kHistogramWork = 128;
 
 /// The state of one evaluation.
 class Context {
@@ -62,6 +92,13 @@ class Context {
 
     /// Returns a row with all values absent, and charges its memory.
     [[nodiscard]] Result<Row> new_row(Labels labels, std::size_t step_count);
+    /// Stores a value in a row, and charges the memory of a histogram.
+    [[nodiscard]] Result<void> set(Row& row, std::size_t step, Value value) {
+        if (value.histogram != nullptr || !row.histograms.empty())
+            return set_histogram(row, step, std::move(value));
+        row.values[step] = value.number;
+        return {};
+    }
 
     void warn(const Expr& about, const std::string& text);
     void inform(const Expr& about, const std::string& text);
@@ -73,6 +110,7 @@ class Context {
     static constexpr std::size_t kWorkBetweenChecks = 1 << 14;
 
     [[nodiscard]] Result<void> check_cancelled();
+    [[nodiscard]] Result<void> set_histogram(Row& row, std::size_t step, Value value);
 
     const std::string_view query_;
     Storage& storage_;
@@ -96,6 +134,7 @@ class RowSet {
     /// Returns the index of the row with these labels, adding an empty row if there is none.
     [[nodiscard]] Result<std::size_t> find(const Labels& labels);
     [[nodiscard]] std::vector<double>& values(std::size_t index) { return rows_[index].values; }
+    [[nodiscard]] Row& row(std::size_t index) { return rows_[index]; }
     [[nodiscard]] Rows finish() && { return std::move(rows_); }
 
   private:
@@ -106,6 +145,8 @@ class RowSet {
 };
 
 void remove_empty_rows(Rows& rows);
+/// Makes all histograms absent. Returns true if there were any.
+bool remove_histograms(Rows& rows);
 /// Merges rows with equal labels; call it after changing labels. Fails if two such rows have a
 /// value at the same step.
 [[nodiscard]] Result<void> merge_same_labels(Rows& rows);

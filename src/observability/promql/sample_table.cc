@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cmath>
+#include <memory>
 #include <unordered_map>
 
 #include "api/sql_text.h"
 #include "api/times.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "histograms/json.h"
 
 namespace dlog::promql {
 namespace {
@@ -15,8 +17,6 @@ namespace {
 // A user may have created the topic with other column types. The casts fix the in-memory types of
 // the results.
 constexpr std::string_view kSeriesColumns = "name::TEXT, labels::TEXT";
-/// Excludes rows that hold only exemplars.
-constexpr std::string_view kIsSample = "(value IS NOT NULL OR is_stale)";
 
 /// Longer lists slow a statement down more than they speed it up.
 constexpr std::size_t kListedNamesMax = 500;
@@ -35,6 +35,11 @@ std::string time_condition(std::int64_t first_ms, std::int64_t last_ms) {
         return std::clamp(ms, api::kEarliestUs / 1000, api::kLatestUs / 1000) * 1000;
     };
     return api::time_condition(us_of(first_ms), us_of(last_ms) + 999);
+}
+
+std::string offset_condition(std::int32_t partition, std::int64_t first, std::int64_t end) {
+    return "_partition = " + std::to_string(partition) +
+           " AND _offset >= " + std::to_string(first) + " AND _offset < " + std::to_string(end);
 }
 
 /// Returns true if no JSON writer would escape any character of `value`.
@@ -94,9 +99,11 @@ Result<std::string> SampleTable::condition(const Selection& selection) {
         all += name_condition(found);
     }
     if (selection.step_ms > 0) {
-        all += " AND (" + std::to_string(selection.window_end_ms) +
+        all += " AND ((" + std::to_string(selection.window_end_ms) +
                " - epoch_ms(\"timestamp\")) % " + std::to_string(selection.step_ms) + " < " +
                std::to_string(selection.window_ms);
+        // A running total also needs the deltas between the windows.
+        all += selection.keeps_deltas ? ")" : " OR " + column("delta_id") + " IS NOT NULL)";
     }
     return all + label_conditions(filter);
 }
@@ -118,12 +125,21 @@ Result<std::set<std::string>> SampleTable::names(const Selection& selection) {
 
 Result<void> SampleTable::read(const std::string& condition, const TakeSample& take) {
     const std::string columns = std::string(kSeriesColumns) +
-                                ", \"timestamp\"::TIMESTAMPTZ, value::FLOAT8, is_stale::BOOLEAN";
+                                ", \"timestamp\"::TIMESTAMPTZ, value::FLOAT8, is_stale::BOOLEAN, " +
+                                column("histogram") + "::TEXT, " + column("delta_id") + "::BIGINT";
     const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
         for (std::size_t row = 0; row < chunk.row_count; ++row) {
-            const Point point = point_at(chunk, row);
-            if (chunk.columns[3].is_null_at(row) && !is_absent(point.value)) continue;
-            DLOG_TRY(take({api::text_at(chunk, 0, row), api::text_at(chunk, 1, row), point}));
+            SampleRow sample{api::text_at(chunk, 0, row), api::text_at(chunk, 1, row),
+                             point_at(chunk, row)};
+            if (chunk.columns[3].is_null_at(row) && !is_absent(sample.point.value)) {
+                auto histogram = histograms::from_json(api::text_at(chunk, 5, row));
+                if (!histogram) continue;
+                sample.histogram = std::make_shared<const Histogram>(*std::move(histogram));
+                sample.point.value = histogram_reference(0);
+            }
+            if (!chunk.columns[6].is_null_at(row) && !is_absent(sample.point.value))
+                sample.delta_id = api::number_at<std::int64_t>(chunk, 6, row);
+            DLOG_TRY(take(sample));
         }
         return {};
     };
@@ -152,7 +168,9 @@ Result<std::size_t> SampleTable::select(const Selection& selection, SeriesSet& i
         }
         if (found->second == nullptr) return {};
         ++count;
-        return into.add(*found->second, {&row.point, 1});
+        if (row.delta_id)
+            return into.add_delta(*found->second, {row.point, *row.delta_id}, row.pool());
+        return into.add(*found->second, {&row.point, 1}, row.pool());
     };
     DLOG_TRY(read(where, take));
     return count;
@@ -168,17 +186,72 @@ Result<void> SampleTable::each_series(const Selection& selection, const TakeLabe
         }
         return {};
     };
-    const std::string sql = statement("DISTINCT " + std::string(kSeriesColumns),
-                                      where + " AND " + std::string(kIsSample));
+    const std::string sql =
+        statement("DISTINCT " + std::string(kSeriesColumns), where + " AND " + is_sample());
     return api::read_rows(source_, sql, take_rows);
 }
 
 Result<void> SampleTable::read_offsets(std::int32_t partition, std::int64_t first, std::int64_t end,
                                        std::int64_t first_ms, const TakeSample& take) {
-    return read("_partition = " + std::to_string(partition) +
-                    " AND _offset >= " + std::to_string(first) + " AND _offset < " +
-                    std::to_string(end) + " AND " + time_condition(first_ms, INT64_MAX),
-                take);
+    return read(
+        offset_condition(partition, first, end) + " AND " + time_condition(first_ms, INT64_MAX),
+        take);
+}
+
+Result<void> SampleTable::read_hours(std::int32_t partition, std::int64_t first, std::int64_t end,
+                                     const TakeHour& take) {
+    // Integer division rounds toward zero, so count from a time before all others.
+    constexpr std::int64_t kHoursBefore = std::int64_t{1} << 32;
+    const std::string columns =
+        "DISTINCT " + std::string(kSeriesColumns) + ", (epoch_ms(\"timestamp\") + " +
+        std::to_string(kHoursBefore * kHourMs) + ") // " + std::to_string(kHourMs);
+    const std::string where =
+        offset_condition(partition, first, end) + " AND isfinite(\"timestamp\") AND " + is_sample();
+    const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
+        for (std::size_t row = 0; row < chunk.row_count; ++row) {
+            DLOG_TRY(check_cancelled());
+            const auto labels = labels_of(api::text_at(chunk, 0, row), api::text_at(chunk, 1, row));
+            const std::int64_t hour = api::number_at<std::int64_t>(chunk, 2, row) - kHoursBefore;
+            if (labels) DLOG_TRY(take(*labels, hour));
+        }
+        return {};
+    };
+    return api::read_rows(source_, statement(columns, where), take_rows);
+}
+
+Result<void> SampleTable::read_earlier_deltas(const Selection& selection,
+                                              const std::set<std::string>& names,
+                                              const TakeSum& take) {
+    const std::string distinct = statement(
+        "DISTINCT name::TEXT AS name, labels::TEXT AS labels, epoch_ms(\"timestamp\"), delta_id, "
+        "value::FLOAT8 AS value, CASE WHEN value IS NULL THEN " +
+            column("histogram") + "::TEXT END AS histogram",
+        time_condition(INT64_MIN, selection.first_ms - 1) + name_condition(names) +
+            label_conditions(selection.filter) +
+            " AND delta_id IS NOT NULL AND is_stale IS NOT TRUE");
+    const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
+        for (std::size_t row = 0; row < chunk.row_count; ++row) {
+            DLOG_TRY(check_cancelled());
+            const auto labels = labels_of(api::text_at(chunk, 0, row), api::text_at(chunk, 1, row));
+            if (!labels) continue;
+            if (!chunk.columns[3].is_null_at(row)) {
+                const auto sum = api::number_at<double>(chunk, 3, row);
+                DLOG_TRY(take(*labels, std::isnan(sum) ? std::nan("") : sum, nullptr, 0));
+            } else if (const auto histogram = histograms::from_json(api::text_at(chunk, 2, row))) {
+                DLOG_TRY(take(*labels, 0, &*histogram, api::number_at<double>(chunk, 4, row)));
+            }
+        }
+        return {};
+    };
+    return api::read_rows(source_,
+                          "SELECT name, labels, histogram, sum(value)::FLOAT8, count(*)::FLOAT8 "
+                          "FROM (" +
+                              distinct + ") AS deltas GROUP BY 1, 2, 3",
+                          take_rows);
+}
+
+std::string SampleTable::is_sample() const {
+    return "(value IS NOT NULL OR is_stale OR " + column("histogram") + " IS NOT NULL)";
 }
 
 }  // namespace dlog::promql

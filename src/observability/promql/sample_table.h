@@ -8,19 +8,28 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "api/api.h"
+#include "contract/topic.h"
 #include "promql/storage.h"
 
 namespace dlog::promql {
 
 inline constexpr std::string_view kSampleTopic = "dlog_metrics";
+inline constexpr std::int64_t kHourMs = 3'600'000;
 
 /// A row of the table. A stale marker has the value `kAbsent`.
 struct SampleRow {
     std::string_view name;
     std::string_view labels;  ///< JSON
     Point point;
+    /// If set, the point's value is `histogram_reference(0)`.
+    HistogramPtr histogram = nullptr;
+    /// Set if the sample is an increment.
+    std::optional<std::int64_t> delta_id = {};
+
+    [[nodiscard]] HistogramPool pool() const { return {&histogram, histogram ? 1U : 0U}; }
 
     /// Sets `key` to a string that two rows share only if they belong to the same series.
     void write_key(std::string& key) const { key.assign(name).append(1, '\0').append(labels); }
@@ -29,10 +38,13 @@ struct SampleRow {
 using TakeSample = std::function<Result<void>(const SampleRow&)>;
 using TakeLabels = std::function<Result<void>(const Labels&)>;
 
-/// Ignores rows that have no name, or whose labels are not a JSON object of strings.
+/// Ignores rows that have no name, whose labels are not a JSON object of strings, or whose
+/// histogram is invalid.
 class SampleTable {
   public:
-    explicit SampleTable(api::Source& source) : source_(source) {}
+    /// `topic` says which optional columns exist. If it is null, none does.
+    explicit SampleTable(api::Source& source, contract::TopicPtr topic = nullptr)
+        : source_(source), topic_(std::move(topic)) {}
 
     /// Returns the number of samples added.
     [[nodiscard]] Result<std::size_t> select(const Selection& selection, SeriesSet& into);
@@ -44,15 +56,36 @@ class SampleTable {
                                             std::int64_t end, std::int64_t first_ms,
                                             const TakeSample& take);
 
+    using TakeHour = std::function<Result<void>(const Labels&, std::int64_t hour)>;
+    /// Lists the hours since 1970 in which each series has samples at those offsets.
+    [[nodiscard]] Result<void> read_hours(std::int32_t partition, std::int64_t first,
+                                          std::int64_t end, const TakeHour& take);
+
+    /// Receives a sum of floats, or else a histogram and the number of deltas that equal it.
+    using TakeSum =
+        std::function<Result<void>(const Labels&, double sum, const Histogram*, double count)>;
+    /// Reads the distinct deltas before the selection, for at least its series with these names.
+    [[nodiscard]] Result<void> read_earlier_deltas(const Selection& selection,
+                                                   const std::set<std::string>& names,
+                                                   const TakeSum& take);
+    [[nodiscard]] Result<void> check_cancelled() const { return api::check_cancelled(source_); }
+
     /// Returns a SQL prefilter that accepts all rows of the selection, and few others.
     [[nodiscard]] Result<std::string> condition(const Selection& selection);
 
   private:
+    /// Returns `name`, or "NULL" if the topic is from an earlier version and lacks that column.
+    [[nodiscard]] std::string column(std::string_view name) const {
+        return std::string(topic_ && topic_->find_field(name) != nullptr ? name : "NULL");
+    }
+    /// Returns a condition that excludes the rows that hold only exemplars.
+    [[nodiscard]] std::string is_sample() const;
     /// Returns the metric names in the selection's time range that pass its `__name__` matchers.
     [[nodiscard]] Result<std::set<std::string>> names(const Selection& selection);
     [[nodiscard]] Result<void> read(const std::string& condition, const TakeSample& take);
 
     api::Source& source_;
+    const contract::TopicPtr topic_;
 };
 
 /// Returns the labels of a row, or nothing if the row is not a valid series.

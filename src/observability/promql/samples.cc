@@ -1,8 +1,11 @@
 #include "promql/samples.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "base/result.h"
+#include "promql/deltas.h"
 
 namespace dlog::promql {
 
@@ -29,25 +32,53 @@ Result<Selection> Samples::take_recent(const Selection& selection,
 }
 
 Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
-    const auto take = [&](const Labels& labels, std::span<const Point> points) -> Result<void> {
-        counts_.from_view += points.size();
+    const auto take = [&](const Labels& labels, std::span<const Point> points, HistogramPool pool,
+                          std::span<const Delta> deltas) -> Result<void> {
+        counts_.from_view += points.size() + deltas.size();
         DLOG_TRY_ASSIGN(Series* const series, into.find(labels));
-        return into.add(*series, points);
+        for (const Delta& delta : deltas) DLOG_TRY(into.add_delta(*series, delta, pool));
+        return into.add(*series, points, pool);
     };
     DLOG_TRY_ASSIGN(const Selection rest, take_recent(selection, take));
-    if (rest.first_ms > rest.last_ms) return {};
-    DLOG_TRY_ASSIGN(const std::size_t count, SampleTable(source_).select(rest, into));
-    counts_.from_sql += count;
-    return {};
+    DLOG_TRY_ASSIGN(SampleTable rows, table());
+    if (rest.first_ms <= rest.last_ms) {
+        DLOG_TRY_ASSIGN(const std::size_t count, rows.select(rest, into));
+        counts_.from_sql += count;
+    }
+    return selection.keeps_deltas ? Result<void>() : accumulate_deltas(selection, rows, into);
+}
+
+Result<SampleTable> Samples::table() {
+    DLOG_TRY_ASSIGN(contract::TopicPtr topic, log_.find(kSampleTopic));
+    return SampleTable(source_, std::move(topic));
 }
 
 Result<void> Samples::each_series(const Selection& selection, const TakeLabels& take) {
-    const auto take_labels = [&](const Labels& labels, std::span<const Point> /*points*/) {
+    std::vector<Selection> rest{selection};
+    const auto use = [&](SeriesIndex& index) -> Result<void> {
+        DLOG_TRY_ASSIGN(const bool is_complete,
+                        index.update(log_, source_, selection.first_ms, now_));
+        if (!is_complete) return {};
+        DLOG_TRY_ASSIGN(rest, index.each_series(selection, source_, take));
+        return {};
+    };
+    if (view_ != nullptr && SeriesIndex::suits(selection, now_))
+        DLOG_TRY(view_->with_index(source_, use));
+    for (const Selection& part : rest) DLOG_TRY(scan_series(part, take));
+    return {};
+}
+
+Result<void> Samples::scan_series(const Selection& selection, const TakeLabels& take) {
+    const auto take_labels = [&](const Labels& labels, auto&&... /*samples*/) {
         return take(labels);
     };
     DLOG_TRY_ASSIGN(const Selection rest, take_recent(selection, take_labels));
     if (rest.first_ms > rest.last_ms) return {};
-    return SampleTable(source_).each_series(rest, take);
+    DLOG_TRY_ASSIGN(SampleTable rows, table());
+    return rows.each_series(rest, [&](const Labels& labels) {
+        ++counts_.from_sql;
+        return take(labels);
+    });
 }
 
 }  // namespace dlog::promql

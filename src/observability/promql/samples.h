@@ -16,7 +16,7 @@ namespace dlog::promql {
 
 class Samples final : public Storage {
   public:
-    /// The number of samples read from each source.
+    /// The number of samples read from each source. For `each_series`, `from_sql` counts series.
     struct Counts {
         std::size_t from_view = 0;
         std::size_t from_sql = 0;
@@ -39,6 +39,9 @@ class Samples final : public Storage {
     /// Passes the cached part of the selection to `take`, and returns the remaining part.
     [[nodiscard]] Result<Selection> take_recent(const Selection& selection,
                                                 const RecentSamples::TakePoints& take);
+    /// Like `each_series`, without the series index.
+    [[nodiscard]] Result<void> scan_series(const Selection& selection, const TakeLabels& take);
+    [[nodiscard]] Result<SampleTable> table();
 
     api::Source& source_;
     contract::Log& log_;

@@ -6,6 +6,7 @@
 #include <array>
 #include <cmath>
 #include <cstdlib>
+#include <deque>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -17,6 +18,7 @@
 
 #include "base/testing_files.h"
 #include "base/trim.h"
+#include "histograms/json.h"
 #include "promql/evaluator.h"
 #include "promql/parser.h"
 #include "promql/testing_storage.h"
@@ -25,7 +27,8 @@
 namespace dlog::promql {
 namespace {
 
-const std::string kNative = "native histograms";
+/// Prometheus derives this warning from the layout of its chunks, which DLog does not have.
+constexpr std::string_view kResetWarning = "conflicting counter resets";
 
 std::string take_word(std::string_view& rest) {
     const std::string word(rest.substr(0, rest.find_first_of(" \t")));
@@ -58,11 +61,47 @@ std::optional<Labels> take_labels(std::string_view& rest) {
     return Labels(labels);
 }
 
-/// Reads "1 _ 2+3x4 stale". The times of native histograms go to `native`.
-std::vector<Point> points_of(std::string_view written, Grid grid, std::vector<Point>& native) {
+/// Reads the description in `{{schema:1 count:3 buckets:[1 2]}}`.
+Histogram histogram_in(std::string_view rest) {
+    std::map<std::string, std::vector<double>> numbers;
+    Histogram read;
+    for (rest = trim(rest); !rest.empty();) {
+        const std::string name(rest.substr(0, rest.find(':')));
+        rest = trim(rest.substr(name.size() + 1));
+        const std::size_t end = std::min(rest.find(rest[0] == '[' ? ']' : ' '), rest.size());
+        std::string_view list = trim(rest.substr(0, end).substr(rest[0] == '[' ? 1 : 0));
+        rest = trim(rest.substr(std::min(end + 1, rest.size())));
+        if (list == "gauge") read.is_gauge = true;
+        while (!list.empty())
+            numbers[name].push_back(std::strtod(take_word(list).c_str(), nullptr));
+    }
+    const auto one = [&](const char* name) { return numbers[name].empty() ? 0 : numbers[name][0]; };
+    const auto side = [&](const char* counts, const char* offset) {
+        histograms::Buckets buckets;
+        for (auto index = std::llround(one(offset)); const double count : numbers[counts]) {
+            if (count != 0) buckets.push_back({index, count});
+            ++index;
+        }
+        return buckets;
+    };
+    read.layout = {static_cast<int>(one("schema")), one("z_bucket_w"), numbers["custom_values"]};
+    read.count = one("count");
+    read.sum = one("sum");
+    read.zero_count = one("z_bucket");
+    read.negative = side("n_buckets", "n_offset");
+    read.positive = side("buckets", "offset");
+    return read;
+}
+
+/// Reads "1 _ 2+3x4 stale {{count:1}}+{{count:2}}x3". Histograms are appended to `pool`.
+std::vector<Point> points_of(std::string_view written, Grid grid, std::vector<HistogramPtr>& pool) {
     std::string text(written);
-    for (std::size_t open = text.find("{{"); open != std::string::npos; open = text.find("{{"))
-        text.replace(open, text.find("}}", open) + 2 - open, "H");
+    std::deque<Histogram> described;
+    for (std::size_t open = text.find("{{"); open != std::string::npos; open = text.find("{{")) {
+        const std::size_t size = text.find("}}", open) - open;
+        described.push_back(histogram_in(text.substr(open + 2, size - 2)));
+        text.replace(open, size + 2, "H");
+    }
     std::vector<Point> points;
     std::size_t step = 0;
     for (std::string_view rest = text; !rest.empty() && rest[0] != '#';) {
@@ -76,10 +115,13 @@ std::vector<Point> points_of(std::string_view written, Grid grid, std::vector<Po
         double value = word == "stale" ? kAbsent : std::strtod(word.c_str(), &end);
         const double increment = end == nullptr ? 0 : std::strtod(end, nullptr);
         for (; count > 0; --count, ++step) {
-            if (word[0] != '_')
-                (word[0] == 'H' ? native : points).push_back({grid.at(step), value});
+            if (word[0] == 'H') value = box(pool, std::make_shared<Histogram>(described[0]));
+            if (word[0] != '_') points.push_back({grid.at(step), value});
             if (increment != 0) value += increment;
+            if (word == "H+H" || word == "H-H")
+                REQUIRE(described[0].add(described[1], word == "H+H" ? 1 : -1));
         }
+        described.erase(described.begin(), described.begin() + std::ranges::count(word, 'H'));
     }
     return points;
 }
@@ -87,50 +129,74 @@ std::vector<Point> points_of(std::string_view written, Grid grid, std::vector<Po
 /// Records when a query reads a series that needs an unsupported feature.
 class ScriptStorage final : public TestingStorage {
   public:
-    struct Missing {
-        Labels labels;
-        std::vector<Point> points;
-        std::string reason;
-    };
-    std::vector<Missing> missing;
     std::string lacks;
 
     Result<void> select(const Selection& wanted, SeriesSet& into) override {
-        for (const Missing& one : missing) {
-            if (wanted.filter.passes(one.labels) &&
-                !points_between(one.points, wanted.first_ms, wanted.last_ms).empty())
-                lacks = one.reason;
+        for (const Labels& labels : has_start_times_) {
+            if (wanted.filter.passes(labels) &&
+                !points_between(series[labels], wanted.first_ms, wanted.last_ms).empty())
+                lacks = "feature flag: start timestamps";
         }
         return TestingStorage::select(wanted, into);
     }
 
     void load(std::span<const std::string> lines, std::int64_t step_ms, bool adds_native) {
         // A later line of a command replaces an earlier one of the same series.
-        std::map<Labels, std::vector<Point>> loaded;
-        for (const std::string& line : lines) read(line, step_ms, adds_native, loaded);
+        Loaded loaded;
+        for (std::string_view line : lines) {
+            const std::optional<Labels> labels = take_labels(line);
+            if (!labels) continue;  // A case that needs it fails.
+            if (line.starts_with("@st")) {
+                has_start_times_.insert(*labels);
+            } else {
+                loaded[*labels] = points_of(line, {0, step_ms}, histograms);
+            }
+        }
         for (const auto& [labels, points] : loaded)
             series[labels].insert(series[labels].end(), points.begin(), points.end());
+        if (adds_native) add_custom_histograms(loaded);
+        // Queries see what a round trip through the stored form leaves of a histogram.
+        for (HistogramPtr& histogram : histograms) {
+            std::string json;
+            histograms::append_json(json, *histogram);
+            const std::optional<Histogram> stored = histograms::from_json(json);
+            REQUIRE_MESSAGE(stored.has_value(), json);
+            histogram = std::make_shared<Histogram>(*stored);
+        }
     }
 
   private:
-    void read(std::string_view line, std::int64_t step_ms, bool adds_native,
-              std::map<Labels, std::vector<Point>>& loaded) {
-        const std::optional<Labels> labels = take_labels(line);
-        if (!labels) return;  // A case that needs it fails.
-        if (line.starts_with("@st")) {
-            has_start_times_.insert(*labels);
-            return;
+    using Loaded = std::map<Labels, std::vector<Point>>;
+
+    /// Adds each classic histogram as a native one with custom bounds.
+    void add_custom_histograms(const Loaded& loaded) {
+        struct Classic {
+            std::map<double, double> buckets;
+            double sum = 0;
+        };
+        std::map<std::pair<Labels, std::int64_t>, Classic> all;
+        for (const auto& [labels, points] : loaded) {
+            const std::string_view name = labels.get(kNameLabel);
+            const Labels whole =
+                labels.with(kNameLabel, name.substr(0, name.rfind('_'))).with("le", "");
+            const double bound = name.ends_with("_count")
+                                     ? HUGE_VAL
+                                     : parse_value(labels.get("le")).value_or(std::nan(""));
+            for (const auto [ms, value] : points) {
+                if (name.ends_with("_sum")) all[{whole, ms}].sum = value;
+                if (!std::isnan(bound)) all[{whole, ms}].buckets.emplace(bound, value);
+            }
         }
-        std::vector<Point> native;
-        const std::vector<Point> points = points_of(line, {0, step_ms}, native);
-        loaded[*labels] = points;
-        if (has_start_times_.erase(*labels) > 0)
-            missing.push_back({*labels, points, "feature flag: start timestamps"});
-        missing.push_back({*labels, native, kNative});
-        const std::string_view name = labels->get(kNameLabel);
-        if (adds_native && name.ends_with("_bucket")) {
-            const Labels whole = labels->with(kNameLabel, name.substr(0, name.rfind('_')));
-            missing.push_back({whole.with("le", ""), points, kNative});
+        for (const auto& [place, classic] : all) {
+            Histogram made{.layout = {histograms::kCustomSchema}, .sum = classic.sum};
+            for (const auto [bound, count] : classic.buckets) {
+                if (count != made.count)
+                    made.positive.push_back({std::ssize(made.layout.bounds), count - made.count});
+                if (bound != HUGE_VAL) made.layout.bounds.push_back(bound);
+                made.count = count;
+            }
+            series[place.first].push_back(
+                {place.second, box(histograms, std::make_shared<Histogram>(made))});
         }
     }
 
@@ -141,7 +207,9 @@ struct Case {
     Query query;
     std::string text;
     std::vector<Series> series;
-    bool has_native = false;
+    /// Whether the expected histograms say if they are gauges.
+    bool has_hints = false;
+    bool expects_reset_warning = false;
     /// The lines that start with "expect", split into the next word and the rest.
     std::multimap<std::string, std::string> expectations;
 };
@@ -170,13 +238,17 @@ Case read_case(const std::vector<std::string>& lines) {
         } else if (line.starts_with("expect ")) {
             take_word(line);
             const std::string kind = take_word(line);
-            read.expectations.emplace(kind, line);
+            if (line.contains(kResetWarning)) {
+                read.expects_reset_warning = true;
+            } else {
+                read.expectations.emplace(kind, line);
+            }
         } else {
             const Labels labels =
                 parse_value(line) ? Labels() : take_labels(line).value_or(Labels());
-            std::vector<Point> native;
-            read.series.push_back({labels, points_of(line, grid, native)});
-            read.has_native = read.has_native || !native.empty();
+            Series& series = read.series.emplace_back(Series{labels});
+            series.points = points_of(line, grid, series.histograms);
+            read.has_hints = read.has_hints || line.contains("counter_reset_hint");
         }
     }
     return read;
@@ -202,26 +274,49 @@ bool has_messages(const Case& wanted, const std::string& kind, const std::set<st
 }
 
 /// Compares with the tolerance of Prometheus' test runner.
-bool is_near(const Point& a, const Point& b) {
-    if (a.ms != b.ms) return false;
-    if (a.value == b.value || (std::isnan(a.value) && std::isnan(b.value))) return true;
-    return std::fabs(a.value - b.value) < 2e-6 * (std::fabs(a.value) / 2 + std::fabs(b.value) / 2);
+bool is_near_number(double a, double b) {
+    if (a == b || (std::isnan(a) && std::isnan(b))) return true;
+    return std::fabs(a - b) < 2e-6 * (std::fabs(a) / 2 + std::fabs(b) / 2);
 }
 
-std::string difference(std::vector<Series> wanted, std::vector<Series> got, bool is_ordered) {
+bool is_near(const Value& one, const Value& other, bool has_hints) {
+    if (!one.histogram || !other.histogram)
+        return !one.histogram && !other.histogram && is_near_number(one.number, other.number);
+    const Histogram& a = *one.histogram;
+    const Histogram& b = *other.histogram;
+    const auto is_same = [](const histograms::Bucket& x, const histograms::Bucket& y) {
+        return x.index == y.index && is_near_number(x.count, y.count);
+    };
+    return a.layout == b.layout && (!has_hints || a.is_gauge == b.is_gauge) &&
+           is_near_number(a.count, b.count) && is_near_number(a.sum, b.sum) &&
+           is_near_number(a.zero_count, b.zero_count) &&
+           std::ranges::equal(a.negative, b.negative, is_same) &&
+           std::ranges::equal(a.positive, b.positive, is_same);
+}
+
+std::string difference(const Case& expected, std::vector<Series> got, bool is_ordered) {
+    std::vector<Series> wanted = expected.series;
     std::erase_if(wanted, [](const Series& series) { return series.points.empty(); });
     std::erase_if(got, [](const Series& series) { return series.points.empty(); });
     if (!is_ordered) std::ranges::sort(wanted, std::less(), &Series::labels);
     if (!is_ordered) std::ranges::sort(got, std::less(), &Series::labels);
-    const auto is_same = [](const Series& a, const Series& b) {
-        return a.labels == b.labels && std::ranges::equal(a.points, b.points, is_near);
+    const auto is_same = [&](const Series& a, const Series& b) {
+        const auto is_same_point = [&](const Point& one, const Point& other) {
+            return one.ms == other.ms && is_near({one.value, a.histograms},
+                                                 {other.value, b.histograms}, expected.has_hints);
+        };
+        return a.labels == b.labels && std::ranges::equal(a.points, b.points, is_same_point);
     };
     if (std::ranges::equal(wanted, got, is_same)) return "";
     std::string text = "got";
     for (const Series& series : got) {
         text += "\n  " + series.labels.text();
-        for (const Point& point : series.points)
-            text += ' ' + value_text(point.value) + '@' + std::to_string(point.ms);
+        for (const Point& point : series.points) {
+            const Value value(point.value, series.histograms);
+            text += value.histogram ? " " : ' ' + value_text(value.number);
+            if (value.histogram) histograms::append_json(text, *value.histogram);
+            text += '@' + std::to_string(point.ms);
+        }
     }
     return text;
 }
@@ -234,7 +329,7 @@ std::string problem_in_range(const Case& wanted, const Expr& expr, ScriptStorage
     std::vector<Series> middle = answer->series;
     for (Series& series : middle)
         std::erase_if(series.points, [&](const Point& point) { return point.ms != ms; });
-    const std::string problem = difference(wanted.series, middle, false);
+    const std::string problem = difference(wanted, middle, false);
     return problem.empty() ? "" : "as a range query: " + problem;
 }
 
@@ -244,7 +339,6 @@ std::string problem_of(Case wanted, ScriptStorage& storage) {
     const auto expr = parse(wanted.text);
     if (!expr && expr.error().contains("not enabled"))
         storage.lacks = "feature flag: functions and fill";
-    if (!expr && expr.error().contains(kNative)) storage.lacks = kNative;
     const Result<QueryResult> answer =
         expr ? evaluate(*expr, wanted.query, storage) : execution_error(expr.error());
     if (wanted.expectations.contains("fail")) {
@@ -257,7 +351,7 @@ std::string problem_of(Case wanted, ScriptStorage& storage) {
     if (const auto text = wanted.expectations.find("string"); text != wanted.expectations.end())
         return parse(text->second)->text == answer->text ? "" : "got " + answer->text;
     const std::string problem =
-        difference(wanted.series, answer->series, wanted.expectations.contains("ordered"));
+        difference(wanted, answer->series, wanted.expectations.contains("ordered"));
     const bool is_timeless =
         std::ranges::none_of(std::array{"start()", "end()", "range()", "step()"},
                              [&](const char* call) { return wanted.text.contains(call); });
@@ -295,14 +389,16 @@ void run_command(const std::vector<std::string>& lines, const std::string& place
     } else {
         REQUIRE_MESSAGE(command.starts_with("eval"), place);
         const Case wanted = read_case(lines);
-        storage.lacks = wanted.has_native ? kNative : "";
+        storage.lacks = "";
         const std::string problem = problem_of(wanted, storage);
         if (!problem.empty() && storage.lacks.empty()) storage.lacks = needed_flag(place);
         if (!storage.lacks.empty()) {
             ++counts["skipped, " + storage.lacks];
             return;
         }
-        ++counts[problem.empty() ? "passed" : "failed"];
+        const char* const passed =
+            wanted.expects_reset_warning ? "passed without the reset warning" : "passed";
+        ++counts[problem.empty() ? passed : "failed"];
         if (!problem.empty()) FAIL_CHECK(place << ": " << lines[0] << ": " << problem);
     }
 }

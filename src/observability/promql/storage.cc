@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cmath>
 #include <tuple>
+#include <utility>
 
 #include "api/failure.h"
+#include "base/assert.h"
+#include "base/result.h"
 
 namespace dlog::promql {
 namespace {
@@ -14,18 +17,46 @@ constexpr std::size_t kSeriesBytes = 160;
 
 }  // namespace
 
-void sort_points(std::vector<Point>& points) {
+const HistogramPtr& histogram_of(double value, HistogramPool pool) {
+    const std::uint64_t index = std::bit_cast<std::uint64_t>(value) ^ kHistogramBits;
+    DLOG_ASSERT(index < pool.size() && pool[index] != nullptr, index, pool.size());
+    return pool[index];
+}
+
+double box(std::vector<HistogramPtr>& pool, HistogramPtr histogram) {
+    pool.push_back(std::move(histogram));
+    return histogram_reference(pool.size() - 1);
+}
+
+void sort_points(std::vector<Point>& points, HistogramPool pool) {
     if (std::ranges::adjacent_find(points, std::greater_equal(), &Point::ms) == points.end())
         return;
-    std::ranges::sort(points, [](const Point& a, const Point& b) {
+    const auto rank = [](double value) {
+        return std::tuple(is_absent(value), is_histogram(value), std::isnan(value),
+                          std::isnan(value) ? 0 : -value);
+    };
+    std::ranges::sort(points, [&](const Point& a, const Point& b) {
         if (a.ms != b.ms) return a.ms < b.ms;
-        const auto rank = [](double value) {
-            return std::tuple(is_absent(value), std::isnan(value), std::isnan(value) ? 0 : -value);
-        };
-        return rank(a.value) < rank(b.value);
+        if (!is_histogram(a.value) || !is_histogram(b.value)) return rank(a.value) < rank(b.value);
+        const Histogram& first = *histogram_of(a.value, pool);
+        const Histogram& second = *histogram_of(b.value, pool);
+        return std::pair(rank(first.count), rank(first.sum)) <
+               std::pair(rank(second.count), rank(second.sum));
     });
     const auto same_time = [](const Point& a, const Point& b) { return a.ms == b.ms; };
     points.erase(std::unique(points.begin(), points.end(), same_time), points.end());
+}
+
+void sort_deltas(std::vector<Delta>& deltas, HistogramPool pool) {
+    if (std::ranges::adjacent_find(deltas, std::greater_equal(), &Delta::ms) == deltas.end())
+        return;
+    const auto key = [&](const Delta& delta) {
+        const double value = delta.point.value;
+        const double size = is_histogram(value) ? histogram_of(value, pool)->count : value;
+        return std::tuple(delta.ms(), delta.id, std::bit_cast<std::uint64_t>(size));
+    };
+    std::ranges::sort(deltas, {}, key);
+    deltas.erase(std::ranges::unique(deltas, {}, key).begin(), deltas.end());
 }
 
 std::span<const Point> points_between(std::span<const Point> points, std::int64_t first_ms,
@@ -58,7 +89,13 @@ Result<Series*> SeriesSet::find(const Labels& labels) {
     return &found->second;
 }
 
-Result<void> SeriesSet::add(Series& series, std::span<const Point> points) {
+Result<double> SeriesSet::keep(Series& series, HistogramPtr histogram) {
+    bytes_ += histogram->bytes();
+    if (is_full()) return std::unexpected(too_many_samples());
+    return box(series.histograms, std::move(histogram));
+}
+
+Result<void> SeriesSet::add(Series& series, std::span<const Point> points, HistogramPool pool) {
     const std::size_t size = series.points.size() + points.size();
     if (const std::size_t capacity = series.points.capacity(); size > capacity) {
         const std::size_t wanted = std::max(size, capacity + capacity / 2);
@@ -67,6 +104,23 @@ Result<void> SeriesSet::add(Series& series, std::span<const Point> points) {
         series.points.reserve(wanted);
     }
     series.points.insert(series.points.end(), points.begin(), points.end());
+    if (pool.empty()) return {};
+    for (Point& point : std::span(series.points).last(points.size())) {
+        if (!is_histogram(point.value)) continue;
+        DLOG_TRY_ASSIGN(point.value, keep(series, histogram_of(point.value, pool)));
+    }
+    return {};
+}
+
+Result<void> SeriesSet::add_delta(Series& series, Delta delta, HistogramPool pool) {
+    if (is_histogram(delta.point.value)) {
+        DLOG_TRY_ASSIGN(delta.point.value, keep(series, histogram_of(delta.point.value, pool)));
+    }
+    if (series.deltas.empty()) delta_series_.push_back(&series);
+    // A vector doubles when it grows.
+    bytes_ += 2 * sizeof(Delta);
+    if (is_full()) return std::unexpected(too_many_samples());
+    series.deltas.push_back(delta);
     return {};
 }
 
@@ -74,7 +128,7 @@ std::vector<Series> SeriesSet::finish() && {
     std::vector<Series> all;
     all.reserve(series_.size());
     for (auto& [key, series] : series_) {
-        sort_points(series.points);
+        sort_points(series.points, series.histograms);
         all.push_back(std::move(series));
     }
     series_.clear();

@@ -10,12 +10,15 @@
 #include <vector>
 
 #include "contract/error.h"
+#include "histograms/histogram.h"
 #include "promql/labels.h"
 #include "promql/matcher.h"
 
 namespace dlog::promql {
 
 using contract::Result;
+using histograms::Histogram;
+using histograms::HistogramPtr;
 
 /// A NaN that neither arithmetic nor a record can produce. In a series it is Prometheus' stale
 /// marker; in an expression's values it marks the steps without a value.
@@ -26,21 +29,56 @@ inline constexpr double kAbsent = std::bit_cast<double>(kAbsentBits);
     return std::bit_cast<std::uint64_t>(value) == kAbsentBits;
 }
 
+/// A native histogram is represented by a NaN whose payload is an index into the histograms of its
+/// series or row, so that floats take no extra memory. Never do arithmetic on such a NaN.
+inline constexpr std::uint64_t kHistogramBits = 0x7ffc'0000'0000'0000;
+using HistogramPool = std::span<const HistogramPtr>;
+
+[[nodiscard]] inline bool is_histogram(double value) {
+    return std::bit_cast<std::uint64_t>(value) >> 32 == kHistogramBits >> 32;
+}
+[[nodiscard]] inline bool is_float(double value) {
+    return !is_absent(value) && !is_histogram(value);
+}
+[[nodiscard]] inline double histogram_reference(std::size_t index) {
+    return std::bit_cast<double>(kHistogramBits | index);
+}
+/// `value` must refer to a histogram in `pool`.
+[[nodiscard]] const HistogramPtr& histogram_of(double value, HistogramPool pool);
+/// Appends a histogram to `pool`, and returns the value that refers to it.
+[[nodiscard]] double box(std::vector<HistogramPtr>& pool, HistogramPtr histogram);
+
 struct Point {
     std::int64_t ms = 0;
     double value = 0;
 };
 
 /// Sorts by time and keeps one point per timestamp, independent of input order: the largest number,
-/// then NaN, then the stale marker.
-void sort_points(std::vector<Point>& points);
+/// then NaN, then the histogram with the largest count, then the stale marker.
+void sort_points(std::vector<Point>& points, HistogramPool pool = {});
 /// Returns the points in the inclusive range [`first_ms`, `last_ms`]. `points` must be sorted.
 [[nodiscard]] std::span<const Point> points_between(std::span<const Point> points,
                                                     std::int64_t first_ms, std::int64_t last_ms);
 
+/// An increment of a metric with delta temporality.
+struct Delta {
+    Point point;
+    std::int64_t id = 0;  ///< equal in the copies that retries have written
+
+    [[nodiscard]] std::int64_t ms() const { return point.ms; }
+};
+
+/// Sorts by time, and removes the copies.
+void sort_deltas(std::vector<Delta>& deltas, HistogramPool pool);
+
 struct Series {
     Labels labels;
     std::vector<Point> points = {};
+    std::vector<HistogramPtr> histograms = {};  ///< referred to by `points` and `deltas`
+    /// Unsorted. A storage leaves them only for `Selection::keeps_deltas`.
+    std::vector<Delta> deltas = {};
+    /// The points are increments, and several may have the same time.
+    bool is_delta = false;
 };
 
 struct Selection {
@@ -54,6 +92,8 @@ struct Selection {
     std::int64_t step_ms = 0;
     std::int64_t window_ms = 0;
     std::int64_t window_end_ms = 0;
+    /// The reader sums deltas itself. Otherwise they are returned as points with running totals.
+    bool keeps_deltas = false;
 };
 
 inline constexpr std::size_t kSeriesMax = 200'000;
@@ -68,7 +108,14 @@ class SeriesSet {
 
     /// Adds the series if it is new. The pointer is valid until `finish`.
     [[nodiscard]] Result<Series*> find(const Labels& labels);
-    [[nodiscard]] Result<void> add(Series& series, std::span<const Point> points);
+    /// `pool` holds the histograms to which `points` refer.
+    [[nodiscard]] Result<void> add(Series& series, std::span<const Point> points,
+                                   HistogramPool pool = {});
+    [[nodiscard]] Result<void> add_delta(Series& series, Delta delta, HistogramPool pool);
+    /// The series that were passed to `add_delta`.
+    [[nodiscard]] std::span<Series* const> delta_series() const { return delta_series_; }
+    /// Charges a histogram's memory, and returns the value that refers to it in `series`.
+    [[nodiscard]] Result<double> keep(Series& series, HistogramPtr histogram);
 
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     /// True if a call failed on the memory limit. A shorter time range may fit.
@@ -80,6 +127,7 @@ class SeriesSet {
     const std::size_t bytes_max_;
     std::size_t bytes_ = 0;
     std::unordered_map<std::string, Series> series_;
+    std::vector<Series*> delta_series_;
 };
 
 class Storage {

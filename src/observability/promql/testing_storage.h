@@ -14,6 +14,7 @@ namespace dlog::promql {
 class TestingStorage : public Storage {
   public:
     std::map<Labels, std::vector<Point>> series;
+    std::vector<HistogramPtr> histograms;  ///< of all series
     std::size_t select_count = 0;
     bool is_stopped = false;
 
@@ -27,7 +28,7 @@ class TestingStorage : public Storage {
                     (wanted.window_end_ms - point.ms) % wanted.step_ms >= wanted.window_ms)
                     continue;
                 DLOG_TRY_ASSIGN(Series* const found, into.find(labels));
-                DLOG_TRY(into.add(*found, {&point, 1}));
+                DLOG_TRY(into.add(*found, {&point, 1}, histograms));
             }
         }
         return {};

@@ -24,6 +24,8 @@ enum class Operator : std::uint8_t {
     kModulo,
     kPower,
     kAtan2,
+    kKeepBelow,  ///< `</` trims the observations of a histogram above a value
+    kKeepAbove,  ///< `>/`
     kEqual,
     kNotEqual,
     kLess,
@@ -37,6 +39,9 @@ enum class Operator : std::uint8_t {
 
 [[nodiscard]] constexpr bool is_comparison(Operator op) {
     return op >= Operator::kEqual && op <= Operator::kGreaterOrEqual;
+}
+[[nodiscard]] constexpr bool is_trim(Operator op) {
+    return op == Operator::kKeepBelow || op == Operator::kKeepAbove;
 }
 [[nodiscard]] constexpr bool is_set_operator(Operator op) {
     return op >= Operator::kAnd;

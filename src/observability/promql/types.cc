@@ -166,6 +166,8 @@ Checked check_binary(const Expr& expr) {
         return wrong(at, "bool modifier can only be used on comparison operators");
     if (is_comparison(expr.op) && !expr.returns_bool && expr.type == Type::kScalar)
         return wrong(at, "comparisons between scalars must use BOOL modifier");
+    if (is_trim(expr.op) && expr.type == Type::kScalar)
+        return wrong(at, "operator " + quote(expr.text) + " not allowed between scalars");
     for (const std::string& label : expr.included) {
         if (expr.grouping.keeps && std::ranges::binary_search(expr.grouping.labels, label)) {
             return wrong(

@@ -78,6 +78,12 @@ std::vector<ConfigKey> node_keys() {
              "Maximum number of distinct time series that this node accepts within an hour.",
          .minimum = 1,
          .maximum = 1'000'000'000},
+        {.name = "telemetry.histograms.classic",
+         .type = KeyType::kBoolean,
+         .default_value = "true",
+         .value_name = "true|false",
+         .documentation = "Also stores each native or exponential histogram as classic `_bucket`, "
+                          "`_sum` and `_count` series."},
         {.name = "telemetry.traces.keep.percent",
          .type = KeyType::kInteger,
          .default_value = "100",

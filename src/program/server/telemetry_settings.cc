@@ -35,7 +35,8 @@ otlp::Config make_otlp_config(const Config& config) {
                        .series_max = count_of("telemetry.series.max")},
             .sampling = {.keep_percent = config.integer("telemetry.traces.keep.percent"),
                          .slow_span = milliseconds(config.integer("telemetry.traces.slow.ms")),
-                         .wait = milliseconds(config.integer("telemetry.traces.wait.ms"))}};
+                         .wait = milliseconds(config.integer("telemetry.traces.wait.ms"))},
+            .adds_classic_histograms = config.boolean("telemetry.histograms.classic")};
 }
 
 ConfigResult<std::vector<otlp::Port>> make_otlp_ports(const Config& config,

@@ -45,7 +45,8 @@ std::vector<Buffer> batches_of(const alerting::Effects& effects) {
                                    .name = alerting::label_of(sample.labels, alerting::kNameLabel),
                                    .labels = json,
                                    .value = sample.value,
-                                   .is_stale = !sample.value});
+                                   .is_stale = !sample.value,
+                                   .histogram = sample.histogram});
     }
     return rows.finish();
 }
@@ -211,7 +212,8 @@ Task<void> Evaluator::evaluate(alerting::GroupState::Entry* entry, Timestamp now
 
 Task<Result<Vector>> Evaluator::query(std::string text, Timestamp time, Signal halted) {
     api::Request request{.path = "/api/v1/query", .now = ports_.clock.wall_now()};
-    request.parameters = {{"query", std::move(text)}, {"time", utc_text(time)}};
+    request.parameters = {
+        {"query", std::move(text)}, {"time", utc_text(time)}, {"histograms", "stored"}};
     const api::Response response = co_await web::ask_api(
         &sql_, &ports_.spawn, otlp::Store::node_caller(), std::move(request), std::move(halted));
     Result<Vector> result;

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "guard/core_guard.h"
+#include "metadata/features.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -27,10 +28,6 @@ constexpr std::size_t kDescribedMax = 20'000;
 constexpr Duration kJudgedBefore = seconds(30);
 /// The year 2200. Much later times would overflow 64 bits of nanoseconds.
 constexpr std::int64_t kLatestMs = 7'258'118'400'000;
-
-bool is_temporary(const client::Error& error) {
-    return error.is_retriable() || error.kind == client::ErrorKind::kClosed;
-}
 
 std::size_t hash_of(const telemetry::MetricInfo& info) {
     return std::hash<std::string>()(info.type + '\n' + info.unit + '\n' + info.help);
@@ -76,6 +73,13 @@ std::unexpected<http::Response> Receiver::reject(Rejected reason, http::Response
     return unexpected(std::move(rejection));
 }
 
+std::unexpected<http::Response> Receiver::reject_write(const std::string& topic,
+                                                       const client::Error& error) {
+    const std::string sentence = "Writing to " + topic + " failed: " + error.text() + '.';
+    if (!is_temporary(error)) return reject(Rejected::kBroken, http::say(400, sentence));
+    return reject(Rejected::kUnavailable, http::retry_later(503, sentence, seconds(1)));
+}
+
 port::Task<http::Response> Receiver::answer(Entry entry, http::Request request,
                                             access::Caller caller) {
     auto read = read_request(entry, request);
@@ -103,6 +107,9 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
     }
     const Instant deadline = core_.ports.clock.now() + kQueueMax;
     const auto turn = co_await requests_.take(1, guard::share_of(*caller));
+    client::Result<bool> is_detailed = false;
+    if (request->signal == Table::kMetrics) is_detailed = co_await store_.upgrade_metrics();
+    if (!is_detailed) co_return reject_write(topic, is_detailed.error());
     guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, guard::share_of(*caller));
     // The previous request resumed this one. Yield so that a long queue does not grow the stack.
     co_await port::yield(core_.ports.spawn);
@@ -114,7 +121,7 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
         co_return reject(Rejected::kThrottled,
                          http::retry_later(429, "The producer_byte_rate quota is exceeded.", wait));
     }
-    auto outcome = co_await decode(request);
+    auto outcome = co_await decode(request, *is_detailed);
     decoder = {};
     if (!outcome) {
         auto& [is_too_large, sentence] = outcome.error();
@@ -127,13 +134,7 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
     writer.is_owner |= outcome->table == Table::kPending;
     const auto written =
         co_await store_.write(std::move(writer), outcome->table, std::move(outcome->batches));
-    if (!written) {
-        const std::string sentence =
-            "Writing to " + topic + " failed: " + written.error().text() + '.';
-        if (!is_temporary(written.error()))
-            co_return reject(Rejected::kBroken, http::say(400, sentence));
-        co_return reject(Rejected::kUnavailable, http::retry_later(503, sentence, seconds(1)));
-    }
+    if (!written) co_return reject_write(topic, written.error());
     co_await write_metadata(*caller, std::move(outcome->metadata));
     counts_.add(request->signal, *outcome);
     note_drops(request->signal, *caller, *outcome);
@@ -160,14 +161,17 @@ telemetry::Rules Receiver::rules_for(Table signal) {
     if (signal != Table::kMetrics) return rules;
     if (!series_) series_.emplace(config_.series, core_.ports.entropy.next());
     rules.series = &*series_;
+    rules.adds_classic_histograms = config_.adds_classic_histograms;
+    rules.identifies_resources = core_.view->state().feature_level() >= metadata::kNamespacesLevel;
     return rules;
 }
 
 port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> Receiver::decode(
-    const telemetry::Request* request) {
+    const telemetry::Request* request, bool is_detailed) {
     guard::MemoryBudget::Hold series_turn;
     if (request->signal == Table::kMetrics) series_turn = co_await series_turn_.take(1);
-    const telemetry::Rules rules = rules_for(request->signal);
+    telemetry::Rules rules = rules_for(request->signal);
+    rules.is_detailed = is_detailed;
     std::expected<telemetry::Outcome, telemetry::Rejection> outcome;
     co_await core_.ports.spawn.offload([&] { outcome = telemetry::decode(*request, rules); });
     if (rules.series != nullptr) counts_.series = rules.series->series_count();

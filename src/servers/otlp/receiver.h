@@ -30,6 +30,7 @@ namespace dlog::otlp {
 struct Config {
     telemetry::SeriesLimit::Config series;
     telemetry::SamplingConfig sampling;
+    bool adds_classic_histograms = true;
 };
 
 /// Confined to one core. Must outlive its routes.
@@ -58,13 +59,15 @@ class Receiver {
         const telemetry::Request* request, const access::Caller* caller,
         const port::StopSignal* gone);
     [[nodiscard]] port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> decode(
-        const telemetry::Request* request);
+        const telemetry::Request* request, bool is_detailed);
     [[nodiscard]] telemetry::Rules rules_for(telemetry::Table signal);
     /// Writes the metric metadata that has changed, if the caller is authorized to.
     [[nodiscard]] port::Task<void> write_metadata(access::Caller caller,
                                                   std::vector<telemetry::MetricInfo> metadata);
     /// Counts the rejection, and returns it as an error.
     [[nodiscard]] std::unexpected<http::Response> reject(Rejected reason, http::Response rejection);
+    [[nodiscard]] std::unexpected<http::Response> reject_write(const std::string& topic,
+                                                               const client::Error& error);
     void note_drops(telemetry::Table signal, const access::Caller& caller,
                     const telemetry::Outcome& outcome);
 
