@@ -64,7 +64,7 @@ void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, OffsetS
     ParquetFile file(context, stored.path());
     for (const FileColumn& column : columns) {
         const auto place = file.find(column.id);
-        if (!place || file.types()[*place] != column.type)
+        if (!place || file.types()[*place] != column.stored_type)
             throw duckdb::IOException("a column file lacks the column %s", column.name);
         file.select(*place);
         if (column.source == Source::kOffset && offsets != stored.name().offsets)
@@ -72,7 +72,18 @@ void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, OffsetS
                                                Value::BIGINT(offsets.end - 1)));
     }
     file.start(context);
-    for (ParquetFile::Reader reader(context, file); !reader.has_ended();) take(reader.read());
+    duckdb::vector<duckdb::LogicalType> types;
+    for (const FileColumn& column : columns) types.push_back(column.type);
+    for (ParquetFile::Reader reader(context, file); !reader.has_ended();) {
+        duckdb::DataChunk& read = reader.read();
+        if (read.size() == 0) continue;
+        duckdb::DataChunk rows;
+        rows.Initialize(context, types);
+        for (std::size_t i = 0; i < types.size(); ++i)
+            duckdb::VectorOperations::Cast(context, read.data[i], rows.data[i], read.size());
+        rows.SetCardinality(read);
+        take(rows);
+    }
 }
 
 /// Returns the positions in `columns` by which a merged file is sorted.
@@ -83,7 +94,8 @@ std::vector<duckdb::idx_t> merge_keys(const contract::Topic& topic,
     std::vector<duckdb::idx_t> keys;
     for (const Source source : sources) {
         const auto column = std::ranges::find(columns, source, &FileColumn::source);
-        if (column != columns.end() && is_sortable(column->type))
+        // JSON is sorted by its text, which brings equal values together.
+        if (column != columns.end() && (is_sortable(column->type) || column->type.IsJSONType()))
             keys.push_back(static_cast<duckdb::idx_t>(column - columns.begin()));
     }
     return keys;

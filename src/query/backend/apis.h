@@ -13,7 +13,7 @@ namespace dlog::backend {
 /// privileges, so cached data is returned only if the requesting user may read its source topic.
 class Apis {
   public:
-    /// Recent samples may use 1/8 of the engine's memory, and one PromQL query 1/4.
+    /// Recent samples may use 1/8 of the engine's memory, the series index 1/32, and a query 1/4.
     explicit Apis(std::size_t memory_bytes)
         : memory_bytes_(memory_bytes), metrics_(memory_bytes / 8) {}
 
