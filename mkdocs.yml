@@ -54,6 +54,7 @@ nav:
           - copy.md
           - registry.md
           - postgres.md
+          - applications.md
           - enums.md
           - schemas.md
           - functions.md

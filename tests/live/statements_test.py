@@ -443,8 +443,8 @@ def test_tools_can_copy_all_settings_of_a_topic_and_write_those_of_a_view_back(n
     eventually(lambda: listed(sql, "FROM of_sample"), equals=[(1,)])
 
 
-def test_what_a_view_reads_keeps_its_name(sql):
-    sql.execute("CREATE TABLE fixed (a INT, b INT); CREATE VIEW of_fixed AS SELECT a FROM fixed")
+def test_what_a_materialized_view_reads_keeps_its_name(sql):
+    sql.execute("CREATE TABLE fixed (a INT, b INT); CREATE MATERIALIZED VIEW of_fixed AS SELECT a FROM fixed")
     for change in ["RENAME TO moved", "RENAME COLUMN a TO c"]:
         assert re.search("cannot rename .*of_fixed", error_of(sql, f"ALTER TABLE fixed {change}"))
     sql.execute("ALTER TABLE fixed RENAME COLUMN b TO c")

@@ -53,6 +53,8 @@
 #include "session/session.h"
 #include "session/view_binding.h"
 #include "session/windows.h"
+#include "sqlfunctions/calls.h"
+#include "sqlfunctions/function_statement.h"
 #include "streaming/live_statement.h"
 #include "streamsession/record_guards.h"
 #include "subscriptions/subscription.h"
@@ -61,14 +63,18 @@
 #include "tables/catalog.h"
 #include "tables/row_function.h"
 #include "tables/scan_plan.h"
+#include "tables/table_expressions.h"
 #include "tables/time_travel.h"
 #include "tables/written_rows.h"
 #include "translate/row_comparisons.h"
 #include "translate/set_functions.h"
 #include "translate/statement_rules.h"
 #include "types/decimals.h"
+#include "types/enum_type.h"
 #include "types/postgres_casts.h"
 #include "types/postgres_types.h"
+#include "usertypes/type_lookup.h"
+#include "withwrites/with_statement.h"
 
 namespace dlog::duck {
 namespace {
@@ -80,6 +86,8 @@ const StatementHandlers& statement_handlers() {
         .for_text =
             {
                 prepare_ddl,             // CREATE, ALTER, DROP and the like
+                prepare_with_writes,     // INSERT, UPDATE and DELETE inside WITH
+                prepare_function_statement,  // functions with LANGUAGE sql
                 prepare_external,        // external tables and locations
                 prepare_live_statement,  // materialized views and continuous queries
                 prepare_subscription,    // SUBSCRIBE
@@ -274,6 +282,8 @@ class DuckEngine : public contract::Engine {
         connection.context->RunFunctionInTransaction([&] {
             add_builtins(*connection.context);
             add_integer_series(*connection.context);
+            add_enum_type(*connection.context);
+            add_domain_function(*connection.context, log_of, generation_of);
         });
         add_number_casts(database);
         add_document_functions(database);
@@ -281,12 +291,14 @@ class DuckEngine : public contract::Engine {
         add_cypher_functions(database);
         add_changes_function(database);
         add_view_function(database);
+        add_sql_functions(database);
         add_tail_function(database);
         add_index_scan_function(database);
         add_search_scan_function(database);
         add_import_functions(database);
         add_external_scan(database);
         add_offered_function(database);
+        add_with_rows_function(database);
         add_sequence_functions(database);
         add_row_function(database);
         add_lock_functions(database);

@@ -30,7 +30,9 @@
 #include "syscatalog/pg_catalog.h"
 #include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
+#include "translate/column_names.h"
 #include "translate/operand_types.h"
+#include "usertypes/type_lookup.h"
 
 namespace dlog::duck {
 namespace {
@@ -50,7 +52,7 @@ bool is_schema(const std::string& name) {
                                [&](auto schema) { return equal_ignoring_case(name, schema); });
 }
 
-/// Removes schema qualifiers: all tables are in one schema, and functions are resolved without one.
+/// Removes the schema qualifiers that binding has left, which the engine does not need.
 void leave_out_schema(ParsedExpression& expression) {
     if (expression.GetExpressionClass() == ExpressionClass::FUNCTION) {
         auto& function = expression.Cast<FunctionExpression>();
@@ -270,13 +272,16 @@ class Resolver {
     }
 
     /// Returns the catalog type of the function or macro, or INVALID if it does not exist.
-    duckdb::CatalogType find_function(duckdb::CatalogType type, const std::string& name) {
+    duckdb::CatalogType find_function(duckdb::CatalogType type, const std::string& name,
+                                      bool* takes_alias = nullptr) {
         auto found = duckdb::CatalogType::INVALID;
         in_transaction(context_, [&] {
             if (const auto entry =
                     duckdb::Catalog::GetEntry(context_, INVALID_CATALOG, INVALID_SCHEMA,
-                                              {type, name}, duckdb::OnEntryNotFound::RETURN_NULL))
+                                              {type, name}, duckdb::OnEntryNotFound::RETURN_NULL)) {
                 found = entry->type;
+                if (takes_alias != nullptr) *takes_alias = entry->tags.contains(kColumnTakesAlias);
+            }
         });
         return found;
     }
@@ -293,9 +298,11 @@ class Resolver {
                                      return list->HasAlias();
                                  });
         // DuckDB supports neither a default alias nor ordinality for a table macro.
-        if (ref.alias.empty()) ref.alias = name;
+        if (ref.alias.empty()) ref.alias = column_name(function);
         using enum duckdb::CatalogType;
-        const duckdb::CatalogType kind = find_function(TABLE_FUNCTION_ENTRY, name);
+        bool takes_alias = false;
+        const duckdb::CatalogType kind = find_function(TABLE_FUNCTION_ENTRY, name, &takes_alias);
+        if (takes_alias && ref.column_name_alias.empty()) ref.column_name_alias = {ref.alias};
         if (is_of_lists ||
             (kind == INVALID && find_function(SCALAR_FUNCTION_ENTRY, name) != INVALID)) {
             table = as_subquery(ref);
@@ -354,6 +361,7 @@ void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& stat
 
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
     Resolver(context).resolve(statement);
+    translate_domain_casts(context, log_of, statement);
 }
 
 }  // namespace dlog::duck

@@ -7,6 +7,9 @@
 
 namespace dlog::duck {
 
+/// The tag of a table macro whose only column is named by the alias of the call.
+inline constexpr const char* kColumnTakesAlias = "column_takes_alias";
+
 /// Rewrites a statement to support:
 ///
 /// - Schema-qualified columns, functions and tables: `public.t.c`, `pg_temp.t`. - A scalar function

@@ -29,6 +29,12 @@ class LogCatalog : public duckdb::Catalog {
     /// may create topics must not be able to shadow one.
     bool is_reserved(const std::string& name) const;
 
+    /// Finds a stored SQL function, or returns null. `sqlfunctions` sets it before sessions begin.
+    duckdb::CatalogEntry* (*find_function)(duckdb::ClientContext& context,
+                                           duckdb::SchemaCatalogEntry& parent,
+                                           duckdb::CatalogType type,
+                                           const std::string& name) = nullptr;
+
     void Initialize(bool load_builtin) override;
     std::string GetCatalogType() override { return "dlog"; }
     std::string GetDefaultSchema() const override { return DEFAULT_SCHEMA; }

@@ -25,6 +25,8 @@
 #include "duck/plain_select.h"
 #include "duck/sql_trees.h"
 #include "functions/builtin.h"
+#include "names/names.h"
+#include "pgcatalog/object_names.h"
 #include "schema/pipeline.h"
 #include "tables/authors.h"
 #include "tables/char_padding.h"
@@ -40,6 +42,7 @@
 #include "types/literals.h"
 #include "types/postgres_casts.h"
 #include "userfunctions/user_functions.h"
+#include "usertypes/type_lookup.h"
 
 namespace dlog::duck {
 namespace {
@@ -98,9 +101,10 @@ class Judge {
                 break;
             case ExpressionClass::CAST:
                 // A cast to `regclass` or a similar type performs a catalog lookup.
-                if (lower_ascii(expression.Cast<duckdb::CastExpression>().cast_type.ToString())
-                        .contains("reg"))
-                    reject_part("a cast to an object identifier type");
+                for (const std::string_view name : pgcatalog::kObjectTypes)
+                    if (lower_ascii(expression.Cast<duckdb::CastExpression>().cast_type.ToString())
+                            .contains(name))
+                        reject_part("a cast to an object identifier type");
                 break;
             case ExpressionClass::BETWEEN:
             case ExpressionClass::CASE:
@@ -167,6 +171,10 @@ class Judge {
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
         if (reads_catalog || acts(name) || macros > kMacrosMax) reject_part("the function " + name);
         const auto entry = find_system_function(context_, written);
+        if (!entry && SessionState::of(context_) &&
+            value_or_raise(log_of(context_).find(name + std::string(names::kFunctionEnding))))
+            reject("a default, constraint or generated column cannot call the SQL function " + name,
+                   "Its definition may change. Write its expression instead.");
         if (!entry && is_generation_)
             raise(sqlstate::kUndefinedFunction, "function " + name + " does not exist",
                   "A generated column can call only built-in functions.");
@@ -215,6 +223,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     expression->ClearAlias();
     PostgresSql(written.located_text(*statement)).translate(expression);
     judge.check(*expression);
+    if (SessionState::of(context)) translate_domain_casts(context, log_of, expression);
     return expression;
 }
 

@@ -19,6 +19,7 @@
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/query_node/set_operation_node.hpp>
 
+#include "ddl/user_types.h"
 #include "functions/builtin.h"
 #include "translate/type_modifiers.h"
 
@@ -75,9 +76,16 @@ OptionalName column_name_of(const ParsedExpression& expression);
 
 OptionalName name_of_function(const duckdb::FunctionExpression& function) {
     if (function.is_operator) return std::nullopt;
-    const std::string name(plain_name(function.function_name));
+    std::string name(plain_name(function.function_name));
+    name.erase(0, name.rfind('.') + 1);  // the namespace of a stored function
     if (is_part_of_cast(name) && !function.children.empty())
         return column_name_of(*function.children[0]);
+    if (name == ddl::kDomainFunction && function.children.size() == 3) {
+        if (auto own = column_name_of(*function.children[0]); own && !own->is_weak) return own;
+        const std::string literal = function.children[1]->ToString();
+        const std::size_t start = literal.find_last_of("'.", literal.size() - 2) + 1;
+        return Name{literal.substr(start, literal.size() - start - 1), true};
+    }
     // The parser schema-qualifies functions that have special syntax, such as EXTRACT.
     if (name == "date_part" && !function.schema.empty()) return Name{"extract"};
     return Name{look_up(kFunctionColumnNames, name).value_or(name)};
@@ -107,6 +115,7 @@ OptionalName name_of_cast(const duckdb::CastExpression& expression) {
     std::string name = duckdb::StringUtil::Lower(expression.cast_type.ToString());
     std::erase(name, '"');
     name.resize(std::min(name.find('('), name.size()));  // DECIMAL(9, 2)
+    name.erase(0, name.rfind('.') + 1);                  // staging.mood
     auto type = expression.cast_type.id();
     if (type == LogicalTypeId::UNBOUND) type = duckdb::DefaultTypeGenerator::GetDefaultType(name);
     return Name{look_up(kTypeColumnNames, type).value_or(name), true};

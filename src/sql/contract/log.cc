@@ -39,8 +39,10 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
         if (name == "model") topic.model = value;
         if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
             topic.secrecy = "0";
+        if (name == "sql.row.ids") topic.allows_row_ids = equal_ignoring_case(trim(value), "true");
         if (name == "view") topic.view = value;
         if (name == "external.definition") topic.external = value;
+        if (name == "sql.authors") topic.authors = value;
         if (name == "sql.object") topic.object = value;
         if (name == "indexes") topic.indexes = value;
         if (name == "clustering.columns") topic.clustering = value;

@@ -13,6 +13,7 @@
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
+#include "ddl/user_types.h"
 #include "ddl/views.h"
 #include "schema/sql_parts.h"
 
@@ -49,16 +50,36 @@ class Alteration {
         if (reader_.take({"drop"})) return drop_field();
         if (reader_.take({"validate", "constraint"})) return validate_rule();
         if (reader_.take({"rename"})) return rename();
+        if (reader_.take({"set", "with", "rowid"})) return add_row_ids(database_, table_);
         if (SqlReader ahead = reader_; ahead.take({"set"}) && ahead.peek().is_sign('(')) {
             reader_ = ahead;
             DLOG_TRY_ASSIGN(Settings settings, read_settings(database_, reader_));
+            const bool had_row_ids = table_.topic->has_row_ids();
             DLOG_TRY(save_table(database_, table_, std::move(settings)));
+            // Without a rewrite, the records would no longer be the table's rows.
+            if (table_.topic->has_row_ids() != had_row_ids)
+                return reject(
+                    "a setting cannot add or remove the row ids of " + quoted(table_.name),
+                    "ALTER TABLE ... SET WITH ROWID adds them.");
             table_ = table_of(table_.topic);
             return {};
         }
+        if (take_storage_action()) return {};
         if (reader_.take({"alter"}) && !reader_.peek().is("constraint")) return alter_field();
         if (reader_.peek().kind != SqlToken::Kind::kWord) return syntax_error(reader_);
         return reject_action();
+    }
+
+    /// Dumps have these actions. They tune PostgreSQL's storage and replication, and change no
+    /// result, so they are ignored.
+    bool take_storage_action() {
+        if (!reader_.take({"replica", "identity"}) && !reader_.take({"cluster", "on"}) &&
+            !reader_.take({"set", "without", "cluster"}) &&
+            !reader_.take({"set", "without", "oids"}) && !reader_.take({"set", "logged"}) &&
+            !reader_.take({"set", "unlogged"}))
+            return false;
+        (void)schema::take_until(reader_);
+        return true;
     }
 
     Failure reject_action() const {
@@ -113,6 +134,7 @@ class Alteration {
         }
         DLOG_TRY(save_table(database_, table_));
         if (field.is_required) DLOG_TRY(check_filled(name));
+        DLOG_TRY(check_domain_values(database_, table_.name, field));
         for (Constraint& constraint : constraints)
             DLOG_TRY(add_constraint(database_, table_, std::move(constraint)));
         return {};
@@ -182,6 +204,9 @@ class Alteration {
         reader_.take({"column"});
         DLOG_TRY_ASSIGN(contract::Field* const field, read_field());
         if (reader_.take({"set", "data", "type"}) || reader_.take({"type"})) return retype(*field);
+        if (reader_.take({"set", "statistics"}) || reader_.take({"set", "storage"}) ||
+            reader_.take({"set", "compression"}))  // See take_storage_action.
+            return schema::take_until(reader_).empty() ? syntax_error(reader_) : Done();
         if (reader_.take({"set", "not", "null"})) {
             field->is_required = !field->is_key;
             return check_filled(field->name);
@@ -246,7 +271,8 @@ class Alteration {
 
     Done retype(const contract::Field& field) {
         const std::string name = field.name;
-        DLOG_TRY_ASSIGN(const std::string type, read_type(database_, reader_));
+        std::string domain;
+        DLOG_TRY_ASSIGN(const std::string type, read_type(database_, reader_, &domain));
         const std::string value =
             reader_.take({"using"}) ? std::string(schema::take_until(reader_)) : quoted(name);
         if (value.empty()) return syntax_error(reader_);
@@ -261,9 +287,13 @@ class Alteration {
                 return fail(sqlstate::kInvalidTableDefinition,
                             "cannot specify USING when altering type of generated column");
             table_.find_field(name)->type = type;
-            return apply_generation(database_, table_, name);
+            table_.find_field(name)->domain = domain;
+            DLOG_TRY(apply_generation(database_, table_, name));
+            return check_domain_values(database_, table_.name, *table_.find_field(name));
         }
+        DLOG_TRY(set_domain(database_, table_, name, {}));
         DLOG_TRY(change_type(database_, table_, name, type, value));
+        DLOG_TRY(set_domain(database_, table_, name, domain));
         if (table_.find_field(name)->is_required) DLOG_TRY(check_filled(name));
         const Constraint* const identity = find_identity(table_, name);
         if (identity == nullptr) return {};
@@ -389,8 +419,11 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
         database.notice("relation " + quoted(name) + " does not exist, skipping");
         return {};
     }
+    if (!topic->object.empty()) return check_is_table(*topic);
     // pg_dump and Rails write ALTER TABLE for sequences too.
     if (!topic->sequence.empty()) return alter_sequence(database, sequence);
+    if (!topic->view.empty() && topic->fields.empty() && reader.peek().is("rename"))
+        return alter_view(database, sequence, text);
     return Alteration(database, reader, table_of(topic)).run();
 }
 

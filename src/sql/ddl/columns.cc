@@ -12,9 +12,11 @@
 #include "base/trim.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
+#include "ddl/dependents.h"
 #include "ddl/generated.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
+#include "ddl/user_types.h"
 #include "ddl/views.h"
 #include "ddl/violations.h"
 #include "schema/columns.h"
@@ -30,20 +32,6 @@ namespace {
 
 /// PostgreSQL's limit, which also counts dropped columns.
 constexpr std::size_t kColumnsMax = 1600;
-
-bool ends_default(const SqlReader& reader) {
-    constexpr std::array kWords = {"primary",    "unique",    "check",  "references",
-                                   "constraint", "generated", "collate"};
-    if (std::ranges::any_of(kWords, [&](const char* word) { return reader.peek().is(word); }))
-        return true;
-    if (SqlReader clause = reader; clause.take({"member"}) && schema::take_string(clause))
-        return true;
-    SqlReader ahead = reader;
-    if (ahead.take({"not", "null"})) return true;
-    // A NULL followed by one of these keywords is part of a CASE expression.
-    return ahead.take({"null"}) && !ahead.take({"end"}) && !ahead.take({"else"}) &&
-           !ahead.take({"when"});
-}
 
 bool ends_type(const SqlReader& reader) {
     const SqlToken& token = reader.peek();
@@ -195,11 +183,25 @@ Settings renamed_settings(const contract::Topic& topic, const std::string& from,
 
 }  // namespace
 
-Result<std::string> read_type(Database& database, SqlReader& reader) {
+bool ends_default(const SqlReader& reader) {
+    constexpr std::array kWords = {"primary",    "unique",    "check",  "references",
+                                   "constraint", "generated", "collate"};
+    if (std::ranges::any_of(kWords, [&](const char* word) { return reader.peek().is(word); }))
+        return true;
+    if (SqlReader clause = reader; clause.take({"member"}) && schema::take_string(clause))
+        return true;
+    SqlReader ahead = reader;
+    if (ahead.take({"not", "null"})) return true;
+    // A NULL followed by one of these keywords is part of a CASE expression.
+    return ahead.take({"null"}) && !ahead.take({"end"}) && !ahead.take({"else"}) &&
+           !ahead.take({"when"});
+}
+
+Result<std::string> read_type(Database& database, SqlReader& reader, std::string* domain) {
     const std::string_view written = schema::take_until(reader, ends_type);
     if (written.empty()) return syntax_error(reader);
     DLOG_TRY(read_collation(reader));
-    return declared_type(database, written);
+    return declared_type(database, written, domain);
 }
 
 Result<Identity> read_identity(SqlReader& reader) {
@@ -224,7 +226,7 @@ Result<ColumnDefinition> read_column(Database& database, SqlReader& reader) {
         field.type = upper_ascii(sequence_type(word));
         reader.skip();
     } else {
-        DLOG_TRY_ASSIGN(field.type, read_type(database, reader));
+        DLOG_TRY_ASSIGN(field.type, read_type(database, reader, &field.domain));
     }
     while (reader.peek().kind == SqlToken::Kind::kWord) DLOG_TRY(read_attribute(reader, column));
     const bool has_sequence = column.is_serial || column.identity;
@@ -272,7 +274,8 @@ Done rename_column(Database& database, Table& table, const std::string& from,
         return reject(
             "RENAME COLUMN needs feature level 14: run `dlog cluster upgrade` once all "
             "nodes run this version");
-    DLOG_TRY(check_no_view_names(database, table.name, from));
+    std::vector<std::string> columns;
+    for (const contract::Field& each : table.fields) columns.push_back(each.name);
     contract::Field& field = *table.find_field(from);
     const std::string member = field.member();
     field.name = to;
@@ -286,11 +289,13 @@ Done rename_column(Database& database, Table& table, const std::string& from,
         return Done();
     }));
     DLOG_TRY(save_table(database, table, renamed_settings(*table.topic, from, to)));
+    DLOG_TRY(follow_column(database, *table.topic, columns, from, to));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, table.name, from));
     return change_owner(database, sequences, table.name, to);
 }
 
-Done set_default(Database& database, contract::Field& field, std::string_view sql) {
+Done set_default(Database& database, contract::Field& field, std::string_view written) {
+    const std::string sql = effective_default(field, written);
     field.default_value.clear();
     if (sql.empty() || equal_ignoring_case(sql, "null")) return {};
     if (const auto sequence = sequence_in(sql)) {

@@ -3,6 +3,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
+#include "ddl/dependents.h"
+#include "ddl/schemas.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
@@ -34,14 +36,6 @@ Done rename_in_foreign_keys(Database& database, Table& table, const std::string&
     return {};
 }
 
-Result<std::string> read_owner(Database& database, SqlReader& reader) {
-    if (!reader.take({"current_user"}) && !reader.take({"current_role"}) &&
-        !reader.take({"session_user"}))
-        return read_name(reader);
-    DLOG_TRY_ASSIGN(const auto user, database.ask("SELECT current_user::VARCHAR"));
-    return user.value_or("");
-}
-
 }  // namespace
 
 Done rename_table(Database& database, Table& table, const std::string& name) {
@@ -49,8 +43,9 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     DLOG_TRY(check_not_reserved(old));
     DLOG_TRY(check_not_reserved(name));
     DLOG_TRY(check_free(database, name));
-    DLOG_TRY(check_no_view_names(database, old));
+    DLOG_TRY(follow_table(database, *table.topic, name));
     DLOG_TRY(database.check_deferred());
+    DLOG_TRY(move_parts(database, table, name));
     DLOG_TRY(rename_in_foreign_keys(database, table, name));
     // As in PostgreSQL, the primary key keeps its name, which was derived from the table's.
     if (!table.key_columns().empty() && table.find_constraint(table.key_name()) == nullptr)
@@ -68,6 +63,14 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
                         "offsets do not follow");
     DLOG_TRY_ASSIGN(table, read_table(database, name));
     return {};
+}
+
+Result<std::string> read_owner(Database& database, SqlReader& reader) {
+    if (!reader.take({"current_user"}) && !reader.take({"current_role"}) &&
+        !reader.take({"session_user"}))
+        return read_name(reader);
+    DLOG_TRY_ASSIGN(const auto user, database.ask("SELECT current_user::VARCHAR"));
+    return user.value_or("");
 }
 
 Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& reader) {

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/dependents.h"
+#include "ddl/recorded_columns.h"
 #include "ddl/relations.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
@@ -104,6 +105,11 @@ Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlR
     std::ranges::replace(after, from, to);
     DLOG_TRY(
         redefine(database, view, with_view_columns(view->view, schema::identifiers_text(after))));
+    DLOG_TRY_ASSIGN(Table renamed, read_table(database, view->name));
+    for (schema::Comment& comment : renamed.comments)
+        if ((comment.kind == "column" || comment.kind == "type") && comment.name == from)
+            comment.name = to;
+    DLOG_TRY(save_table(database, renamed));
     return follow_column(database, *view, before, from, to);
 }
 
@@ -145,9 +151,8 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         view.settings.emplace("partitions", "1");
         DLOG_TRY(database.create(std::move(view)));
     }
-    // Detects recursive views, and calls to functions that are not allowed in views.
-    DLOG_TRY(database.ask("DESCRIBE SELECT * FROM public." + quoted(name)));
-    return {};
+    // This also detects recursive views, and calls to functions that are not allowed in views.
+    return record_columns(database, name);
 }
 
 bool has_owner_of(const contract::Topic& view, const contract::Topic& table) {

@@ -14,7 +14,7 @@ namespace dlog::ddl {
 enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 
 [[nodiscard]] Done create_view(Database& database, SqlReader& reader, bool replaces);
-/// Only temporary views can be altered. The engine runs `text`, the whole statement, directly.
+/// For a temporary view, the engine runs `text`, the whole statement, directly.
 [[nodiscard]] Done alter_view(Database& database, SqlReader& reader, const std::string& text);
 [[nodiscard]] Done drop_views(Database& database, SqlReader& reader, ViewKind kind);
 /// Whether the table was created with the view or by its owner, and not by another user.
@@ -30,9 +30,6 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 /// Fails with 2BP01 if a view reads the table, or this column of it.
 [[nodiscard]] Done check_no_view(Database& database, const std::string& table,
                                  const std::string& column = {});
-/// Like `check_no_view`, for a rename: the view's query would still use the old name.
-[[nodiscard]] Done check_no_view_names(Database& database, const std::string& table,
-                                       const std::string& column = {});
 /// Fails with 0A000 if a materialized view reads the column, also through a stored view.
 [[nodiscard]] Done check_no_materialized_view(Database& database, const std::string& table,
                                               const std::string& column);

@@ -48,6 +48,10 @@ Resolved resolve_qualified(const Scope& scope, Kind kind, const std::string& wri
     if (!is_new && (kind == Kind::kType || kind == Kind::kFunction)) {
         // `a.f()` may be DuckDB's method call on the column `a`, and `public.vector` is built in.
         const std::string schema = existing_schema(scope, name).value_or(name);
+        // In a dump, the body of a function can call one that is created later.
+        if (kind == Kind::kFunction && name != kPublic && existing_schema(scope, name) &&
+            !scope.directory.is_implicit(kind, object))
+            return member_of(scope, schema, object);
         if (!check_namespace_name("schema", schema) ||
             (!scope.directory.has(kind, {scope.database, schema, object}) &&
              !would_escape(scope, kind, object)))

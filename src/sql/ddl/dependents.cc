@@ -1,0 +1,307 @@
+#include "ddl/dependents.h"
+
+#include <algorithm>
+#include <functional>
+#include <ranges>
+#include <set>
+
+#include "base/ascii.h"
+#include "base/joined.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "ddl/schemas.h"
+#include "ddl/recorded_columns.h"
+#include "ddl/syntax.h"
+#include "ddl/table.h"
+#include "ddl/views.h"
+#include "names/binding.h"
+#include "routines/routine.h"
+#include "schema/authors.h"
+#include "schema/names.h"
+#include "schema/object.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+namespace {
+
+using ReferenceForm = names::Reference::Form;
+
+/// Returns the references to the table, the last first, so that edits do not move the others.
+std::vector<names::Reference> references_to(Database& database, std::string_view sql,
+                                            const contract::Topic& table) {
+    auto references = names::find_references(sql);
+    for (names::Reference& each : references)
+        if (each.form == ReferenceForm::kLiteral) each.parts = names::parse_name(each.parts[0]);
+    std::erase_if(references, [&](const names::Reference& each) {
+        const auto& parts = each.parts;
+        if (each.kind != names::Kind::kRelation || parts.empty() ||
+            each.form > ReferenceForm::kColumn || !equal_ignoring_case(parts.back(), table.name) ||
+            (parts.size() > 1 && names::is_system_schema(parts[parts.size() - 2]) &&
+             parts[parts.size() - 2] != "main"))
+            return true;
+        // Another topic may differ only in case.
+        const contract::TopicPtr found = database.find(parts.back()).value_or(nullptr);
+        return found == nullptr || found->name != table.name;
+    });
+    std::ranges::reverse(references);
+    return references;
+}
+
+/// Like `references_to`, for a function.
+std::vector<names::Reference> calls_of(std::string_view sql, const std::string& name) {
+    auto references = names::find_references(sql);
+    std::erase_if(references, [&](const names::Reference& each) {
+        return each.kind != names::Kind::kFunction || !equal_ignoring_case(each.parts.back(), name);
+    });
+    std::ranges::reverse(references);
+    return references;
+}
+
+std::string with_table_renamed(Database& database, std::string sql, const contract::Topic& table,
+                               const std::string& name) {
+    // A common table expression may have the new name.
+    const std::string target =
+        (mentions(sql, name) && !name.contains('.') ? "public." : "") + schema::quoted_name(name);
+    const auto references = references_to(database, sql, table);
+    std::string rest = sql;
+    for (const names::Reference& each : references)
+        if (each.form != ReferenceForm::kColumn)
+            rest.replace(each.begin, each.end - each.begin, " ");
+    const bool needs_alias = mentions(rest, table.name) || mentions(rest, name);
+    for (const names::Reference& each : references) {
+        const std::string old = schema::quoted_name(each.parts.back());
+        sql.replace(each.begin, each.end - each.begin,
+                    each.form == ReferenceForm::kUnaliased && needs_alias ? target + " AS " + old
+                    : each.form == ReferenceForm::kColumn                 ? old
+                    : each.form == ReferenceForm::kLiteral                ? in_quotes(target, '\'')
+                    : each.form == ReferenceForm::kRawLiteral             ? in_quotes(name, '\'')
+                                                                          : target);
+    }
+    return sql;
+}
+
+/// Whether the query may use columns of the referenced table that it does not name.
+bool uses_whole_rows(std::string_view sql, const names::Reference& reference) {
+    SqlReader rest(sql.substr(reference.end));
+    std::string alias = reference.parts.back();
+    if (reference.form != ReferenceForm::kUnaliased) {
+        rest.take({"as"});
+        alias = schema::take_identifier(rest).value_or("");
+        if (rest.peek().is_sign('(')) return true;
+    }
+    SqlToken previous;
+    for (SqlReader reader(sql); !reader.is_at_end();) {
+        const SqlToken token = reader.peek();
+        reader.skip();
+        const SqlToken& next = reader.peek();
+        const auto at = static_cast<std::size_t>(token.text.data() - sql.data());
+        const bool is_star = token.is_sign('*') && !previous.is_sign('(') &&
+                             (next.is("from") || next.is_sign(',') || next.is_sign(')'));
+        const bool is_row = token.kind != SqlToken::Kind::kString && !next.is_sign('.') &&
+                            equal_ignoring_case(token.value(), alias) && !previous.is("as") &&
+                            !previous.is("from") && !previous.is("join") &&
+                            (at < reference.begin || at > reference.end + 1);
+        if (is_star || is_row || token.is("natural") || token.is("columns")) return true;
+        previous = token;
+    }
+    return false;
+}
+
+/// Lists only the columns that the query may use, because listed columns cannot be dropped.
+std::string with_column_renamed(Database& database, const std::string& query,
+                                const contract::Topic& table,
+                                const std::vector<std::string>& columns, const std::string& from,
+                                const std::string& to) {
+    std::string sql = query;
+    for (const names::Reference& each : references_to(database, query, table)) {
+        const bool needs_all = uses_whole_rows(query, each);
+        std::vector<std::string> list;
+        for (const std::string& column : columns)
+            if (column == from)
+                list.push_back(schema::quoted_name(to) + " AS " + schema::quoted_name(from));
+            else if (needs_all || mentions(query, column))
+                list.push_back(schema::quoted_name(column));
+        for (const char* const column :
+             {"_partition", "_offset", "_timestamp", "_key", "_value", "_headers", "_error"})
+            if (!needs_all && table.view.empty() && table.find_field(column) == nullptr &&
+                mentions(query, column))
+                list.emplace_back(column);
+        const std::string old = schema::quoted_name(each.parts.back());
+        const std::string rows = "(SELECT " + joined(list) + " FROM " +
+                                 query.substr(each.begin, each.end - each.begin) + ')';
+        sql.replace(each.begin, each.end - each.begin,
+                    each.form == ReferenceForm::kUnaliased ? rows + " AS " + old
+                    : each.form == ReferenceForm::kColumn  ? old
+                                                           : rows);
+    }
+    return sql;
+}
+
+/// A rename, as its dependents see it.
+struct Renaming {
+    const contract::Topic& table;
+    /// Whether the query of this view has to change.
+    std::function<bool(const contract::Topic& view)> concerns;
+    std::function<std::string(const std::string& sql)> rewrite;
+    /// Whether the rewritten view is valid.
+    std::function<bool(const contract::Topic& view)> accepts;
+    std::string table_name;  ///< after the rename
+};
+
+/// Returns the new definition of a view or function, or an empty string if it does not change. As
+/// in PostgreSQL, a function body in quotes is not a dependency.
+std::string followed_definition(const contract::Topic& topic, const Renaming& renaming) {
+    if (topic.name == renaming.table.name) return {};
+    if (!topic.view.empty()) return renaming.concerns(topic) ? renaming.rewrite(topic.view) : "";
+    if (topic.object_kind() != "function") return {};
+    auto overloads = routines::parse_overloads(topic.object_definition());
+    if (!overloads) return {};
+    const std::string before = routines::setting_of(*overloads);
+    // As with views, SQL whose author may not read the table must not block its owner.
+    const auto concerns = [&](const std::string& query) {
+        schema::AuthorList authors;
+        authors.add(query, schema::AuthorList(topic.authors).of(topic.object));
+        return renaming.concerns({.name = topic.name, .view = query, .authors = authors.text()});
+    };
+    for (routines::Routine& routine : *overloads) {
+        if (routine.result_table == renaming.table.name &&
+            concerns("TABLE " + quoted(routine.result_table)))
+            routine.result_table = renaming.table_name;
+        if (routine.is_standard && concerns(routine.query()))
+            routine.body = renaming.rewrite(routine.query()).substr(sizeof "SELECT");
+    }
+    const std::string after = routines::setting_of(*overloads);
+    return after == before ? "" : after;
+}
+
+Failure cannot_follow(const contract::Topic& dependent, const Renaming& renaming,
+                      const std::string& reason) {
+    return fail(sqlstate::kDependentObjectsStillExist,
+                "cannot rename " + quoted(renaming.table.name) + " or its columns because " +
+                    quoted(dependent.name) + " reads it, and " + reason,
+                "Drop it, and create it with the new name afterwards.");
+}
+
+Done follow(Database& database, const Renaming& renaming) {
+    std::set<std::string> done;
+    // While this waits for a lock, other transactions can rename and replace views.
+    for (bool has_waited = true; std::exchange(has_waited, false);) {
+        DLOG_TRY_ASSIGN(const auto topics, database.topics());
+        for (const contract::TopicPtr& listed : topics) {
+            if (listed->is_live() && renaming.concerns(*listed))
+                return cannot_follow(*listed, renaming, "is a live query");
+            if (done.contains(listed->name) || followed_definition(*listed, renaming).empty())
+                continue;
+            if (!database.may_alter(listed->name))
+                return cannot_follow(*listed, renaming, "you may not alter it");
+            has_waited = true;
+            done.insert(listed->name);
+            DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(listed->name));
+            const std::string definition = topic ? followed_definition(*topic, renaming) : "";
+            if (definition.empty()) continue;
+            for (const contract::TopicPtr& live : topics)
+                if (live->is_live() && database.view_refers_to(*live, topic->name, {}))
+                    return cannot_follow(*live, renaming, "is a live query");
+            DLOG_TRY(redefine(database, topic, definition));
+            if (!topic->view.empty() &&
+                !renaming.accepts({.name = topic->name, .view = definition}))
+                return cannot_follow(*topic, renaming, "its query cannot be rewritten");
+        }
+    }
+    return {};
+}
+
+}  // namespace
+
+Done follow_table(Database& database, const contract::Topic& table, const std::string& name) {
+    const auto reads_table = [&](const contract::Topic& view) {
+        return database.view_refers_to(view, table.name, {});
+    };
+    return follow(
+        database,
+        {.table = table,
+         .concerns = reads_table,
+         .rewrite = [&](const auto& sql) { return with_table_renamed(database, sql, table, name); },
+         .accepts =
+             [&](const contract::Topic& view) {
+                 // The check ignores case, so it cannot tell these two names apart.
+                 return equal_ignoring_case(name, table.name) || !reads_table(view);
+             },
+         .table_name = name});
+}
+
+Done follow_column(Database& database, const contract::Topic& table,
+                   const std::vector<std::string>& columns, const std::string& from,
+                   const std::string& to) {
+    const auto concerns = [&](const contract::Topic& view) {
+        if (database.view_refers_to(view, table.name, from)) return true;
+        // The new name must neither hide a column of another table, nor change a NATURAL JOIN.
+        return !view.is_live() &&
+               (database.view_refers_to(view, table.name, to) ||
+                (mentions(view.view, "natural") && database.view_refers_to(view, table.name, {})));
+    };
+    const auto rewrite = [&](const std::string& sql) {
+        return with_column_renamed(database, sql, table, columns, from, to);
+    };
+    const auto binds = [&](const contract::Topic& view) {
+        return database.column_names(view.view).has_value();
+    };
+    return follow(database, {table, concerns, rewrite, binds, table.name});
+}
+
+bool calls_function(std::string_view sql, const std::string& name) {
+    return !calls_of(sql, name).empty();
+}
+
+Done rename_function(Database& database, const contract::TopicPtr& function,
+                     const std::string& name) {
+    const std::string old =
+        function->name.substr(0, function->name.size() - names::kFunctionEnding.size());
+    const std::string topic = name + std::string(names::kFunctionEnding);
+    DLOG_TRY_ASSIGN(const contract::TopicPtr other, database.find(topic));
+    if (other != nullptr)
+        return fail(sqlstate::kDuplicateFunction, "function " + quoted(name) + " already exists");
+    DLOG_TRY_ASSIGN(const std::string own_name, local_name(database, old));
+    const auto calls_it = [&](const contract::Topic& view) {
+        return calls_function(view.view, old);
+    };
+    const auto rewrite = [&](std::string sql) {
+        for (const names::Reference& call : calls_of(sql, old))
+            sql.replace(call.begin, call.end - call.begin, quoted(name));
+        return sql;
+    };
+    // A view's columns and aliases may be named after the function.
+    const auto keeps_names = [&](auto&) { return local_name(database, name) == own_name; };
+    DLOG_TRY(follow(database, {*function, calls_it, rewrite, keeps_names, topic}));
+    return database.rename(function, topic);
+}
+
+Done redefine(Database& database, const contract::TopicPtr& topic, const std::string& definition) {
+    const bool is_view = !topic->view.empty();
+    Settings settings = {{std::string(is_view ? "view" : schema::kObjectSetting), definition}};
+    if (is_view && !topic->comments.empty())
+        settings.emplace(schema::kCommentsSetting, comments_for_query(*topic, definition));
+    schema::AuthorList list(topic->authors);
+    const schema::Authors authors = list.of(is_view ? topic->view : topic->object);
+    if (!authors.empty()) {
+        // The node would replace other authors by an unknown one, who may read nothing.
+        DLOG_TRY_ASSIGN(const auto user, database.ask("SELECT 'User:' || current_user::TEXT"));
+        const auto is_other = [&](const auto& one) { return one.substr(0, one.find(' ')) != user; };
+        if (std::ranges::any_of(authors, is_other)) {
+            DLOG_TRY_ASSIGN(const auto is_super,
+                            database.ask("SELECT 'yes' FROM pg_catalog.pg_roles "
+                                         "WHERE rolname = current_user AND rolsuper"));
+            if (!is_super)
+                return fail(sqlstate::kInsufficientPrivilege,
+                            "permission denied: " + quoted(topic->name) +
+                                " must be changed too, and another user wrote it",
+                            "Run the statement as that user, or as an administrator.");
+        }
+        list.add(definition, authors);
+        settings.emplace(schema::kAuthorsSetting, list.text());
+    }
+    return database.alter(topic, {.settings = settings});
+}
+
+}  // namespace dlog::ddl

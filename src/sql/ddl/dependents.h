@@ -1,0 +1,34 @@
+/// Makes stored SQL follow a renamed table or column. The SQL is text, so it is rewritten in the
+/// renaming transaction. An alias keeps the old name, so that no other part of the query changes:
+///
+///     FROM orders    becomes    FROM sales AS orders
+///     FROM orders    becomes    FROM (SELECT id, total AS amount FROM orders) AS orders
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "ddl/database.h"
+
+namespace dlog::ddl {
+
+/// Call it before the rename. Fails with 2BP01 if a view cannot follow: a live view, or one that
+/// the user may not alter. A view that the user cannot see keeps the old name.
+[[nodiscard]] Done follow_table(Database& database, const contract::Topic& table,
+                                const std::string& name);
+/// Like `follow_table`, but call it after the rename. `columns` are all names before it.
+[[nodiscard]] Done follow_column(Database& database, const contract::Topic& table,
+                                 const std::vector<std::string>& columns, const std::string& from,
+                                 const std::string& to);
+
+/// Renames all overloads. A view can follow only a move to another schema. `name` is a full name.
+[[nodiscard]] Done rename_function(Database& database, const contract::TopicPtr& function,
+                                   const std::string& name);
+[[nodiscard]] bool calls_function(std::string_view sql, const std::string& name);
+
+/// Replaces the definition of a view or function, and keeps its authors, so that their SQL does not
+/// gain this user's privileges. Fails with 42501 if the user cannot name them as authors.
+[[nodiscard]] Done redefine(Database& database, const contract::TopicPtr& topic,
+                            const std::string& definition);
+
+}  // namespace dlog::ddl
