@@ -3,11 +3,12 @@
 # Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
-# nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv or .cache/ml), *.pom.xml (jars, into
-# .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into .cache/unpacked). The
-# console lists its own, in console/package-lock.json (into .cache/console), and kubernetes.txt, minio.txt and
-# pgvector.txt have packages of conda-forge (into .cache/NAME). A stamp in .cache/setup holds a hash of those lists and
-# of the machine's id: while it is unchanged a call costs a few milliseconds.
+# nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv, .cache/ml or .cache/applications),
+# *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into
+# .cache/unpacked). The console lists its own, in console/package-lock.json (into .cache/console), and gitea.txt,
+# kubernetes.txt, minio.txt, pgvector.txt and psqlodbc.txt have packages of conda-forge (into .cache/NAME). A stamp in
+# .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
+# milliseconds.
 # Every level also runs usearch.sh (into .cache/usearch).
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
@@ -110,13 +111,16 @@ pip_install() { # FILE: the wheels that it lists
         die "pip could not install the wheels of tools/setup/$1"
 }
 
-install_frameworks() { # ml-requirements.txt into .cache/ml
-    local target=$root/.cache/ml
-    local pip=("$target/bin/pip" install -q --disable-pip-version-check --no-cache-dir)
+install_apart() { # NAME OPTION...: runs `pip install` in the environment .cache/NAME
+    local target=$root/.cache/$1
     "$target/bin/pip" --version &>/dev/null || "$root/.venv/bin/python" -m venv --clear "$target" || return
-    "${pip[@]}" -r "$setup/ml-requirements.txt" || return
+    "$target/bin/pip" install -q --disable-pip-version-check --no-cache-dir "${@:2}"
+}
+
+install_frameworks() { # ml-requirements.txt into .cache/ml
+    install_apart ml -r "$setup/ml-requirements.txt" || return
     # MLflow finds its plug-ins through the entry points of an installed package.
-    "${pip[@]}" --no-deps --no-build-isolation --editable "$root/sdk/python"
+    install_apart ml --no-deps --no-build-isolation --editable "$root/sdk/python"
 }
 
 fetch_model() { # ENVIRONMENT MODEL FILE...: into .cache/models. After a failure, the next set-up tries again.
@@ -212,10 +216,15 @@ if [ "$level" = ml ]; then
     fetch_model .cache/ml sentence-transformers/all-MiniLM-L6-v2 \
         config.json model.safetensors tokenizer.json tokenizer_config.json
 fi
+if [ "$level" = full ]; then
+    step "installing the wheels of applications-requirements.txt" \
+        install_apart applications -r "$setup/applications-requirements.txt" ||
+        die "pip could not install the wheels of tools/setup/applications-requirements.txt"
+fi
 [[ ! $level =~ full$|bench ]] || fetch_model .venv Xenova/all-MiniLM-L6-v2 onnx/model.onnx tokenizer.json
 case $level in
 kubernetes) conda_lists=(kubernetes) ;;
-full) conda_lists=(minio pgvector) ;;
+full) conda_lists=(gitea minio pgvector psqlodbc) ;;
 bench) conda_lists=(pgvector) ;;
 *) conda_lists=() ;;
 esac

@@ -42,6 +42,7 @@ END_TO_END = {
     "telemetry": "traces, metrics and logs: OTLP and remote write in, the APIs of Prometheus, Jaeger and Loki out",
     "copies": "backups, mirrors, rewinds and table files, with kills",
     "search": "full-text and vector search, Bloom filters, clustering and generated columns",
+    "applications": "schemas, databases, user-defined types and functions, and other SQL that applications need",
     "differential": "random statements on topics and on DuckDB's own tables",
     "docs": "the commands and links in README.md and docs/, and the MkDocs site",
 }
@@ -186,6 +187,8 @@ GROUPS = {
                                   "tests/external", "-m", "full", workers=2),
     "more_search": python_slice("full text, random queries with and without indexes, and pgvector's clients", 15,
                                 "tests/search", "-m", "full", workers=2),
+    "more_applications": python_slice("dbt, dlt, SQLMesh, Gitea, Optuna, LangGraph and psqlODBC, beside PostgreSQL", 15,
+                                      "tests/applications", "-m", "full", workers=2),
     "more_tunnel": python_slice("dlog-tunnel with real nodes and stock WireGuard, and its builds for other systems", 10,
                                 "tests/tunnel", "-m", "full", workers=2),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,

@@ -1,0 +1,2 @@
+{{ config(materialized='table') }}
+select id, name from {{ ref('stg_customers') }}

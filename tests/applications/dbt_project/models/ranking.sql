@@ -1,0 +1,1 @@
+select name, rank() over (order by total desc) as place from {{ ref('revenue') }}
