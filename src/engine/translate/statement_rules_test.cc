@@ -43,7 +43,7 @@ std::shared_ptr<GuardedLog> log_with_secret() {
 }
 
 /// The database in which the engine keeps the rows of a table.
-std::string database_of(TestingSession& sql, const std::string& table) {
+std::string instance_of_session(TestingSession& sql, const std::string& table) {
     const auto plan = sql("EXPLAIN (FORMAT JSON) SELECT * FROM " + table);
     const auto begin = plan.find("dlog_view_");
     REQUIRE(begin != std::string::npos);
@@ -56,7 +56,7 @@ TEST_CASE("no statement reaches the databases that the engine has for itself") {
     const auto engine = *open_engine({.table_tail_records = 1});
     TestingSession owner(log, *engine);
     REQUIRE(owner("SELECT pin FROM secret WHERE pin <> ''") == "4711\n");
-    const std::string name = database_of(owner, "secret");
+    const std::string name = instance_of_session(owner, "secret");
     const std::string table = '"' + name + "\".main.base";
     TestingSession other(log, *engine);
     const auto refused = [&](const std::string& text) {

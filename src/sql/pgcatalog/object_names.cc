@@ -125,7 +125,7 @@ std::vector<Fact> all_named(const Listing& listing, std::string_view name) {
     return found;
 }
 
-Numbers arguments_of(const Fact& fact) {
+Numbers argument_types(const Fact& fact) {
     if (fact["oprleft"].is_null()) return fact["proargtypes"].numbers();
     return {fact["oprleft"].number(), fact["oprright"].number()};
 }
@@ -144,7 +144,7 @@ std::optional<std::string> listed_name(ObjectKind kind, Oid oid) {
     if (!has_arguments(kind))
         return all_named(listing, plain).size() > 1 ? "pg_catalog." + name : name;
     return name + '(' +
-           joined(arguments_of(*fact), ",",
+           joined(argument_types(*fact), ",",
                   [](Oid type) { return type_name(type, std::nullopt).value_or("NONE"); }) +
            ')';
 }
@@ -162,7 +162,7 @@ Oid find_listed(ObjectKind kind, std::string_view text) {
         if (list.find_first_not_of(kWhitespace) != list.npos)
             for (const std::string_view type : parts_of(list, ','))
                 types.push_back(parse_type(type).value_or(Type{0}).oid);
-        std::erase_if(found, [&](const Fact& fact) { return arguments_of(fact) != types; });
+        std::erase_if(found, [&](const Fact& fact) { return argument_types(fact) != types; });
     }
     return found.size() == 1 ? found[0]["oid"].number() : found.empty() ? 0 : -1;
 }

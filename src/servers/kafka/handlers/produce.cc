@@ -494,13 +494,10 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               std::string(kLiveTopicText));
     }
-    if (topic->topic->configs.contains(schema::kObjectSetting)) {
+    if (topic->topic->configs.contains(schema::kExternalSetting) ||
+        topic->topic->configs.contains(schema::kObjectSetting)) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
-                              "The topic is a SQL object, such as a schema, and has no records.");
-    }
-    if (topic->topic->configs.contains(schema::kExternalSetting)) {
-        return reject_produce(answer, ErrorCode::kInvalidTopicException,
-                              "The topic is an external table or location, and has no records.");
+                              "The topic is external or a SQL object, and has no records.");
     }
     if (!accepts_writer(*topic, work.transactional_id)) {
         return reject_produce(answer, ErrorCode::kPolicyViolation,
