@@ -61,11 +61,11 @@ TEST_CASE("what a topic cannot do is refused in words") {
     log->append("events", 0, R"({"a":1})");
     TestingSession sql(log);
     for (const auto* text :
-         {"CREATE TABLE t (id INTEGER) INHERITS (events)", "CREATE TABLE t (LIKE events)",
+         {"CREATE TABLE t (id INTEGER) INHERITS (events)",
           "ALTER TABLE events ADD COLUMN b INTEGER DEFAULT 3",
           "CREATE OR REPLACE TABLE events (b INTEGER)", "UPDATE events SET a = 1",
           "DELETE FROM events WHERE a = 1", "INSERT INTO events (_key) VALUES (1) RETURNING a",
-          "CREATE SCHEMA s", "INSERT INTO events VALUES (1) ON CONFLICT DO NOTHING"}) {
+          "INSERT INTO events VALUES (1) ON CONFLICT DO NOTHING"}) {
         const auto answer = sql.run(text);
         REQUIRE_MESSAGE(answer.error.has_value(), text);
         CHECK_MESSAGE(answer.error->sqlstate == "0A000", text << ": " << answer.text());

@@ -8,19 +8,26 @@
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
 #include "duck/errors.h"
+#include "operators/held_writes.h"
+#include "operators/keyed_scan.h"
 #include "operators/row_locks.h"
 #include "operators/upserts.h"
+#include "session/conflict_constraint.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
+#include "session/correlated_limits.h"
 #include "session/generated_targets.h"
 #include "session/group_by_key.h"
 #include "session/postgres_names.h"
+#include "session/row_ids.h"
 #include "session/running_query.h"
 #include "session/session.h"
+#include "session/short_inserts.h"
 #include "session/transaction_block.h"
 #include "tables/catalog.h"
 #include "tables/char_padding.h"
 #include "tables/declared_types.h"
+#include "tables/written_rows.h"
 #include "translate/column_names.h"
 #include "translate/operand_types.h"
 #include "translate/parsing.h"
@@ -169,14 +176,31 @@ std::string tag_of(const duckdb::SQLStatement& statement) {
     }
 }
 
+/// Whether the INSERT has ON CONFLICT DO NOTHING, but its table has no unique key. DuckDB rejects
+/// that.
+bool cannot_conflict(duckdb::ClientContext& context, const duckdb::InsertStatement& insert) {
+    const auto& clause = insert.on_conflict_info;
+    if (!clause || clause->action_type != duckdb::OnConflictAction::NOTHING ||
+        !clause->indexed_columns.empty())
+        return false;
+    bool has_no_key = false;
+    context.RunFunctionInTransaction([&] {
+        LogTable* const table = find_log_table(context, insert.schema, insert.table);
+        has_no_key = table != nullptr && table->GetStorageInfo(context).index_info.empty();
+    });
+    return has_no_key;
+}
+
 /// Redirects an INSERT that lists record fields, such as INSERT INTO events (_key, user_id), to the
 /// schema in which they are ordinary columns.
 void name_all_columns(duckdb::ClientContext& context, duckdb::InsertStatement& insert) {
     const bool is_topic =
         insert.schema.empty() || insert.schema == "main" || insert.schema == "public";
     const auto topic = is_topic ? value_or_raise(log_of(context).find(insert.table)) : nullptr;
-    if (!topic || topic->is_keyed() || !topic->view.empty()) return;
-    if (insert.on_conflict_info)
+    if (!topic || !topic->view.empty()) return;
+    if (topic->allows_row_ids && cannot_conflict(context, insert)) insert.on_conflict_info.reset();
+    if (topic->is_keyed()) return;
+    if (insert.on_conflict_info && !topic->allows_row_ids)
         reject("ON CONFLICT is not possible: the table has no PRIMARY KEY");
     const auto is_field = [&](const std::string& name) {
         return topic->find_field(name) != nullptr;
@@ -229,8 +253,10 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
         check_kind(only());
     }
     statement->parsed_ = std::move(parser.statements[0]);
+    resolve_conflict_constraint(context, *statement->parsed_);
     check_generated_targets(context, *statement->parsed_);
-    statement->has_locking_clause_ = read_row_locks(context, *statement->parsed_);
+    statement->has_locking_clause_ =
+        read_row_locks(context, *statement->parsed_, statement->unlocked_tables_);
     if (!is_transaction && statement->describe_point()) return statement;
     if (text.contains('\'')) infer_literal_types(*statement->parsed_);
     if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
@@ -286,6 +312,7 @@ void DuckStatement::plan() {
     } catch (const std::exception& thrown) {
         const duckdb::ErrorData error(thrown);
         if (error.Type() != duckdb::ExceptionType::BINDER) throw;
+        if (list_leading_columns(session_.context(), *parsed_, error)) return plan();
         if (complete_groups(session_.context(), *parsed_, error)) return plan();
         bind(true);
     }
@@ -293,7 +320,21 @@ void DuckStatement::plan() {
 
 void DuckStatement::describe() {
     duckdb::Planner planner(session_.context());
-    planner.CreatePlan(parsed_->Copy());
+    try {
+        planner.CreatePlan(parsed_->Copy());
+    } catch (const std::exception& thrown) {
+        auto other = without_parameter_limits(*parsed_, thrown);
+        if (!other) throw;
+        std::swap(parsed_, other);
+        try {
+            describe();
+        } catch (...) {
+            parsed_ = std::move(other);
+            throw;
+        }
+        parsed_ = std::move(other);
+        return;
+    }
     describe_parameters(planner);
     if (planner.properties.bound_all_parameters) return describe_columns(planner);
     // Parameters of unknown type default to text, as in PostgreSQL.
@@ -416,6 +457,12 @@ Result<std::unique_ptr<contract::Rows>> DuckStatement::run_as_file(
 
 std::unique_ptr<RunningQuery> DuckStatement::start_query(
     std::span<const std::optional<std::string>> values) {
+    if (!unlocked_tables_.empty()) {
+        const auto again = prepared_again();
+        if (again->unlocked_tables_.empty()) return again->start_query(values);
+        reject("cannot lock rows of \"" + unlocked_tables_[0] + "\" here: it has no PRIMARY KEY",
+               "Run ALTER TABLE ... SET WITH ROWID first.");
+    }
     auto running = std::make_unique<RunningQuery>(session_, query(read(values)), text_);
     session_.block().end_query();
     return running;
@@ -450,6 +497,8 @@ std::unique_ptr<contract::Rows> DuckStatement::start(
     }
     const auto parameters = read(values);
     if (!is_writing_ && !has_locking_clause_) return start_with(parameters);
+    if (!unlocked_tables_.empty() || target_needing_row_ids(session_.context(), *parsed_, true))
+        return start_with_row_ids(values);
     // DuckDB materializes all RETURNING rows before it returns the first.
     std::unique_ptr<contract::Rows> rows;
     const auto run_checked = [&] {
@@ -460,6 +509,40 @@ std::unique_ptr<contract::Rows> DuckStatement::start(
     };
     has_locking_clause_ ? run_in_block(session_, StatementKind::kLocking, run_checked)
                         : run_checked();
+    return rows;
+}
+
+void DuckStatement::add_row_ids(std::string_view whole) {
+    auto& context = session_.context();
+    std::vector<std::string> tables = unlocked_tables_;
+    if (auto target = target_needing_row_ids(context, *parsed_, whole == text_))
+        tables.push_back(*std::move(target));
+    for (const std::string& table : tables) {
+        const contract::TopicPtr topic = value_or_raise(log_of(context).find(table));
+        if (!topic || topic->is_keyed()) continue;
+        expect_no_record_fields(*topic, whole, has_plain_names_);
+        give_row_ids(session_, table);
+    }
+}
+
+std::unique_ptr<contract::Rows> DuckStatement::start_with_row_ids(
+    std::span<const std::optional<std::string>> values) {
+    std::unique_ptr<contract::Rows> rows;
+    const auto kind = has_locking_clause_ ? StatementKind::kLocking : StatementKind::kComposite;
+    run_in_block(session_, kind, [&] {
+        rows.reset();
+        add_row_ids(text_);
+        // Only a new parse tree locks the rows of the tables that had no ids.
+        const auto again = unlocked_tables_.empty() ? nullptr : prepared_again();
+        if (again && !again->unlocked_tables_.empty())
+            raise(contract::outdated_definition(again->unlocked_tables_[0]));
+        DuckStatement& statement = again ? *again : *this;
+        const auto parameters = statement.read(values);
+        write_checked(session_, *statement.parsed_, text_, [&] {
+            rows.reset();
+            rows = statement.start_with(parameters);
+        });
+    });
     return rows;
 }
 
@@ -531,8 +614,9 @@ duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::execute(
         named.emplace(name, duckdb::BoundParameterData(parameters.at(number - 1)));
     const auto decimals = parameters_of(duckdb::LogicalTypeId::DECIMAL);
     // The client gets no row before all are locked, because the statement may be restarted.
-    duckdb::QueryParameters options(!has_locking_clause_);
-    if (has_locking_clause_) options.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
+    const bool is_buffered = has_locking_clause_ || HeldWrites::of(session_.context()) != nullptr;
+    duckdb::QueryParameters options(!is_buffered);
+    if (is_buffered) options.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
     duckdb::unique_ptr<duckdb::QueryResult> result;
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         result.reset();
@@ -563,10 +647,16 @@ bool DuckStatement::is_as_described(const duckdb::BaseQueryResult& answer) const
 void DuckStatement::expect_same_columns() {
     // Cancel the query that `execute` bound but did not run.
     session_.context().CancelTransaction();
-    if (!std::ranges::equal(prepare(session_, text_)->columns_, columns_, is_same_column))
+    (void)prepared_again();
+}
+
+std::unique_ptr<DuckStatement> DuckStatement::prepared_again() {
+    auto again = prepare(session_, text_);
+    if (!std::ranges::equal(again->columns_, columns_, is_same_column))
         // PostgreSQL's exact message: drivers match it and prepare the statement again.
         raise(sqlstate::kFeatureNotSupported, "cached plan must not change result type",
               "Prepare the statement again.");
+    return again;
 }
 
 }  // namespace dlog::duck

@@ -23,6 +23,7 @@
 #include "base/quotes.h"
 #include "base/sql_normal_form.h"
 #include "base/sqlstate.h"
+#include "ddl/recorded_columns.h"
 #include "duck/statement_walk.h"
 #include "functions/builtin.h"
 #include "live/definition.h"
@@ -390,6 +391,8 @@ void describe_views(duckdb::ClientContext& context, std::span<RelationSource> to
     std::vector<RelationSource*> views;
     for (RelationSource& source : topics)
         if (!source.topic->view.empty() && read_query(source)) views.push_back(&source);
+    for (RelationSource& source : topics)
+        if (source.view_columns) source.view_columns = ddl::recorded_columns(*source.topic);
     // Skip views that read other views: if each reads the next twice, binding takes exponential
     // time.
     const auto is_view = [&](const std::string& name) {

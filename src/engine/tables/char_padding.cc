@@ -586,6 +586,8 @@ void tag_declared_types(duckdb::LogicalOperator& plan) {
             table.tags[names[i]] = types[i];
         else if (ddl::has_modifier(declared) && declared.ends_with(']') == types[i].ends_with(']'))
             table.tags[names[i]] = declared;
+        else if (types[i] == "VARCHAR")  // As in PostgreSQL, an expression has the type `text`.
+            table.tags[names[i]] = declared == "VARCHAR" ? declared : "TEXT";
     }
 }
 

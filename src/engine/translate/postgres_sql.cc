@@ -196,8 +196,9 @@ class Translator {
         may_be_correlated_ = outer;
     }
 
-    /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide.
-    void call_keyword(ParsedPtr& output, const std::string& alias) const {
+    /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide. Without an
+    /// `alias`, all such keywords are replaced by calls.
+    void call_keyword(ParsedPtr& output, const std::string& alias = {}) const {
         static const duckdb::case_insensitive_map_t<const char*> functions = {
             {"current_catalog", "current_catalog"},
             {"current_date", "current_date"},
@@ -210,15 +211,16 @@ class Translator {
             {"localtimestamp", "current_localtimestamp"},
             {"session_user", "session_user"},
             {"user", "user"}};
-        const auto function = functions.find(alias);
-        if (function == functions.end()) return;
+        if (!alias.empty() && !functions.contains(alias)) return;
         replace_parts(output, [&](const duckdb::ParsedExpression& part) -> ParsedPtr {
             if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return nullptr;
             const auto& names = part.Cast<duckdb::ColumnRefExpression>().column_names;
             const duckdb::optional_idx at = part.GetQueryLocation();
             const bool is_quoted =
                 at.IsValid() && at.GetIndex() < text_.size() && text_[at.GetIndex()] == '"';
-            if (is_quoted || names.size() != 1 || !duckdb::StringUtil::CIEquals(names[0], alias))
+            const auto function = functions.find(names[0]);
+            if (is_quoted || names.size() != 1 || function == functions.end() ||
+                (!alias.empty() && !duckdb::StringUtil::CIEquals(names[0], alias)))
                 return nullptr;
             return call_of(function->second);
         });
@@ -310,7 +312,13 @@ class Translator {
         visit(insert.cte_map);
         if (insert.select_statement) visit(*insert.select_statement->node);
         if (insert.on_conflict_info) {
-            visit(insert.on_conflict_info->set_info.get());
+            duckdb::UpdateSetInfo* const assigned = insert.on_conflict_info->set_info.get();
+            visit(assigned);
+            // DuckDB would qualify the keywords with the table's name.
+            if (assigned != nullptr) {
+                for (ParsedPtr& value : assigned->expressions) call_keyword(value);
+                if (assigned->condition) call_keyword(assigned->condition);
+            }
             visit(insert.on_conflict_info->condition);
         }
         visit_outputs(insert.returning_list);

@@ -5,6 +5,8 @@
 #include <ranges>
 #include <system_error>
 
+#include <duckdb/common/type_visitor.hpp>
+
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
@@ -13,6 +15,7 @@
 #include "pgtypes/binary.h"
 #include "pgtypes/types.h"
 #include "types/decimals.h"
+#include "types/enum_type.h"
 #include "types/json_values.h"
 #include "types/literals.h"
 #include "types/numeric.h"
@@ -48,6 +51,10 @@ std::int32_t oid_of(const LogicalType& type) {
     if (type.id() == LogicalTypeId::TIME_TZ) return pgtypes::find_type("timetz")->oid;
     if (type.id() == LogicalTypeId::BIGINT && type.GetAlias() == "oid") return pgcatalog::kOid;
     if (is_vector(type)) return pgtypes::find_type("vector")->oid;
+    // psqlODBC parses `pg_index.indkey` according to its type, and crashes if that is `text`.
+    if (type.GetAlias() == kVectorTypes[0]) return pgcatalog::kInt2Vector;
+    if (type.GetAlias() == kVectorTypes[1]) return pgcatalog::kOidVector;
+    if (const auto stored = enum_in(type)) return schema::oid_of(*stored);
     if (type.id() == LogicalTypeId::BIT) return pgtypes::find_type("varbit")->oid;
     const pgtypes::PgType* const named = type.IsJSONType() ? nullptr : named_type(type);
     return named == nullptr ? 0 : named->oid;
@@ -272,6 +279,9 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
                            const LogicalType& type) {
     if (!text) return duckdb::Value(type);
     if (auto number = plain_integer(*text, type)) return *std::move(number);
+    // The statement casts a label, because the enum may have changed since it was prepared.
+    if (duckdb::TypeVisitor::Contains(type, is_stored_enum))
+        return parameter_of(context, text, with_plain_enums(type));
     if (type.id() == LogicalTypeId::BLOB) {
         const auto bytes = pgtypes::parse_bytes(*text);
         if (!bytes) raise_malformed("bytea", *text);
@@ -310,7 +320,8 @@ ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
         auto column = std::make_unique<Column>();
         column->is_list = shown_element_type(type, deep_lists) != nullptr;
         const Shape shape = shape_of(type);
-        column->stored = column->is_list || is_json_list(type) ? type : shape.stored;
+        column->stored =
+            column->is_list || is_json_list(type) ? with_plain_enums(type) : shape.stored;
         column->is_text = shape.type >= Type::kNumeric;
         columns_.push_back(std::move(column));
     }

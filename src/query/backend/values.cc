@@ -31,11 +31,18 @@ constexpr std::array<std::string_view, 16> kSqlNames = {
     "BOOLEAN",   "SMALLINT",    "INTEGER", "BIGINT",   "REAL", "DOUBLE", "DATE", "TIME",
     "TIMESTAMP", "TIMESTAMPTZ", "DECIMAL", "INTERVAL", "UUID", "TEXT",   "JSON", "BYTEA"};
 
+/// Like `pgtypes::find_type`, but also knows the OIDs of enums, whose formats are those of text.
+std::optional<PgType> find_client_type(std::int32_t oid) {
+    if (const PgType* const named = pgtypes::find_type(oid)) return *named;
+    // See `schema::oid_of`.
+    if (oid < 1 << 30 || (oid & 2) != 0) return std::nullopt;
+    return PgType{"enum", oid & ~1, oid | 1, 4, Type::kText};
+}
+
 /// Returns the column's type, or its element type for arrays. An unknown OID falls back to the
 /// engine's type.
-const PgType& element_type(const Column& column) {
-    const PgType* const named = pgtypes::find_type(column.oid);
-    return named != nullptr ? *named : pgtypes::type_of(column.type);
+PgType element_type(const Column& column) {
+    return find_client_type(column.oid).value_or(pgtypes::type_of(column.type));
 }
 
 bool is_fixed(Type type) {
@@ -169,7 +176,26 @@ bool append_fixed_binary(wire::Output& output, const Column& column, const contr
     return number == static_cast<std::uint32_t>(number);
 }
 
+/// The binary format of `int2vector` and `oidvector` is that of an array with the lower bound 0.
+bool append_catalog_vector(wire::Output& output, const PgType& element, std::string_view text) {
+    std::string elements;
+    std::int32_t count = 0;
+    for (pgtypes::Scanner words(text); !words.at_end(); words.take(' '), ++count) {
+        pgtypes::put(elements, std::int32_t{element.size});
+        if (!append_binary(elements, element, words.take_while([](char c) { return c != ' '; })))
+            return false;
+    }
+    for (const std::int32_t field : {1, 0, element.oid, count, 0}) output.number(field);
+    output.text(elements);
+    return true;
+}
+
 bool append_text_as_binary(wire::Output& output, const Column& column, std::string_view text) {
+    constexpr std::int32_t kInt2Vector = 22;
+    constexpr std::int32_t kOidVector = 30;
+    if (!column.is_list && (column.oid == kInt2Vector || column.oid == kOidVector))
+        return append_catalog_vector(
+            output, *pgtypes::find_type(column.oid == kOidVector ? "oid" : "int2"), text);
     const PgType& type = element_type(column);
     const bool is_same = type.form == pgtypes::Form::kEngine && type.stored >= Type::kText;
     if (is_same && !column.is_list) {
@@ -281,8 +307,8 @@ contract::Result<void> append_row(wire::Output& output, std::span<const Column> 
 
 contract::Result<std::string> text_of_binary(std::int32_t oid, std::string_view bytes,
                                              pgtypes::Encoding encoding) {
-    const PgType* const type = pgtypes::find_type(oid);
-    if (type == nullptr) {
+    const auto type = find_client_type(oid);
+    if (!type) {
         return contract::fail(sqlstate::kUndefinedFunction,
                               "no binary input function available for type " + std::to_string(oid),
                               "Send the value as text.");

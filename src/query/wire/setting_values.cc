@@ -27,8 +27,9 @@ namespace {
 
 /// Settings fixed at their defaults. Other values would change semantics that the engine cannot
 /// vary.
-constexpr std::array<std::string_view, 4> kFixed = {
-    "array_nulls", "role", "standard_conforming_strings", "transform_null_equals"};
+constexpr std::array<std::string_view, 5> kFixed = {"array_nulls", "default_with_oids", "role",
+                                                    "standard_conforming_strings",
+                                                    "transform_null_equals"};
 
 struct Unit {
     std::string_view name;
@@ -169,21 +170,10 @@ contract::Result<std::string> checked_date_style(const SettingInfo& setting, std
     return std::string(style) + ", " + std::string(order);
 }
 
-/// All topics are in one schema. As in PostgreSQL, a path may name schemas that do not exist. Such
-/// a path must also include `public`, or the client would read and modify tables that it did not
-/// intend.
-contract::Result<std::string> checked_path(std::string_view value) {
-    constexpr std::array kSchemas = {"",           "public",  "$user",
-                                     "pg_catalog", "pg_temp", "information_schema"};
-    const std::vector<std::string> names = names_in(value);
-    const bool has_public = std::ranges::find(names, "public") != names.end();
+/// As in PostgreSQL, a path may name schemas that do not exist.
+std::string normalized_path(std::string_view value) {
     std::string path;
-    for (const std::string& name : names) {
-        if (!has_public && std::ranges::find(kSchemas, name) == kSchemas.end()) {
-            return contract::fail(sqlstate::kInvalidSchemaName,
-                                  "schema \"" + name + "\" does not exist",
-                                  "All topics are in the schema \"public\".");
-        }
+    for (const std::string& name : names_in(value)) {
         const bool is_plain =
             !name.empty() &&
             name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
@@ -204,7 +194,7 @@ contract::Result<std::string> checked_by_type(const SettingInfo& setting, std::s
     if (setting.type == "enum") return checked_choice(setting, value);
     if (setting.type != "string") return checked_number(setting, value);
     if (setting.name == "DateStyle") return checked_date_style(setting, value, present);
-    if (setting.name == "search_path") return checked_path(value);
+    if (setting.name == "search_path") return normalized_path(value);
     if (setting.name != "client_encoding") return std::string(value);
     if (const auto encoding = pgtypes::encoding_named(value))
         return std::string(name_of(*encoding));

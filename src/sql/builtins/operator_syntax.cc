@@ -52,7 +52,7 @@ bool may_need_stand_ins(std::string_view text) {
         const char c = lower_ascii(text[at]);
         if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
             (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
-            (c == 'v' && is_here("variadic")) ||
+            (c == 'v' && is_here("variadic")) || (c == 'c' && is_here("constraint")) ||
             (c == 's' && (is_here("similar") || is_here("symmetric"))))
             return true;
     }
@@ -116,6 +116,11 @@ class Speller {
             replace(word.text, "");
         } else if (word.is("variadic") && (previous_.is_sign('(') || previous_.is_sign(','))) {
             replace(word.text, kOperatorPlaceholder);
+        } else if (word.is("on") && previous_.is("conflict") && reader_.take({"constraint"})) {
+            const std::string_view name = reader_.peek().text;
+            if (reader_.take_name())
+                replace({word.text.begin(), name.end()},
+                        '(' + std::string(name) + ',' + std::string(kConstraintPlaceholder) + ')');
         } else if (is_any(word, {"like", "ilike"})) {
             is_after_match_ = true;
         } else if (is_behind_match && next.is_sign('(') && is_any(word, {"any", "some", "all"})) {

@@ -15,8 +15,10 @@ namespace dlog::builtins {
 inline constexpr std::string_view kOperatorPlaceholder = "`";
 /// Placeholder function for ANY, SOME and ALL after LIKE and `~`.
 inline constexpr std::string_view kQuantifierPlaceholder = "_q_";
+/// `(name,_on_name_)` replaces `ON CONSTRAINT name` after ON CONFLICT.
+inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 
-/// Returns `nullopt` if the SQL needs no placeholders. In addition to the two above:
+/// Returns `nullopt` if the SQL needs no placeholders. In addition to the three above:
 ///
 /// - LIKE replaces SIMILAR TO.
 /// - Spaces replace SYMMETRIC, and the types in `jsonb_to_record(x) AS t(a int)`.

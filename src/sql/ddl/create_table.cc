@@ -7,6 +7,8 @@
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/generated.h"
+#include "ddl/indexes.h"
+#include "ddl/like_clause.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
@@ -20,18 +22,8 @@ using schema::ConstraintKind;
 
 namespace {
 
-struct Definition {
-    std::vector<ColumnDefinition> columns;
-    /// Both table constraints and column constraints.
-    std::vector<Constraint> constraints;
-    Settings settings;
-    bool drops_at_commit = false;
-};
-
 Done read_element(Database& database, SqlReader& reader, Definition& definition) {
-    if (reader.peek().is("like"))
-        return reject("CREATE TABLE ... LIKE is not supported",
-                      "CREATE TABLE new AS SELECT * FROM old LIMIT 0 copies the columns.");
+    if (reader.take({"like"})) return read_like_clause(database, reader, definition);
     SqlReader ahead = reader;
     const bool is_exclusion =
         ahead.take({"exclude"}) && (ahead.take({"using"}) || ahead.take_sign('('));
@@ -117,10 +109,16 @@ Done create_defined(Database& database, Table& table, Definition& definition) {
                             constraint.columns == table.key_columns();
         if (!is_key) DLOG_TRY(add_constraint(database, table, std::move(constraint)));
     }
+    table.comments = std::move(definition.comments);
     Settings& settings = definition.settings;
     if (table.key_columns().empty()) {
         // Tables retain rows forever, whereas a topic's default retention is one week.
         settings.emplace("retention.ms", "-1");
+        DLOG_TRY_ASSIGN(const bool has_level, database.has_namespaces());
+        if (has_level) allow_row_ids(settings);
+        if (const auto model = settings.find("model");
+            model != settings.end() && model->second == "table")
+            settings.merge(keyed_settings());
         return save_table(database, table, std::move(settings));
     }
     DLOG_TRY(check_document_column(table, settings));
@@ -174,7 +172,12 @@ Done create_table(Database& database, SqlReader& reader) {
                                                existing != nullptr, is_optional));
     if (!creates) return {};
     const Done created = create_defined(database, table, definition);
-    if (created || !is_optional || created.error().sqlstate != sqlstate::kDuplicateTable)
+    if (created) {
+        for (schema::Index& index : definition.indexes)
+            DLOG_TRY(add_index(database, table, std::move(index)));
+        return definition.indexes.empty() ? Done() : save_table(database, table);
+    }
+    if (!is_optional || created.error().sqlstate != sqlstate::kDuplicateTable)
         return created;
     // If another session has just created the table, the statement runs again and skips it.
     DLOG_TRY_ASSIGN(const contract::TopicPtr other, database.find(table.name));
@@ -194,6 +197,9 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
     for (auto& [field, is_serial, identity, constraints, member] : definition.columns) {
         if (field.is_generated())
             return reject("a temporary table cannot have generated columns", "Use a view.");
+        if (!field.domain.empty())
+            return reject("a temporary table cannot have a column of a domain",
+                          "Use its base type here.");
         if (is_serial || identity)
             DLOG_TRY(add_column_sequence(database, table, field,
                                          identity.value_or(Identity()).options, true));
@@ -203,8 +209,13 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
                     engine_type(field.type) + (field.is_required ? " NOT NULL" : "");
         if (!field.default_value.empty()) elements += " DEFAULT (" + field.default_value + ')';
     }
-    for (const Constraint& constraint : definition.constraints)
-        elements += ", " + schema::constraint_definition(constraint);
+    for (const Constraint& constraint : definition.constraints) {
+        if (constraint.kind != ConstraintKind::kIndex)
+            elements += ", " + schema::constraint_definition(constraint);
+        else if (constraint.is_unique)
+            return reject("LIKE cannot copy a unique index to a temporary table",
+                          "Add EXCLUDING INDEXES, and create the index afterward.");
+    }
     DLOG_TRY(database.ask("CREATE TEMP TABLE " + quoted(table.name) + " (" + elements + ')'));
     for (const ColumnDefinition& column : definition.columns)
         DLOG_TRY(database.set_temporary_type(table.name, column.field.name, column.field.type));

@@ -40,7 +40,13 @@ Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comm
     if (reader.take({"column"})) {
         DLOG_TRY_ASSIGN(const auto names, read_column_name(reader));
         DLOG_TRY_ASSIGN(Table table, load_table(database, names.first));
-        DLOG_TRY_ASSIGN(const contract::Field* const field, table.field(names.second));
+        Table columns{.name = table.name, .fields = table.fields};
+        if (!table.topic->view.empty()) {
+            DLOG_TRY_ASSIGN(const auto listed,
+                            database.column_names("TABLE public." + quoted(table.name)));
+            for (const std::string& column : listed) columns.fields.push_back({column, ""});
+        }
+        DLOG_TRY_ASSIGN(const contract::Field* const field, columns.field(names.second));
         comment.name = field->name;
         return table;
     }

@@ -14,8 +14,11 @@ constexpr SettingInfo kSettings[] = {
 #include "pgtypes/setting_facts.inc"
 };
 
-/// These are not PostgreSQL's own settings, so `pg_settings` does not list them.
+/// `pg_settings` does not list these. They are not PostgreSQL's own, or are obsolete ones that it
+/// still accepts from old dumps and drivers.
 constexpr SettingInfo kAddedSettings[] = {
+    {"default_with_oids", "bool", "user", "off", "", "", "", "", ""},
+    {"ssl_renegotiation_limit", "integer", "user", "0", "", "0", "0", "", ""},
     {"time_travel_by", "enum", "user", "commit_time", "", "", "", "commit_time,record_time", ""},
     {"hnsw.ef_search", "integer", "user", "40", "", "1", "1000", "", ""},
 };

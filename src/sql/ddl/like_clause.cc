@@ -1,0 +1,122 @@
+#include "ddl/like_clause.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "ddl/syntax.h"
+
+namespace dlog::ddl {
+
+namespace {
+
+using LikeParts = std::set<std::string_view>;
+
+/// Bounds a definition that repeats the clause. It is PostgreSQL's limit for a table.
+constexpr std::size_t kLikeColumnsMax = 1600;
+
+Result<LikeParts> read_like_parts(SqlReader& reader) {
+    constexpr std::array<std::string_view, 9> kParts = {"comments", "compression", "constraints",
+                                                        "defaults", "generated",   "identity",
+                                                        "indexes",  "statistics",  "storage"};
+    LikeParts parts;
+    while (reader.peek().is("including") || reader.peek().is("excluding")) {
+        const bool includes = reader.peek().is("including");
+        reader.skip();
+        const auto is_named = [&](std::string_view part) {
+            return reader.peek().is(part) || reader.peek().is("all");
+        };
+        if (std::ranges::none_of(kParts, is_named)) return syntax_error(reader);
+        for (const std::string_view part : kParts) {
+            if (is_named(part) && includes) parts.insert(part);
+            if (is_named(part) && !includes) parts.erase(part);
+        }
+        reader.skip();
+    }
+    return parts;
+}
+
+/// The copy of an identity column gets a sequence of its own, with the same options.
+Result<Identity> identity_like(Database& database, const schema::Constraint& source) {
+    DLOG_TRY_ASSIGN(const Table table, read_table(database, source.name));
+    const auto sequence = schema::parse_sequence(table.topic->sequence);
+    if (!sequence)
+        return fail(sqlstate::kWrongObjectType, quoted(table.name) + " is not a sequence");
+    return Identity{.is_always = source.is_always,
+                    .options = {.increment = sequence->increment,
+                                .least = std::optional(sequence->least),
+                                .most = std::optional(sequence->most),
+                                .start = sequence->start,
+                                .cache = sequence->cache,
+                                .is_cycling = sequence->is_cycling}};
+}
+
+Result<ColumnDefinition> column_like(Database& database, Table& source,
+                                     const contract::Field& field, const LikeParts& parts) {
+    ColumnDefinition column{.field = {.name = field.name,
+                                      .type = field.type,
+                                      .is_required = field.is_required || field.is_key,
+                                      .domain = field.domain}};
+    const schema::Constraint* const identity = find_identity(source, field.name);
+    if (identity != nullptr && parts.contains("identity")) {
+        DLOG_TRY_ASSIGN(column.identity, identity_like(database, *identity));
+    }
+    if (identity == nullptr && parts.contains("defaults"))
+        column.field.default_value = field.default_value;
+    if (parts.contains("generated")) {
+        column.field.generation = field.generation;
+        column.field.is_stored = field.is_stored;
+    }
+    return column;
+}
+
+/// The copies get new names, because the names of indexes are unique in a schema.
+void add_indexes_like(Table& source, Definition& definition) {
+    using schema::ConstraintKind;
+    if (auto key = source.key_columns(); !key.empty())
+        definition.constraints.push_back(
+            {.name = "", .kind = ConstraintKind::kPrimaryKey, .columns = std::move(key)});
+    for (const schema::Constraint& constraint : source.constraints)
+        if (constraint.kind == ConstraintKind::kUnique || constraint.kind == ConstraintKind::kIndex)
+            definition.constraints.emplace_back(constraint).name.clear();
+    for (const schema::Index& index : source.indexes) {
+        const schema::Constraint* const backed = source.find_constraint(index.name);
+        if (backed == nullptr || !backed->is_unique)
+            definition.indexes.emplace_back(index).name.clear();
+    }
+}
+
+}  // namespace
+
+Done read_like_clause(Database& database, SqlReader& reader, Definition& definition) {
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    DLOG_TRY_ASSIGN(const LikeParts parts, read_like_parts(reader));
+    const auto reject_source = [&] {
+        return reject("LIKE cannot copy " + quoted(name) +
+                          ": it must be a table that declares its columns, and not a temporary one",
+                      "CREATE TABLE new AS SELECT * FROM old WITH NO DATA copies the columns.");
+    };
+    if (database.is_temporary(name)) return reject_source();
+    DLOG_TRY_ASSIGN(Table source, read_table(database, name));
+    if (source.fields.empty() || !source.topic->sequence.empty()) return reject_source();
+    if (definition.columns.size() + source.fields.size() > kLikeColumnsMax)
+        return fail(sqlstate::kTooManyColumns,
+                    "tables can have at most " + std::to_string(kLikeColumnsMax) + " columns");
+    for (const contract::Field& field : source.fields) {
+        DLOG_TRY_ASSIGN(definition.columns.emplace_back(),
+                        column_like(database, source, field, parts));
+    }
+    if (parts.contains("indexes")) add_indexes_like(source, definition);
+    for (const schema::Constraint& constraint : source.constraints)
+        if (constraint.kind == schema::ConstraintKind::kCheck && parts.contains("constraints"))
+            definition.constraints.push_back(constraint);
+    for (const schema::Comment& comment : source.comments)
+        if (comment.kind == "column" && parts.contains("comments"))
+            definition.comments.push_back(comment);
+    return {};
+}
+
+}  // namespace dlog::ddl
