@@ -173,7 +173,8 @@ def differences(ours: psycopg.Connection, theirs: psycopg.Connection, script: st
 
 def test_types_constrain_sql_and_produced_records(node, sql):
     sql.execute("""CREATE TYPE mood AS ENUM ('low', 'high'); CREATE DOMAIN posint AS INT CHECK (VALUE > 0);
-                   CREATE TABLE keyed (id INT PRIMARY KEY, m mood, n posint); CREATE TABLE log (id INT, m mood, n posint)""")
+                   CREATE TABLE keyed (id INT PRIMARY KEY, m mood, n posint);
+                   CREATE TABLE log (id INT, m mood, n posint)""")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
     tables = ("keyed", "log")
     for table in tables:
@@ -277,7 +278,8 @@ def test_a_stored_definition_is_not_trusted(node, sql):
         dlog(node, "topic", "create", name, "--config", f"sql.object={definition}")
     assert outcome(sql, "SELECT '1'::jsonb")[1] == [["1"]]
     assert [outcome(sql, f"SELECT '1'::{name}") for name in ("twice", "loop", "reader")] == ["42704", "0A000", "0A000"]
-    assert outcome(sql, "CREATE TABLE t (n clause); SELECT count(*) FROM pg_attrdef") in ("42704", ([b"count"], [["0"]]))
+    outcome(sql, "CREATE TABLE t (n clause)")
+    assert outcome(sql, "SELECT count(*) FROM pg_attrdef")[1] == [["0"]]
     assert outcome(sql, "CREATE TYPE inet AS ENUM ('a')") == "42710"
     assert outcome(sql, "CREATE DOMAIN past AS TIMESTAMP CHECK (VALUE < now())") == "0A000"
     assert outcome(sql, "SELECT count(*) > 0 FROM pg_type")[1] == [["t"]]
@@ -304,4 +306,4 @@ def test_a_table_needs_no_privilege_on_its_types(tmp_path):
             assert outcome(ann, "INSERT INTO t (n) VALUES (1) RETURNING *")[1] == [["low", "1"]]
             assert outcome(ann, "SELECT enumlabel FROM pg_enum")[1] == [["low"]]
             assert outcome(ann, "SELECT 'pin'::secret") == outcome(ann, "SELECT 'pin'::nothing")
-            assert [outcome(ann, change) for change in ("ALTER TYPE mood ADD VALUE 'x'", "DROP TYPE mood")] == ["42501"] * 2
+            assert outcome(ann, "ALTER TYPE mood ADD VALUE 'x'") == outcome(ann, "DROP TYPE mood") == "42501"

@@ -44,6 +44,7 @@ class Book(Base):
     id: Mapped[int] = mapped_column(sa.BigInteger, sa.Identity(), primary_key=True)
     title: Mapped[str] = mapped_column(sa.Text)
     price: Mapped[decimal.Decimal] = mapped_column(sa.Numeric(8, 2))
+    cover: Mapped[str] = mapped_column(sa.Enum("soft", "hard", name="cover"), server_default="soft")
     details: Mapped[dict | None] = mapped_column(postgresql.JSONB)
     author_id: Mapped[int] = mapped_column(sa.ForeignKey("author.id", ondelete="CASCADE"))
 
@@ -70,7 +71,7 @@ def refused(session: Session, row: Base) -> None:
 
 
 def use_models(session: Session) -> None:
-    books = [Book(title="Logs", price=12.5, details={"pages": 320}), Book(title="Tables", price=30)]
+    books = [Book(title="Logs", price=12.5, details={"pages": 320}), Book(title="Tables", price=30, cover="hard")]
     session.add_all([ann := Author(name="Ann", email="ann@example.org", books=books), Author(name="Bob")])
     session.commit()
     refused(session, Author(name="Twin", email=ann.email))
@@ -83,6 +84,7 @@ def use_models(session: Session) -> None:
     for author in session.scalars(sa.select(Author).options(selectinload(Author.books)).order_by(Author.name)):
         print(author.id, author.name, [(book.id, book.title, book.price, book.details) for book in author.books])
     print(session.execute(sa.select(Author.name, sa.func.sum(Book.price)).join(Book).group_by(Author.name)).all())
+    print(session.scalars(sa.select(Book.cover).where(Book.cover >= "soft").order_by(Book.cover)).all())
     session.delete(books[1])
     session.commit()
 

@@ -20,6 +20,7 @@ function entities(laterColumns) {
       title: { type: "text" },
       price: { type: "decimal", precision: 8, scale: 2 },
       details: { type: "jsonb", nullable: true },
+      cover: { type: "enum", enum: ["soft", "hard"], default: "soft" },
       ...laterColumns,
     },
     indices: [{ columns: ["title"] }],
@@ -51,7 +52,7 @@ async function useEntities(manager) {
   const author = await manager.save("Author", { firstName: "Ann", email: "ann@example.org" });
   await manager.save("Book", [
     { title: "Logs", price: 12.5, details: { pages: 320 }, author, tags: [{ name: "data" }] },
-    { title: "Tables", price: 30, author },
+    { title: "Tables", price: 30, cover: "hard", author },
   ]);
   await refused(manager.insert("Author", { firstName: "Twin", email: author.email }));
   await refused(manager.insert("Book", { title: "Orphan", price: 1, author: { id: 99 } }));
@@ -72,7 +73,10 @@ async function main() {
   const first = await open({});
   await useEntities(first.manager);
   await first.destroy();
-  const second = await open({ stock: { type: "int", default: 0 } });
+  const second = await open({
+    stock: { type: "int", default: 0 },
+    cover: { type: "enum", enum: ["none", "soft", "hard"], default: "soft" },
+  });
   show(await second.manager.find("Book", { order: { title: "ASC" } }));
   show([(await second.manager.delete("Author", { firstName: "Anne" })).affected, await second.manager.count("Book")]);
   await second.synchronize(true);

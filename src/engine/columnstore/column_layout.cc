@@ -12,6 +12,7 @@
 #include "generation/generation.h"
 #include "iceberg/schema.h"
 #include "tables/table_indexes.h"
+#include "types/enum_type.h"
 #include "types/json_fields.h"
 #include "types/jsonb_type.h"
 #include "types/vector_type.h"
@@ -96,6 +97,7 @@ LogicalType export_type(const LogicalType& type, int depth) {
             return LogicalType::TIMESTAMP;
         // Iceberg has TIME, but Spark rejects any table with such a column.
         case TIME:
+        case ENUM:
         case VARCHAR:
             return LogicalType::VARCHAR;
         case LIST:
@@ -165,8 +167,9 @@ std::uint32_t hash_of_columns(const contract::Topic& topic) {
 std::int64_t width_of(const contract::Topic& topic) {
     std::int64_t width = 0;
     for (const contract::Field& field : topic.fields) {
-        const bool is_decimal = lower_ascii(field.type).starts_with("decimal");
-        width += 1 + (is_decimal ? 0 : std::ranges::count(field.type, ','));
+        const bool is_scalar = lower_ascii(field.type).starts_with("decimal") ||
+                               field.type.starts_with(schema::kEnumType);
+        width += 1 + (is_scalar ? 0 : std::ranges::count(field.type, ','));
     }
     return width;
 }
@@ -217,7 +220,7 @@ bool fits_file(const LogicalType& type) {
                        return !is_reserved(child.first) && fits_file(child.second);
                    });
         default:
-            return false;
+            return is_stored_enum(type);  // Files hold its labels.
     }
 }
 
@@ -229,13 +232,15 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const contr
         const std::int32_t id = field_id(topic, source);
         const std::string& stored =
             source < Source::kField ? name : topic.fields[field_index(source)].member();
+        const LogicalType plain = with_plain_vectors(with_plain_json(type));
         if (fits_file(type) && !is_reserved(stored) && names.insert(lower_ascii(stored)).second &&
             take_ids(type, id, ids))
             columns.push_back({.name = name,
-                               .type = with_plain_vectors(with_plain_json(type)),
+                               .type = plain,
                                .id = id,
                                .source = source,
-                               .stored_name = stored});
+                               .stored_name = stored,
+                               .stored_type = with_plain_enums(plain)});
     };
     add("_partition", LogicalType::INTEGER, Source::kPartition);
     add("_offset", LogicalType::BIGINT, Source::kOffset);

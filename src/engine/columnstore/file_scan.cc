@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include <duckdb/common/type_visitor.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+#include <duckdb/planner/expression/bound_reference_expression.hpp>
+#include <duckdb/planner/filter/expression_filter.hpp>
 #include <duckdb/planner/filter/in_filter.hpp>
 #include <duckdb/planner/filter/optional_filter.hpp>
 
 #include "base/assert.h"
 #include "columnstore/column_layout.h"
 #include "columnstore/sorted_copy.h"
+#include "types/enum_type.h"
 #include "types/jsonb_type.h"
 #include "types/vector_type.h"
 
@@ -96,7 +99,18 @@ std::optional<idx_t> find_file_column(const ParquetFile& file, const columnar::F
     const bool is_json = is_jsonb(request.types[place]) && request.filter_at(place) == nullptr;
     duckdb::LogicalType type = is_json ? duckdb::LogicalType::JSON() : request.types[place];
     if (request.filter_at(place) == nullptr) type = with_plain_vectors(type);
-    return column && file.types()[*column] == type ? column : std::nullopt;
+    return column && file.types()[*column] == with_plain_enums(type) ? column : std::nullopt;
+}
+
+/// Returns a column's filter for the values in the file, which has an enum as text.
+duckdb::unique_ptr<duckdb::TableFilter> stored_filter(duckdb::ClientContext& context,
+                                                      const duckdb::TableFilter& filter,
+                                                      const duckdb::LogicalType& type) {
+    const duckdb::LogicalType stored = with_plain_enums(type);
+    if (stored == type) return filter.Copy();
+    const auto value = duckdb::BoundCastExpression::AddCastToType(
+        context, duckdb::make_uniq<duckdb::BoundReferenceExpression>(stored, 0), type, true);
+    return duckdb::make_uniq<duckdb::ExpressionFilter>(filter.ToExpression(*value));
 }
 
 /// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN can expose members that
@@ -193,7 +207,8 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
         const auto& column = columns[place];
         if (has_all) scan->places_.push_back(column ? file.select(*column) : column);
         if (column && request.filter_at(place) != nullptr)
-            file.filter(*column, request.filter_at(place)->Copy());
+            file.filter(*column,
+                        stored_filter(context, *request.filter_at(place), request.types[place]));
     }
     add_bounds(file, request.data, stored.name().offsets, offsets);
     if (found) file.filter(offset_column, groups_with(*found));
@@ -216,7 +231,7 @@ void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {
         const auto& place = places_[i];
         if (place && is_jsonb(out.data[i].GetType()))
             read_as_jsonb(read.data[*place], out.data[i], read.size());
-        else if (place && duckdb::TypeVisitor::Contains(out.data[i].GetType(), is_vector))
+        else if (place && read.data[*place].GetType() != out.data[i].GetType())
             duckdb::VectorOperations::DefaultCast(read.data[*place], out.data[i], read.size());
         else if (place)
             out.data[i].Reference(read.data[*place]);

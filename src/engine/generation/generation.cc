@@ -151,12 +151,13 @@ struct GenerationCache : duckdb::ClientContextState {
 }  // namespace
 
 std::string generation_version(const contract::Topic& topic, const contract::Field& field) {
-    if (!field.is_generated()) return {};
+    if (!field.is_generated()) return field.domain;
     std::string version = (field.is_stored ? "\tstored " : "\tvirtual ") + field.generation;
     for (const contract::Field& input : topic.fields)
         if (ddl::mentions(field.generation, input.name))
             version += '\t' + input.name + '\t' + input.member() + '\t' + input.type +
-                       decoding_revision(input.type) + (input.is_generated() ? "\tgenerated" : "");
+                       input.domain + decoding_revision(input.type) +
+                       (input.is_generated() ? "\tgenerated" : "");
     return version;
 }
 

@@ -14,7 +14,8 @@
 namespace dlog::duck {
 
 /// Returns a text that changes with a generated column's values: its expression and the columns
-/// that it reads. Caches include it in their version. Empty for other columns.
+/// that it reads. Caches include it in their version. For other columns it is their domain, which
+/// turns some values into NULL.
 std::string generation_version(const contract::Topic& topic, const contract::Field& field);
 
 /// Throws 42P17 (generation expression is not immutable). `part` names the cause.

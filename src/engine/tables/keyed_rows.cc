@@ -20,6 +20,7 @@
 #include "tables/table_expressions.h"
 #include "types/jsonb_type.h"
 #include "types/sort_key.h"
+#include "usertypes/domains.h"
 
 namespace dlog::duck {
 namespace {
@@ -183,7 +184,10 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
         fields_.back().is_padded = ddl::is_padded(field.type);
         if (field.is_key) key_.push_back(fields_.back());
     }
-    if (std::ranges::none_of(shape.fields, &contract::Field::is_generated)) return;
+    const auto is_computed = [](const auto& one) {
+        return one.is_generated() || !one.domain.empty();
+    };
+    if (std::ranges::none_of(shape.fields, is_computed)) return;
     DLOG_ASSERT(shape.fields == topic_->fields, topic_->name);
     generations_ = generations_of(context, *topic_);
     for (std::size_t i = 0; i < own_count_; ++i) vectors_.push_back(&chunk_.data[i]);
@@ -191,6 +195,11 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
 
 duckdb::DataChunk& KeyedRows::chunk() {
     Vector& errors = chunk_.data[own_count_ + static_cast<std::size_t>(RowPart::kError)];
+    // A lookup by key must find the same rows as a scan, so keys are not checked.
+    for (std::size_t i = 0; i < vectors_.size(); ++i)
+        if (const contract::Field& field = topic_->fields[i]; !field.is_key && !generations_[i])
+            discard_domain_misfits(json_.context(), generation_of, field, *vectors_[i],
+                                   ungenerated_, &errors);
     for (std::size_t i = 0; i < generations_.size(); ++i)
         if (generations_[i])
             generations_[i]->compute(vectors_, ungenerated_, *vectors_[i], &errors);

@@ -11,6 +11,7 @@
 #include "duck/errors.h"
 #include "serde/frame.h"
 #include "tables/table_expressions.h"
+#include "usertypes/domains.h"
 
 namespace dlog::duck {
 namespace {
@@ -297,8 +298,15 @@ void RecordColumns::fill_fields(DataChunk& out) {
         set_text_if_selected(errors, row, error);
         set_text_if_selected(rests, row, rest);
     }
-    for (const JsonFields::Target& target : targets)
-        if (target.vector != nullptr) drop_empty_signs(*target.vector, chosen_.size());
+    for (const JsonFields::Target& target : targets) {
+        if (target.vector == nullptr) continue;
+        drop_empty_signs(*target.vector, chosen_.size());
+        const contract::Field& field = *topic_->find_member(target.name);
+        if (field.domain.empty()) continue;
+        std::vector<duckdb::sel_t> rows(chosen_.size());
+        std::iota(rows.begin(), rows.end(), 0);
+        discard_domain_misfits(json_.context(), generation_of, field, *target.vector, rows, errors);
+    }
 }
 
 void RecordColumns::fill_generated(DataChunk& out) {

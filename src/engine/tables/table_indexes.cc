@@ -18,6 +18,7 @@ bool is_sortable(const duckdb::LogicalType& type) {
         case LogicalTypeId::BLOB:
         case LogicalTypeId::BOOLEAN:
         case LogicalTypeId::DATE:
+        case LogicalTypeId::ENUM:
         case LogicalTypeId::TIME:
         case LogicalTypeId::TIMESTAMP:
         case LogicalTypeId::TIMESTAMP_SEC:

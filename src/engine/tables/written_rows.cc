@@ -14,6 +14,7 @@
 #include "tables/plan_copies.h"
 #include "tables/table_expressions.h"
 #include "translate/type_modifiers.h"
+#include "usertypes/domains.h"
 
 namespace dlog::duck {
 namespace {
@@ -198,6 +199,10 @@ void fit_columns(ClientContext& context, const LogTable& table, DataChunk& rows,
         rows.data[i].Reference(fitted);
     }
     generate_columns(context, table, rows);
+    for (std::size_t i = 0; i < table.sources().size(); ++i)
+        if (const Source source = table.sources()[i]; source >= Source::kField)
+            check_domain(context, generation_of, table.topic()->fields[field_index(source)],
+                         rows.data[i], rows.size());
 }
 
 }  // namespace dlog::duck

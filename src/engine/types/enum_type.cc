@@ -3,6 +3,7 @@
 #include <set>
 #include <string>
 
+#include <duckdb/common/extra_type_info.hpp>
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/cast/cast_function_set.hpp>
 #include <duckdb/parser/parsed_data/create_type_info.hpp>

@@ -18,11 +18,13 @@
 #include "schema/text_cast.h"
 #include "serde/frame.h"
 #include "types/decimals.h"
+#include "types/enum_type.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
 #include "types/literals.h"
 #include "types/numeric.h"
 #include "types/postgres_text.h"
+#include "types/type_names.h"
 #include "types/vector_type.h"
 
 namespace dlog::duck {
@@ -383,6 +385,8 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
         store_text(to.is_padded ? without_padding(text_of(value)) : text_of(value), vector, row);
         return true;
     }
+    if (is_stored_enum(to.type) && yyjson_is_str(value))
+        return store_label(text_of(value), vector, row);
     if (yyjson_is_raw(value)) return store_number(text_of(value), to.type, vector, row);
     if (to.type.id() == LogicalTypeId::BOOLEAN && yyjson_is_bool(value)) {
         FlatVector::GetData<bool>(vector)[row] = yyjson_get_bool(value);
@@ -415,7 +419,8 @@ Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonField
 }
 
 std::string misfit(const JsonFields::Target& to, yyjson_val* value) {
-    return to.name + ": " + shortened(written(value)) + " is not a valid " + to.type.ToString();
+    return to.name + ": " + shortened(written(value)) + " is not a valid " +
+           (with_plain_enums(to.type) == to.type ? to.type.ToString() : postgres_name(to.type));
 }
 
 std::string unreadable_value(std::string_view value, const yyjson_read_err& reason) {

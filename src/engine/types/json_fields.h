@@ -40,6 +40,8 @@ class JsonFields {
 
     explicit JsonFields(duckdb::ClientContext& context) : context_(context) {}
 
+    duckdb::ClientContext& context() const { return context_; }
+
     /// Fills one row of every target. A member that is absent or invalid for its type becomes NULL.
     /// If given, `error` describes the first invalid member, and `rest` receives a JSON object with
     /// the members that have no target, or an empty string if there are none.

@@ -12,6 +12,7 @@
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "types/decimals.h"
+#include "types/enum_type.h"
 #include "types/json_values.h"
 #include "types/numeric.h"
 #include "types/postgres_casts.h"
@@ -76,6 +77,7 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
 }
 
 void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    check_compared_labels(plan);
     for_each_expression(plan, [&](BoundPtr& expression) { read_literal(context, expression); });
 }
 

@@ -113,8 +113,9 @@ bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParam
     for (idx_t row = 0; row < rows; ++row) result.SetValue(row, lists.GetValue(row));
     for (const idx_t row : arrays) {
         try {
-            result.SetValue(
-                row, parameter_of(*data.context, std::string(*texts.at(row)), result.GetType()));
+            const LogicalType& type = result.GetType();
+            result.SetValue(row, parameter_of(*data.context, std::string(*texts.at(row)), type)
+                                     .CastAs(*data.context, type));
         } catch (const std::exception& thrown) {
             // A cast throws, and TRY_CAST returns NULL.
             if (parameters.error_message == nullptr) throw;

@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "pgcatalog/object_names.h"
+#include "types/enum_type.h"
 
 namespace dlog::duck {
 
@@ -11,6 +12,7 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 
 std::string postgres_name(const LogicalType& type) {
+    if (const auto stored = enum_in(type)) return stored->name;
     if (type.HasAlias()) return lower_ascii(type.GetAlias());
     if (type.id() == LogicalTypeId::LIST) {
         const std::string name = postgres_name(element_type_of(type));

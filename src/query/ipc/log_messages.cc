@@ -9,6 +9,7 @@
 #include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
+#include "schema/user_types.h"
 
 namespace dlog::ipc {
 
@@ -132,8 +133,9 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     if (auto parsed = schema::parse_schema(as_text(message.schema))) {
         for (auto [name, type, is_key, is_required, default_value, member] : parsed->columns) {
             const auto [generation, is_stored] = schema::split_generation(type);
-            topic->fields.push_back(
-                {name, type, is_key, is_required, default_value, member, generation, is_stored});
+            const std::string domain = schema::split_domain(type);
+            topic->fields.push_back({name, type, is_key, is_required, default_value, member,
+                                     generation, is_stored, domain});
         }
         topic->dropped = std::move(parsed->dropped);
         const cdc::Settings settings{message.format, as_text(message.key_format), message.time_unit,
@@ -154,9 +156,11 @@ std::string schema_text(const std::vector<contract::Field>& fields,
                         const contract::DroppedColumns& dropped) {
     std::vector<schema::Column> columns;
     for (const contract::Field& field : fields)
-        columns.push_back(
-            {field.name, schema::with_generation(field.type, {field.generation, field.is_stored}),
-             field.is_key, field.is_required, field.default_value, field.member_clause});
+        columns.push_back({field.name,
+                           schema::with_generation(schema::with_domain(field.type, field.domain),
+                                                   {field.generation, field.is_stored}),
+                           field.is_key, field.is_required, field.default_value,
+                           field.member_clause});
     return schema::schema_text({std::move(columns), dropped});
 }
 

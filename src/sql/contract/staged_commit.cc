@@ -59,7 +59,8 @@ void show_name(const Topic& topic, Error& error) {
 bool outdates_rows(const Topic& before, const Topic& after) {
     const auto stays = [&](const Field& field) {
         const Field* const now = after.find_member(field.member());
-        return now != nullptr && now->type == field.type && now->generation == field.generation;
+        return now != nullptr && now->type == field.type && now->generation == field.generation &&
+               now->domain == field.domain;
     };
     const auto asks_more = [&](const Field& field) {
         const Field* const was = before.find_member(field.member());
@@ -67,6 +68,7 @@ bool outdates_rows(const Topic& before, const Topic& after) {
                               : field.is_required && !was->is_required;
     };
     return before.constraints != after.constraints || before.is_keyed() != after.is_keyed() ||
+           before.has_row_ids() != after.has_row_ids() ||
            !std::ranges::all_of(before.fields, stays) ||
            std::ranges::any_of(after.fields, asks_more);
 }

@@ -16,10 +16,11 @@ bool describes_rows_of(const Topic& now, const Topic& then) {
     const auto existed = [&](const Field& field) {
         const Field* const was = then.find_member(field.member());
         return was != nullptr && was->type == field.type && was->is_key == field.is_key &&
-               was->generation == field.generation;
+               was->generation == field.generation && was->domain == field.domain;
     };
     return now.id == then.id && now.start_offsets == then.start_offsets &&
-           now.constraints == then.constraints && std::ranges::all_of(now.fields, existed);
+           now.has_row_ids() == then.has_row_ids() && now.constraints == then.constraints &&
+           std::ranges::all_of(now.fields, existed);
 }
 
 }  // namespace

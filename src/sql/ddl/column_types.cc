@@ -9,7 +9,9 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
+#include "ddl/user_types.h"
 #include "schema/sql_parts.h"
+#include "schema/user_types.h"
 
 namespace dlog::ddl {
 
@@ -101,11 +103,17 @@ Parts parts_of(std::string_view type) {
 
 }  // namespace
 
-Result<std::string> declared_type(Database& database, std::string_view written) {
+Result<std::string> declared_type(Database& database, std::string_view written,
+                                  std::string* domain) {
     // pg_dump qualifies the type of an extension with its schema.
     if (written.starts_with("public.vector")) written.remove_prefix(written.find('.') + 1);
     auto [kept, number, brackets] = parts_of(written);
-    if (kept == nullptr) return database.type_name(written);
+    if (kept == nullptr) {
+        auto name = database.type_name(written);
+        if (name && !schema::enum_of(*name)) return name;
+        DLOG_TRY_ASSIGN(const auto stored, find_user_type(database, written, domain));
+        return stored ? *stored : name;
+    }
     if (number && (*number < kept->least || *number > kept->most || kept->most == 0))
         return fail(sqlstate::kInvalidParameterValue, "type " + std::string(kept->written) +
                                                           " cannot have the size " +

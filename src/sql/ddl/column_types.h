@@ -13,7 +13,9 @@
 namespace dlog::ddl {
 
 /// Returns `VARCHAR(20)` for `character varying (20)`, and `INTEGER[]` for `int4[3]`.
-[[nodiscard]] Result<std::string> declared_type(Database& database, std::string_view written);
+/// For a domain it returns the base type, and sets `domain` as `find_user_type` does.
+[[nodiscard]] Result<std::string> declared_type(Database& database, std::string_view written,
+                                                std::string* domain = nullptr);
 
 /// Maps a declared type to the engine's type: `VARCHAR` for `VARCHAR(20)`.
 [[nodiscard]] std::string engine_type(std::string_view declared);

@@ -27,7 +27,10 @@ struct ColumnDefinition {
 
 [[nodiscard]] Result<ColumnDefinition> read_column(Database& database, SqlReader& reader);
 /// Reads a type and its COLLATE, and returns it as `declared_type` does.
-[[nodiscard]] Result<std::string> read_type(Database& database, SqlReader& reader);
+[[nodiscard]] Result<std::string> read_type(Database& database, SqlReader& reader,
+                                            std::string* domain = nullptr);
+/// Whether the next token follows the expression of a DEFAULT.
+[[nodiscard]] bool ends_default(const SqlReader& reader);
 /// Parses the clause after GENERATED.
 [[nodiscard]] Result<Identity> read_identity(SqlReader& reader);
 

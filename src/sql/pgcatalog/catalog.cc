@@ -275,8 +275,8 @@ class CatalogMaker {
             relation.kind = Kind::kForeignTable;
             const auto files = schema::parse_external(topic.external).value_or(schema::External());
             relation.options = {"location=" + files.url, "format=" + files.format};
-            for (const auto& [name, value] : files.options)
-                relation.options.push_back(name + '=' + value);
+            for (const auto& [option, value] : files.options)
+                relation.options.push_back(option + '=' + value);
         } else if (topic.is_materialized()) {
             relation.kind = Kind::kMaterializedView;
             relation.rule = owned_oid(relation, "rule");

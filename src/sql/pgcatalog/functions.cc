@@ -32,12 +32,12 @@ CellResult format_type_of(const Viewer& viewer, Arguments given) {
 
 /// The catalog stores expressions in printed form.
 CellResult get_expression(const Viewer& viewer, Arguments given) {
-    const std::string_view text = given[0].text();
+    const std::string_view sql = given[0].text();
     // An enum's name depends on the search path.
-    if (const std::size_t cast = text.rfind("'::"); text.starts_with('\'') && cast != text.npos)
-        if (const Oid type = find_user_type({viewer.catalog}, text.substr(cast + 3)))
-            return std::string(text.substr(0, cast + 3)) + format_type(viewer, type).value();
-    const auto sequence = sequence_in_default(text);
+    if (const std::size_t cast = sql.rfind("'::"); sql.starts_with('\'') && cast != sql.npos)
+        if (const Oid type = find_user_type({viewer.catalog}, sql.substr(cast + 3)))
+            return std::string(sql.substr(0, cast + 3)) + format_type(viewer, type).value();
+    const auto sequence = sequence_in_default(sql);
     if (!sequence) {
         const std::string text =
             viewer.catalog.unbind(given[0].text(), !viewer.sees(kPublicSchema));

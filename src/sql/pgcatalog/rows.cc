@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
@@ -51,6 +52,25 @@ void Rows::add(std::initializer_list<Cell> row) {
 void Rows::add(std::vector<Cell> row) {
     DLOG_ASSERT(row.size() == names_.size(), row.size(), names_.size());
     std::ranges::move(row, std::back_inserter(cells_));
+}
+
+void Rows::append(const Rows& other) {
+    if (other.size() == 0) return;
+    const std::initializer_list<const Rows*> parts = {this, &other};
+    std::set<std::string_view> names;
+    for (const Rows* part : parts) {
+        names.insert(part->names_.begin(), part->names_.end());
+        for (const auto& [name, value] : part->constants_) names.insert(name);
+    }
+    Rows all;
+    all.names_.assign(names.begin(), names.end());
+    for (const Rows* part : parts) {
+        std::vector<Column> columns;
+        for (const std::string_view name : names) columns.push_back(part->column(name));
+        for (std::size_t row = 0; row < part->size(); ++row)
+            for (const Column& values : columns) all.cells_.push_back(values[row]);
+    }
+    *this = std::move(all);
 }
 
 void Rows::fill(std::string_view names, const Cell& value) {

@@ -70,6 +70,8 @@ class Rows {
     /// Takes a value for each of the names.
     void add(std::initializer_list<Cell> row);
     void add(std::vector<Cell> row);
+    /// Adds the other rows, and those of their columns that these rows lack.
+    void append(const Rows& other);
     /// Adds columns that have this value in all rows.
     void fill(std::string_view names, const Cell& value);
 

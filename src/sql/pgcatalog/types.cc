@@ -8,6 +8,7 @@
 #include "base/sql_reader.h"
 #include "pgcatalog/facts.h"
 #include "schema/sql_parts.h"
+#include "schema/user_types.h"
 
 namespace dlog::pgcatalog {
 namespace {
@@ -191,6 +192,7 @@ std::optional<Type> parse_type(std::string_view text) {
 }
 
 Type type_of_field(std::string_view text) {
+    if (text.starts_with(schema::kEnumType)) return {text.ends_with(']') ? kTextArray : kAnyEnum};
     auto written = read(text);
     // The fields of a struct or a map are not type modifiers.
     if (!written)

@@ -27,6 +27,7 @@ enum TypeOid : std::uint16_t {
     kJson = 114,
     kFloat4 = 700,
     kFloat8 = 701,
+    kTextArray = 1009,
     kBpChar = 1042,
     kVarChar = 1043,
     kDate = 1082,
@@ -39,6 +40,7 @@ enum TypeOid : std::uint16_t {
     kVarBit = 1562,
     kNumeric = 1700,
     kRegType = 2206,
+    kAnyEnum = 3500,
     kVector = 16100,
     kVectorArray = 16101,
 };
