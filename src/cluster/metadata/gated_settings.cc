@@ -47,6 +47,7 @@ constexpr NewSetting kNewSettings[] = {
     {"pipeline.definition", kRulesLevel},
     {"rule", kRulesLevel},
     {"sql.object", kNamespacesLevel},
+    {"sql.row.ids", kNamespacesLevel},
 };
 
 std::string_view live_setting(const ConfigMap& topic, std::string_view name) {

@@ -22,6 +22,7 @@
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/object.h"
+#include "schema/row_ids.h"
 #include "schema/sequence.h"
 
 namespace dlog::metadata {
@@ -132,11 +133,31 @@ bool has_primary_key(const ConfigMap& topic) {
     return schema::has_key(columns_of(topic));
 }
 
+bool has_row_ids(const ConfigMap& topic) {
+    const auto found = topic.find(schema::kRowIdsSetting);
+    return found != topic.end() && parse_boolean(found->second).value_or(false) &&
+           model_of(topic) == "table" && !columns_of(topic).empty() && !has_primary_key(topic);
+}
+
+/// Compaction would end the promises of these settings without an error.
+std::expected<void, std::string> check_row_ids(const ConfigMap& topic, const ConfigMap& broker) {
+    if (!has_row_ids(topic)) return {};
+    const TopicConfig config = effective_topic_config(topic, broker);
+    const bool expires = (topic.contains("retention.ms") && config.retention_ms >= 0) ||
+                         (topic.contains("retention.bytes") && config.retention_bytes >= 0);
+    if (config.cleanup_compact && !config.cleanup_delete && !expires && !config.verification)
+        return {};
+    return std::unexpected(
+        "A table with row ids needs cleanup.policy=compact, and can have neither a retention limit "
+        "nor verification=true.");
+}
+
 /// Whether the topic is a table that relies on the default cleanup policy. A node can restart with
 /// another default, under which retention would delete the table's rows.
 bool inherits_compaction(const ConfigMap& topic) {
     return !topic.contains("cleanup.policy") &&
-           (topic.contains(schema::kLiveQuerySetting) || has_primary_key(topic));
+           (topic.contains(schema::kLiveQuerySetting) || has_primary_key(topic) ||
+            has_row_ids(topic));
 }
 
 /// Returns an error message if the settings conflict with the topic's SQL data model.
@@ -160,7 +181,7 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Confi
                                    "DEFAULT nor a PRIMARY KEY.");
     // The rows of a materialized view are identified by their record keys alone.
     const bool is_materialized = model == "table" && topic.contains(schema::kLiveQuerySetting);
-    if ((model != "log") != has_key && !is_materialized) {
+    if ((model != "log") != has_key && !is_materialized && !has_row_ids(topic)) {
         return std::unexpected(
             "Configuration model=" + std::string(model) +
             (has_key ? " allows no PRIMARY KEY in schema." : " needs a PRIMARY KEY in schema."));
@@ -276,6 +297,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                std::to_string(config.max_compaction_lag_ms) + ")");
     }
     if (auto check = check_model(topic, broker); !check) return check;
+    if (auto check = check_row_ids(topic, broker); !check) return check;
     if (auto check = check_strategy(topic); !check) return check;
     if (const auto format = cdc::table_format_of(topic); !format)
         return std::unexpected("Configuration " + format.error() + '.');

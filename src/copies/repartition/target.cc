@@ -36,7 +36,8 @@ bool needs_other_topics(const schema::Constraint& constraint) {
 
 bool has_primary_key(const transfer::Settings& settings) {
     const auto columns = schema::parse_columns(value_in(settings, schema::kSetting));
-    return columns && schema::has_key(*columns);
+    // The records of a table with row ids have keys too.
+    return (columns && schema::has_key(*columns)) || value_in(settings, "model") == "table";
 }
 
 std::string_view cleanup_policy_of(const transfer::TopicDefinition& topic) {

@@ -26,7 +26,8 @@ inline std::string state_after(TestingSession& sql, const std::string& statement
 struct TwoSessions {
     TwoSessions() {
         run_all(ann, {"CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)",
-                      "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)", "CREATE TABLE l (n BIGINT)",
+                      "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)",
+                      "CREATE TABLE l (n BIGINT) WITH (sql.row.ids = false)",
                       "INSERT INTO l VALUES (1), (2)"});
     }
 

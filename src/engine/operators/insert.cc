@@ -9,6 +9,7 @@
 #include "base/sqlstate.h"
 #include "contract/staged_log.h"
 #include "duck/errors.h"
+#include "operators/held_writes.h"
 #include "operators/keyed_write.h"
 #include "operators/row_collector.h"
 #include "operators/writable_catalog.h"
@@ -54,7 +55,10 @@ class RecordAppender {
     void finish() {
         flush();
         auto& transaction = LogTransaction::of(context_, table_.ParentCatalog());
-        transaction.staged().show_added();
+        if (HeldWrites* const held = HeldWrites::of(context_))
+            held->hold([&transaction] { transaction.staged().show_added(); });
+        else
+            transaction.staged().show_added();
         // This makes the statement wait for LOCK TABLE. With several partitions it would also wait
         // for the leaders of those that it does not write to.
         if (table_.topic()->partition_count == 1)

@@ -3,10 +3,14 @@
 #include "operators/keyed_write.h"
 
 #include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdio>
 #include <map>
 #include <memory>
 #include <numeric>
 #include <optional>
+#include <random>
 #include <unordered_set>
 #include <utility>
 
@@ -26,6 +30,7 @@
 #include "duck/key_set.h"
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"
+#include "operators/held_writes.h"
 #include "operators/keyed_scan.h"
 #include "operators/row_collector.h"
 #include "operators/stored_values.h"
@@ -66,6 +71,31 @@ class MergedRows {
     std::map<std::optional<std::int32_t>, CountedKeySet> keys_;
 };
 
+/// Returns a record key for a table with hidden row ids: a time in microseconds that increases with
+/// each call, and a random number of this process. So keys sort roughly in insertion order.
+std::string new_row_key() {
+    static const unsigned long long process = [] {
+        std::random_device entropy;
+        return std::uniform_int_distribution<unsigned long long>(0, (1ULL << 48) - 1)(entropy);
+    }();
+    static std::atomic<long long> last = 0;
+    const long long now =
+        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+    long long seen = last;
+    while (!last.compare_exchange_weak(seen, std::max(seen + 1, now))) continue;
+    std::array<char, 40> key{};
+    (void)std::snprintf(key.data(), key.size(), "%014llx%012llx",
+                        static_cast<unsigned long long>(std::max(seen + 1, now)), process);
+    return key.data();
+}
+
+/// The changes of one write action.
+struct RowChanges {
+    std::vector<RowChange> removed;
+    std::vector<RowChange> updated;
+    std::vector<RowChange> inserted;
+};
+
 using RowIds = std::array<idx_t, KeyedTable::kRowIds>;
 
 RowIds row_ids_from(idx_t first) {
@@ -88,7 +118,7 @@ struct Layout {
     idx_t original = kNoColumn;
 };
 
-struct WriteState : duckdb::GlobalSinkState {
+struct WriteState : duckdb::GlobalSinkState, RowChanges {
     WriteState(ClientContext& context, KeyedTable& table)
         : keys(table), json(table), collector(context, table), returned(context, table.GetTypes()) {
         rows.InitializeEmpty(table.GetTypes());
@@ -102,9 +132,6 @@ struct WriteState : duckdb::GlobalSinkState {
     std::optional<KeyedRows> seen;       ///< scratch space for decoding one record
     std::optional<StoredValues> stored;  ///< set if the table has a value subject
     DataChunk rows;
-    std::vector<RowChange> removed;
-    std::vector<RowChange> updated;
-    std::vector<RowChange> inserted;
     idx_t count = 0;
     duckdb::ColumnDataCollection returned;
     duckdb::ColumnDataScanState returning;
@@ -162,7 +189,8 @@ void check_right(ClientContext& context, KeyedTable& table) {
 /// Converts chunks of rows into entries of the transaction's write set.
 class RowWriter {
   public:
-    RowWriter(KeyedTable& table, Layout layout) : table_(table), layout_(std::move(layout)) {}
+    RowWriter(KeyedTable& table, Layout layout)
+        : table_(table), layout_(std::move(layout)), has_row_ids_(table.topic()->has_row_ids()) {}
 
     KeyedTable& table() const { return table_; }
     bool is_returning() const { return layout_.is_returning; }
@@ -197,6 +225,7 @@ class RowWriter {
                 update(context, state, chunk, row, std::move(keys[row]), std::move(value));
                 continue;
             }
+            if (has_row_ids_) keys[row] = new_row_key();
             if (!keys[row]) state.keys.reject_null(state.rows, row);
             if (layout_.original == kNoColumn) state.keys.check_new(state.rows, row);
             if (layout_.original != kNoColumn) {
@@ -214,18 +243,31 @@ class RowWriter {
     /// Adds the buffered changes to the write set. Call this after the last chunk.
     void finish(ClientContext& context, WriteState& state) const {
         check_right(context, table_);
-        auto& transaction = LogTransaction::of(context, table_.ParentCatalog());
-        const contract::TopicPtr& topic = table_.topic();
         if (state.stored && layout_.action == Action::kUpdate) keep_stored_values(state);
-        // Deletes come before inserts, so that a key can move from one row to another.
-        transaction.change_rows(topic, std::exchange(state.removed, {}));
-        transaction.change_rows(topic, std::exchange(state.updated, {}));
-        check_new(context, transaction, state);
-        transaction.change_rows(topic, std::exchange(state.inserted, {}), !layout_.merged);
+        RowChanges changes = std::exchange<RowChanges>(state, {});
+        if (HeldWrites* const held = HeldWrites::of(context)) {
+            for (const auto* const rows : {&changes.removed, &changes.updated})
+                for (const RowChange& row : *rows) held->claim_row(table_.name, row.key);
+            held->hold([writer = *this, &context, changes = std::move(changes)]() mutable {
+                writer.stage(context, std::move(changes));
+            });
+        } else {
+            stage(context, std::move(changes));
+        }
         state.collector.finish();
     }
 
   private:
+    void stage(ClientContext& context, RowChanges changes) const {
+        auto& transaction = LogTransaction::of(context, table_.ParentCatalog());
+        const contract::TopicPtr& topic = table_.topic();
+        // Deletes come before inserts, so that a key can move from one row to another.
+        transaction.change_rows(topic, std::move(changes.removed));
+        transaction.change_rows(topic, std::move(changes.updated));
+        if (!has_row_ids_) check_new(context, transaction, changes);
+        transaction.change_rows(topic, std::move(changes.inserted), !layout_.merged);
+    }
+
     static void keep_stored_values(WriteState& state) {
         std::vector<StoredValues::Update> updates;
         for (RowChange& row : state.updated) updates.push_back({&row, &*row.value});
@@ -277,6 +319,7 @@ class RowWriter {
                               rest.IsNull() ? "" : rest.ToString());
         RowChange old = deletion_of(context, chunk, row);
         if (layout_.merged) layout_.merged->add(context, old.key, old.misplaced);
+        if (has_row_ids_) key = old.misplaced ? new_row_key() : old.key;
         if (!key && (old.misplaced || decode(context, state, {.key = old.key}).error().empty()))
             state.keys.reject_null(state.rows, row);
         if (!old.misplaced && (!key || *key == old.key)) {
@@ -329,7 +372,7 @@ class RowWriter {
     }
 
     void check_new(ClientContext& context, LogTransaction& transaction,
-                   const WriteState& state) const {
+                   const RowChanges& state) const {
         const contract::TopicPtr& topic = table_.topic();
         const Changes& changes = transaction.changes(topic);
         std::unordered_set<std::string_view> added;
@@ -358,6 +401,7 @@ class RowWriter {
 
     KeyedTable& table_;
     Layout layout_;
+    bool has_row_ids_;
 };
 
 class WriteOperator : public duckdb::PhysicalOperator {

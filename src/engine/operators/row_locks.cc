@@ -204,7 +204,8 @@ void add_sort_key(duckdb::SelectNode& select, ExpressionTree key) {
 
 class ClauseReader {
   public:
-    explicit ClauseReader(ClientContext& context) : context_(context) {}
+    ClauseReader(ClientContext& context, std::vector<std::string>& unlocked)
+        : context_(context), unlocked_(unlocked) {}
 
     void visit(duckdb::SQLStatement& statement) {
         if (statement.type == StatementType::SELECT_STATEMENT) {
@@ -332,9 +333,13 @@ class ClauseReader {
             (keyed != nullptr && keyed->topic()->is_materialized()))
             reject(clause.strength + " cannot be applied to a view",
                    "Select from the view's tables, or list only the other tables after OF.");
-        // Temporary tables are private, and other topics are append-only.
+        // Temporary tables are private, and topics that allow no row ids are append-only.
         if (keyed == nullptr) {
-            if (dynamic_cast<const LogTable*>(entry.get()) != nullptr) keyless_table_ = entry->name;
+            const auto* const log = dynamic_cast<const LogTable*>(entry.get());
+            if (log != nullptr) keyless_table_ = log->name;
+            if (log == nullptr || !log->topic()->allows_row_ids) return;
+            unlocked_.push_back(log->name);
+            has_keyed_table_ = true;
             return;
         }
         has_keyed_table_ = true;
@@ -360,6 +365,7 @@ class ClauseReader {
     }
 
     ClientContext& context_;
+    std::vector<std::string>& unlocked_;
     /// The names of the WITH queries in scope, which are not tables.
     std::vector<std::string> named_queries_;
     // The tables of the current clause. With only keyless ones, it would exclude nobody.
@@ -600,9 +606,10 @@ std::string mark_row_locks(std::string text) {
     return Marker(text).mark();
 }
 
-bool read_row_locks(ClientContext& context, duckdb::SQLStatement& statement) {
+bool read_row_locks(ClientContext& context, duckdb::SQLStatement& statement,
+                    std::vector<std::string>& unlocked) {
     if (!statement.query.contains(kClauseFunction)) return false;
-    context.RunFunctionInTransaction([&] { ClauseReader(context).visit(statement); });
+    context.RunFunctionInTransaction([&] { ClauseReader(context, unlocked).visit(statement); });
     return true;
 }
 

@@ -4,6 +4,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "duck/duckdb.h"
 
@@ -15,8 +16,10 @@ namespace dlog::duck {
 
 /// Replaces those calls by sort keys that carry the offsets and keys of the rows to lock. Unlike
 /// columns, sort keys do not change a query's output. Returns whether there may be a clause, and
-/// throws if one is not allowed.
-bool read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
+/// throws if one is not allowed. `unlocked` gets the tables that need row ids before their rows can
+/// be locked.
+bool read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+                    std::vector<std::string>& unlocked);
 
 /// If the operator is a sort on those keys, or a LIMIT over such a sort, replaces the keys by a
 /// filter that locks the rows. The filter is above the LIMIT, except for SKIP LOCKED. Call this for

@@ -4,6 +4,7 @@
 #include <duckdb/planner/operator/logical_delete.hpp>
 
 #include "duck/errors.h"
+#include "operators/held_writes.h"
 #include "tables/scan_plan.h"
 #include "tables/transaction.h"
 #include "tables/written_rows.h"
@@ -26,6 +27,9 @@ class TruncateOperator : public duckdb::PhysicalOperator {
 
     duckdb::unique_ptr<duckdb::GlobalSinkState> GetGlobalSinkState(
         duckdb::ClientContext& context) const override {
+        if (HeldWrites::of(context) != nullptr)
+            reject("a statement that writes inside WITH cannot empty the append-only table \"" +
+                   table_.name + '"');
         if (is_referenced(context, *table_.topic()))
             reject("a foreign key refers to \"" + table_.name + "\", which has no PRIMARY KEY",
                    "Use TRUNCATE, and include the referencing tables.");

@@ -13,7 +13,19 @@ namespace dlog::duck {
 
 using duckdb::ClientContext;
 
-constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY never change";
+namespace {
+
+/// The session gives row ids to a table that allows them, unless the statement is nested in another
+/// one, such as EXPLAIN.
+[[noreturn]] void reject_append_only(duckdb::TableCatalogEntry& table, const std::string& what) {
+    reject("table \"" + table.name + "\" has no PRIMARY KEY and is append-only: " + what,
+           table.Cast<LogTable>().topic()->allows_row_ids
+               ? "Run ALTER TABLE ... SET WITH ROWID first."
+               : "Add a PRIMARY KEY, or allow hidden row ids with ALTER TABLE ... SET (sql.row.ids "
+                 "= true). Both make the topic compacted.");
+}
+
+}  // namespace
 
 duckdb::PhysicalOperator& WritableCatalog::PlanDelete(ClientContext& /*context*/,
                                                       duckdb::PhysicalPlanGenerator& planner,
@@ -22,8 +34,7 @@ duckdb::PhysicalOperator& WritableCatalog::PlanDelete(ClientContext& /*context*/
     check_writable(op.table);
     if (is_keyed(op.table)) return plan_keyed_delete(planner, op, plan);
     if (auto* const emptying = plan_truncation(planner, op, plan)) return *emptying;
-    reject(std::string(kNeverChange) + ": DELETE is not possible with WHERE or RETURNING",
-           "An unconditional DELETE removes all records. The topic's retention removes old ones.");
+    reject_append_only(op.table, "DELETE is not possible with WHERE or RETURNING");
 }
 
 duckdb::PhysicalOperator& WritableCatalog::PlanUpdate(ClientContext& /*context*/,
@@ -32,7 +43,7 @@ duckdb::PhysicalOperator& WritableCatalog::PlanUpdate(ClientContext& /*context*/
                                                       duckdb::PhysicalOperator& plan) {
     check_writable(op.table);
     if (is_keyed(op.table)) return plan_keyed_update(planner, op, plan);
-    reject(std::string(kNeverChange) + ": UPDATE is not possible", "INSERT a new record instead.");
+    reject_append_only(op.table, "UPDATE is not possible");
 }
 
 duckdb::PhysicalOperator& WritableCatalog::PlanMergeInto(ClientContext& context,
@@ -41,7 +52,7 @@ duckdb::PhysicalOperator& WritableCatalog::PlanMergeInto(ClientContext& context,
                                                          duckdb::PhysicalOperator& plan) {
     check_writable(op.table);
     if (is_keyed(op.table)) return plan_keyed_merge(context, planner, op, plan);
-    reject(std::string(kNeverChange) + ": MERGE is not possible");
+    reject_append_only(op.table, "MERGE is not possible");
 }
 
 void register_log(duckdb::DBConfig& config) {

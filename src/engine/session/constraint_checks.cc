@@ -7,10 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include <duckdb/parser/statement/delete_statement.hpp>
-#include <duckdb/parser/statement/merge_into_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
-#include <duckdb/parser/tableref/basetableref.hpp>
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 
 #include "base/ascii.h"
@@ -21,11 +18,13 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/transaction_hooks.h"
+#include "operators/held_writes.h"
 #include "operators/keyed_scan.h"
 #include "operators/upserts.h"
 #include "session/conflict_retries.h"
 #include "session/conflict_table.h"
 #include "session/constraint_keys.h"
+#include "session/row_ids.h"
 #include "session/session.h"
 #include "session/transaction_block.h"
 #include "tables/table_expressions.h"
@@ -440,10 +439,11 @@ class Checker {
     void act(const std::string& table, const Constraint& key, KeyAction action, const Keys& removed,
              const Keys& moves) const {
         if (action == KeyAction::kNoAction || action == KeyAction::kRestrict) return;
-        // A table without a primary key rejects every UPDATE and DELETE, even of zero rows.
-        if (!find_topic(context_, table)->is_keyed() &&
-            find_referring(context_, table, key, removed).empty())
-            return;
+        // A table without a key needs row ids for every UPDATE and DELETE, even of zero rows.
+        if (const contract::TopicPtr topic = find_topic(context_, table); !topic->is_keyed()) {
+            if (find_referring(context_, table, key, removed).empty()) return;
+            if (topic->allows_row_ids) give_row_ids(session_, table);
+        }
         const std::vector<std::string> columns = all_quoted(key.columns);
         const bool is_moved = action == KeyAction::kCascade && !moves.empty();
         std::vector<std::string> assignments;
@@ -517,26 +517,6 @@ void check_identities(const duckdb::SQLStatement& statement, const std::string& 
     }
 }
 
-/// Returns the name of the table that the statement writes, or "" if it writes no rows.
-std::string written_table_name(const duckdb::SQLStatement& statement) {
-    const auto name_of = [](const duckdb::TableRef& table) {
-        const bool is_named = table.type == duckdb::TableReferenceType::BASE_TABLE;
-        return is_named ? table.Cast<duckdb::BaseTableRef>().table_name : "";
-    };
-    switch (statement.type) {
-        case StatementType::INSERT_STATEMENT:
-            return statement.Cast<duckdb::InsertStatement>().table;
-        case StatementType::UPDATE_STATEMENT:
-            return name_of(*statement.Cast<duckdb::UpdateStatement>().table);
-        case StatementType::DELETE_STATEMENT:
-            return name_of(*statement.Cast<duckdb::DeleteStatement>().table);
-        case StatementType::MERGE_INTO_STATEMENT:
-            return name_of(*statement.Cast<duckdb::MergeIntoStatement>().target);
-        default:
-            return {};
-    }
-}
-
 /// Checks `rows`, and then all other rows in the session's queue.
 void check_written_rows(DuckSession& session, std::optional<WrittenRows> rows,
                         bool has_conflict_clause) {
@@ -554,8 +534,16 @@ void check_written_rows(DuckSession& session, std::optional<WrittenRows> rows,
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
                    const std::string& text, const std::function<void()>& write) {
     ClientContext& context = session.context();
-    const std::string target = written_table_name(statement);
+    const std::string target = write_target_of(statement).table;
     if (target.empty() || checking_of(context) == Checking::kWaived) return write();
+    if (HeldWrites* const held = HeldWrites::of(context)) {
+        write();
+        while (auto rows = take_written(context)) {
+            check_identities(statement, text, *rows);
+            held->hold([&context, rows] { add_written(context, *rows); });
+        }
+        return;
+    }
     // Most tables have no constraints, and their statements need no BEGIN and COMMIT.
     const auto has_constraints = [&] {
         const contract::TopicPtr topic = value_or_raise(session.state().log->find(target));
@@ -581,11 +569,12 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     });
 }
 
-void write_rows_checked(DuckSession& session, const std::function<void()>& write) {
+void write_rows_checked(DuckSession& session, const std::function<void()>& write,
+                        bool has_conflict_clause) {
     ClientContext& context = session.context();
     const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
     write();
-    check_written_rows(session, take_written(context), false);
+    check_written_rows(session, take_written(context), has_conflict_clause);
 }
 
 void set_partial_write(DuckSession& session, bool is_partial) {

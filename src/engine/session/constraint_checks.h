@@ -14,13 +14,15 @@ namespace dlog::duck {
 class DuckSession;
 
 /// Calls `write`, which must run the statement to completion, then runs the referential actions and
-/// checks of the affected constraints. `text` is the statement's SQL. Throws on a violation.
+/// checks of the affected constraints. `text` is the statement's SQL. Throws on a violation. While
+/// writes are held, it leaves that to an enclosing `write_rows_checked`.
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
                    const std::string& text, const std::function<void()>& write);
 
 /// Like `write_checked`, for a write that is not an SQL statement. It must pass its rows to a
 /// `RowCollector`. Call it within a statement of the session's transaction.
-void write_rows_checked(DuckSession& session, const std::function<void()>& write);
+void write_rows_checked(DuckSession& session, const std::function<void()>& write,
+                        bool has_conflict_clause = false);
 
 /// A COPY consists of many partial writes, and a row may refer to one of a later write. So they
 /// leave the foreign keys from a table to itself to `check_partial_writes`, or else to COMMIT.

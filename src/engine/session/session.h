@@ -80,6 +80,8 @@ class DuckSession : public contract::Session {
     void expect_no_failure() const;
     /// Throws 25006 if the transaction, or the session outside a transaction, is read-only.
     void expect_writable(const std::string& command) const;
+    /// Prepares a statement whose names are bound.
+    contract::Result<std::unique_ptr<contract::Statement>> prepare_resolved(std::string_view text);
 
   private:
     const StatementHandlers& handlers_;

@@ -51,6 +51,11 @@ class DuckStatement : public contract::Statement {
     /// Like `run` for a SELECT, but yields DuckDB's own chunks. Throws.
     std::unique_ptr<RunningQuery> start_query(std::span<const std::optional<std::string>> values);
 
+    /// Gives hidden row ids to the tables without a PRIMARY KEY whose rows the statement changes or
+    /// locks. `run` does that itself, unless the statement is a part of the statement `whole`. Call
+    /// it within a statement of a transaction. Throws.
+    void add_row_ids(std::string_view whole);
+
     /// The parse tree that DuckDB receives. Continuous queries derive their statements from it.
     const duckdb::SQLStatement& parsed() const { return *parsed_; }
     const duckdb::vector<duckdb::LogicalType>& column_types() const { return column_types_; }
@@ -83,6 +88,11 @@ class DuckStatement : public contract::Statement {
     /// Calls `once` until it returns no error. Throws an error that is not retriable.
     void repeat(const std::function<std::optional<duckdb::ErrorData>()>& once);
     std::unique_ptr<contract::Rows> start(std::span<const std::optional<std::string>> values);
+    /// Adds row ids and runs the statement, in one transaction.
+    std::unique_ptr<contract::Rows> start_with_row_ids(
+        std::span<const std::optional<std::string>> values);
+    /// Prepares the statement again. Throws if its result columns have changed.
+    std::unique_ptr<DuckStatement> prepared_again();
     std::unique_ptr<contract::Rows> start_with(const std::vector<duckdb::Value>& parameters);
     /// Runs the statement without a plan. Returns null if DuckDB must run it.
     std::unique_ptr<contract::Rows> run_point(const std::vector<duckdb::Value>& parameters);
@@ -110,6 +120,8 @@ class DuckStatement : public contract::Statement {
     std::string tag_;
     bool is_writing_ = false;
     bool has_locking_clause_ = false;
+    /// The tables of locking clauses that had no row ids yet, so that `parsed_` does not lock them.
+    std::vector<std::string> unlocked_tables_;
     /// See `SessionState::has_plain_names`.
     bool has_plain_names_ = false;
     std::vector<contract::Column> parameters_;

@@ -78,13 +78,15 @@ std::vector<std::size_t> KeyedTable::key_columns() const {
     return key;
 }
 
-duckdb::TableStorageInfo KeyedTable::GetStorageInfo(duckdb::ClientContext& context) {
+duckdb::TableStorageInfo LogTable::GetStorageInfo(duckdb::ClientContext& context) {
     duckdb::TableStorageInfo info;
     duckdb::IndexInfo key;
     key.is_unique = true;
     key.is_primary = true;
     key.is_foreign = false;
-    for (const std::size_t column : key_columns()) key.column_set.insert(column);
+    if (is_keyed(*this))
+        for (const std::size_t column : Cast<KeyedTable>().key_columns())
+            key.column_set.insert(column);
     if (!key.column_set.empty()) info.index_info.push_back(key);
     const Constraints constraints = constraints_of(context, *topic());
     if (!constraints) return info;

@@ -30,8 +30,6 @@ class KeyedTable : public LogTable {
     duckdb::TableFunction GetScanFunction(duckdb::ClientContext& context,
                                           duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
                                           const duckdb::EntryLookupInfo& lookup) override;
-    /// Reports the primary key and the unique constraints, for ON CONFLICT.
-    duckdb::TableStorageInfo GetStorageInfo(duckdb::ClientContext& context) override;
     /// An UPDATE needs all columns: a record holds the whole row.
     void BindUpdateConstraints(duckdb::Binder& binder, duckdb::LogicalGet& get,
                                duckdb::LogicalProjection& projection, duckdb::LogicalUpdate& update,

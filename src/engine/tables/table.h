@@ -63,9 +63,8 @@ class LogTable : public duckdb::TableCatalogEntry {
                                                              duckdb::column_t /*id*/) override {
         return nullptr;
     }
-    duckdb::TableStorageInfo GetStorageInfo(duckdb::ClientContext& /*context*/) override {
-        return {};
-    }
+    /// Reports the primary key and the unique constraints, for ON CONFLICT.
+    duckdb::TableStorageInfo GetStorageInfo(duckdb::ClientContext& context) override;
 
   private:
     contract::TopicPtr topic_;

@@ -51,7 +51,8 @@ bool needs_rewrite(const contract::Topic& now, const contract::Topic& then) {
         return was != nullptr &&
                (was->type != field.type || (was->is_generated() && !field.is_generated()));
     };
-    return now.is_keyed() != then.is_keyed() || std::ranges::any_of(now.fields, has_other_type);
+    return now.is_keyed() != then.is_keyed() || now.has_row_ids() != then.has_row_ids() ||
+           std::ranges::any_of(now.fields, has_other_type);
 }
 
 /// Returns the end offsets of the rows that the DDL at this time has written, or none if it wrote

@@ -43,6 +43,10 @@ class Database {
     [[nodiscard]] virtual bool may_alter(const std::string& name) = 0;
     /// See `Log::has_column_ids`.
     [[nodiscard]] virtual Result<bool> has_column_ids() = 0;
+    /// See `Log::database`.
+    [[nodiscard]] virtual std::string_view database_name() = 0;
+    /// See `Log::has_namespaces`.
+    [[nodiscard]] virtual Result<bool> has_namespaces() = 0;
     [[nodiscard]] virtual Done create(contract::NewTopic topic) = 0;
     [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic,
                                      contract::TopicChange change) = 0;

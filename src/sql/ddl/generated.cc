@@ -89,7 +89,7 @@ Done alter_generation(Database& database, SqlReader& reader, Table& table, std::
     }
     if (!table.find_field(column)->is_stored)
         return reject("DROP EXPRESSION is not supported for virtual generated columns");
-    if (!table.topic->is_keyed()) {
+    if (!table.topic->is_keyed() && !table.topic->allows_row_ids) {
         DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
         if (is_filled)
             return reject("DROP EXPRESSION must rewrite the rows of " + quoted(table.name) +

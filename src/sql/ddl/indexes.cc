@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
+#include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
 
@@ -51,9 +52,9 @@ Done read_search_index(SqlReader& reader, schema::Index& index, bool is_unique) 
     if (is_unique) return reject(lacks + "unique indexes");
     if (!reader.take_sign('(')) return syntax_error(reader);
     do {
-        auto name = reader.take_name();
+        const auto name = reader.take_name();
         if (name) {
-            schema::IndexColumn& column = index.columns.emplace_back(*std::move(name));
+            schema::IndexColumn& column = index.columns.emplace_back(*name);
             schema::read_operator_class(reader, column);
             schema::read_index_order(reader, column);
         }
@@ -90,10 +91,11 @@ Done add_read_index(Database& database, Table& table, Constraint read, std::stri
     return add_constraint(database, table, std::move(read));
 }
 
-Done drop_index(Database& database, const std::string& name, bool cascades) {
-    DLOG_TRY_ASSIGN(Table table, table_of_index(database, name));
+Done drop_index(Database& database, const std::string& full_name, bool cascades) {
+    DLOG_TRY_ASSIGN(Table table, table_of_index(database, full_name));
+    DLOG_TRY_ASSIGN(const std::string name, local_name(database, full_name));
     const Constraint* const constraint = table.find_constraint(name);
-    const bool is_key = table.topic->is_keyed() && equal_ignoring_case(table.key_name(), name);
+    const bool is_key = !table.key_columns().empty() && equal_ignoring_case(table.key_name(), name);
     if (is_key || (constraint != nullptr && constraint->kind == ConstraintKind::kUnique))
         return fail(sqlstate::kDependentObjectsStillExist,
                     "cannot drop index " + name + " because constraint " + name + " on table " +
@@ -123,12 +125,9 @@ Done add_index(Database& database, Table& table, schema::Index index) {
         std::vector<std::string> parts;
         if (!index.label.empty()) parts.push_back(index.label);
         for (const schema::IndexColumn& column : index.columns) parts.push_back(column.name);
-        DLOG_TRY_ASSIGN(const auto taken, relation_names(database));
-        index.name = choose_name(table.name, parts, "idx", [&](const std::string& name) {
-            return taken.contains(lower_ascii(name));
-        });
+        DLOG_TRY_ASSIGN(index.name, choose_part_name(database, table, parts, "idx"));
     }
-    DLOG_TRY(check_free(database, index.name));
+    DLOG_TRY(check_free_index(database, table, index.name));
     table.indexes.push_back(std::move(index));
     return {};
 }
@@ -166,7 +165,7 @@ Done create_index(Database& database, SqlReader& reader, bool is_unique, const s
     }
     DLOG_TRY(expect_end(reader));
     DLOG_TRY_ASSIGN(Table table, load_table(database, name));
-    if (const Done is_free = check_free(database, read.name); is_optional && !is_free) {
+    if (const Done is_free = check_free_index(database, table, read.name); is_optional && !is_free) {
         database.notice(is_free.error().message + ", skipping");
         return {};
     }
@@ -189,7 +188,8 @@ Done alter_index(Database& database, SqlReader& reader) {
         return is_optional ? skip_missing(database, Failure(table.error()))
                            : Failure(table.error());
     DLOG_TRY(database.check_deferred());
-    DLOG_TRY(rename_constraint(database, *table, from, to));
+    DLOG_TRY_ASSIGN(const std::string old, local_name(database, from));
+    DLOG_TRY(rename_constraint(database, *table, old, to));
     return save_table(database, *table);
 }
 
@@ -213,9 +213,11 @@ Done drop_indexes(Database& database, SqlReader& reader) {
 Result<Table> table_of_index(Database& database, const std::string& index) {
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     std::vector<std::string> owners;
-    const auto is_it = [&](const std::string& name) { return equal_ignoring_case(name, index); };
+    DLOG_TRY_ASSIGN(const std::string prefix, prefix_of(database, index));
+    const auto is_it = [&](const auto& name) { return equal_ignoring_case(prefix + name, index); };
     for (const contract::TopicPtr& topic : topics)
-        if (std::ranges::any_of(table_of(topic).index_names(), is_it))
+        if (std::ranges::any_of(table_of(topic).index_names(), is_it) &&
+            prefix_of(database, topic->name) == prefix)
             owners.push_back(topic->name);
     if (owners.empty())
         return fail(sqlstate::kUndefinedObject, "index " + quoted(index) + " does not exist");

@@ -13,6 +13,7 @@
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
 #include "schema/authors.h"
+#include "schema/user_types.h"
 
 namespace dlog::ddl {
 
@@ -32,6 +33,11 @@ Failure reject_log(const Table& table, const std::string& change) {
     return reject("the rows of " + quoted(table.name) + " are immutable, so " + change +
                       ": the table has no PRIMARY KEY",
                   "Add one first: ALTER TABLE ... ADD COLUMN id BIGSERIAL PRIMARY KEY.");
+}
+
+Done make_mutable(Database& database, Table& table, const std::string& change) {
+    if (!table.topic->is_keyed() && !table.topic->allows_row_ids) return reject_log(table, change);
+    return add_row_ids(database, table);
 }
 
 /// Updates all rows under a temporary schema: `fields`, with NOT NULL removed.
@@ -54,7 +60,9 @@ Done update_as(Database& database, Table& table, std::vector<contract::Field> fi
 /// Whether both types have the same stored representation, for values that fit both.
 bool is_written_alike(const std::string& first, const std::string& second) {
     const auto family = [](const std::string& declared) {
-        const std::string type = engine_type(declared);
+        const std::string type = schema::enum_of(declared)
+                                     ? "VARCHAR" + std::string(schema::brackets_of(declared))
+                                     : engine_type(declared);
         return !sequence_type(type).empty() ? "BIGINT" : type == "JSONB" ? "JSON" : type;
     };
     return family(first) == family(second);
@@ -118,6 +126,59 @@ Settings with_inherited_authors(const contract::Topic& old, Settings settings) {
     return settings;
 }
 
+/// Fails if the topic is promised to be append-only, or if its records show a Kafka producer. The
+/// node checks for its readers.
+Done check_may_get_row_ids(Database& database, const Table& table) {
+    const contract::Topic& topic = *table.topic;
+    const std::string change = "they cannot get row ids";
+    if (!topic.allows_row_ids || topic.fields.empty() || topic.live.is_copy ||
+        !topic.secrecy.empty() || topic.strategy.is_ranked())
+        return reject_log(table, change);
+    DLOG_TRY(check_copy(database, table, "get row ids"));
+    // SQL writes JSON without whitespace, and no headers unless an INSERT names them.
+    std::string is_foreign = topic.find_field("_value") != nullptr
+                                 ? "false"
+                                 : R"sql(_value ~ '^(\s|\{\s|\{"[^"]*"(\s|:\s))')sql";
+    if (topic.find_field("_headers") == nullptr) is_foreign += " OR cardinality(_headers) > 0";
+    DLOG_TRY_ASSIGN(const bool is_produced, has_rows(database, table, is_foreign));
+    if (!is_produced && topic.subjects.schemas == nullptr) return {};
+    return reject("table " + quoted(table.name) + " cannot get row ids: it has " +
+                      (is_produced ? "records of a Kafka producer" : "a subject in the registry"),
+                  "The topic would reject records without a key. Create a new table, and fill it "
+                  "with INSERT INTO ... SELECT.");
+}
+
+/// Saves the table as a keyed table, and writes its rows again under their new keys.
+Done rewrite_with_keys(Database& database, Table& table, const std::string& serial) {
+    DLOG_TRY_ASSIGN(const bool is_copied, has_rows(database, table));
+    const std::string spare = kSpare;
+    const bool has_row_ids = table.topic->has_row_ids();
+    if (is_copied)
+        DLOG_TRY(database.ask("CREATE TEMP TABLE " + spare + " AS SELECT *, " +
+                              (has_row_ids ? "_rest" : "_value") + " AS dlog_original FROM " +
+                              sql_name(table)));
+    // Records without a key are no rows of a keyed table, but records with row ids would be.
+    if (is_copied && has_row_ids) DLOG_TRY(database.rewrite("DELETE FROM " + sql_name(table)));
+    Settings settings = has_row_ids ? Settings() : keyed_settings();
+    settings.erase("partitions");
+    if (table.topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
+        settings.erase("message.timestamp.type");
+    DLOG_TRY(save_table(database, table, std::move(settings)));
+    if (!is_copied) return {};
+    std::string columns;
+    for (const contract::Field& field : table.fields) {
+        const std::string initial = field.default_value.empty() ? "NULL" : field.default_value;
+        columns += '(' + (field.name == serial ? initial : quoted(field.name)) + "), ";
+    }
+    Done copied =
+        database.copy_rows(table.name, "SELECT " + columns + "dlog_original FROM temp." + spare);
+    if (!copied && copied.error().sqlstate == sqlstate::kUniqueViolation)
+        copied.error().message = "could not create unique index " + quoted(table.key_name());
+    DLOG_TRY(std::move(copied));
+    DLOG_TRY(database.ask("DROP TABLE temp." + spare));
+    return {};
+}
+
 /// An unusable default is reported here, before the table is recreated.
 Done check_inherited_defaults(Database& database, const Table& table) {
     for (const contract::Field& field : table.fields)
@@ -129,8 +190,7 @@ Done check_inherited_defaults(Database& database, const Table& table) {
 
 Done fill_column(Database& database, Table& table, const std::string& column) {
     DLOG_TRY_ASSIGN(const bool is_needed, has_rows(database, table));
-    if (is_needed && table.key_columns().empty())
-        return reject_log(table, "they cannot get a default");
+    if (is_needed) DLOG_TRY(make_mutable(database, table, "they cannot get a default"));
     if (is_needed)
         DLOG_TRY(update_as(database, table, table.fields, quoted(column) + " = DEFAULT"));
     return save_table(database, table);
@@ -148,8 +208,7 @@ Done change_type(Database& database, Table& table, const std::string& column,
     if (is_padded(field.type) && !is_padded(type) && !field.is_key)
         differs += " OR " + may_hide_padding(table, field);
     DLOG_TRY_ASSIGN(const bool is_rewritten, has_rows(database, table, differs));
-    if (is_rewritten && table.key_columns().empty())
-        return reject_log(table, "their column types cannot change");
+    if (is_rewritten) DLOG_TRY(make_mutable(database, table, "their column types cannot change"));
     if (is_rewritten && field.is_key)
         return reject("the values of column " + name + " cannot change: it is part of the key",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
@@ -176,29 +235,18 @@ Done change_type(Database& database, Table& table, const std::string& column,
 
 Done add_primary_key(Database& database, Table& table, Constraint key, const std::string& serial) {
     DLOG_TRY(add_constraint(database, table, std::move(key)));
-
     DLOG_TRY(check_copy(database, table, "get a PRIMARY KEY"));
-    DLOG_TRY_ASSIGN(const bool is_copied, has_rows(database, table));
-    const std::string spare = kSpare;
-    if (is_copied)
-        DLOG_TRY(database.ask("CREATE TEMP TABLE " + spare + " AS SELECT *, _value FROM " +
-                              sql_name(table)));
-    Settings settings = keyed_settings();
-    settings.erase("partitions");
-    if (table.topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
-        settings.erase("message.timestamp.type");
-    DLOG_TRY(save_table(database, table, std::move(settings)));
-    if (!is_copied) return {};
-    std::string columns;
-    for (const contract::Field& field : table.fields) {
-        const std::string initial = field.default_value.empty() ? "NULL" : field.default_value;
-        columns += '(' + (field.name == serial ? initial : quoted(field.name)) + "), ";
-    }
-    Done copied = database.copy_rows(table.name, "SELECT " + columns + "_value FROM temp." + spare);
-    if (!copied && copied.error().sqlstate == sqlstate::kUniqueViolation)
-        copied.error().message = "could not create unique index " + quoted(table.key_name());
-    DLOG_TRY(std::move(copied));
-    DLOG_TRY(database.ask("DROP TABLE temp." + spare));
+    return rewrite_with_keys(database, table, serial);
+}
+
+Done add_row_ids(Database& database, Table& table) {
+    if (table.topic->is_keyed()) return {};
+    Table saved = table_of(table.topic);
+    DLOG_TRY(check_may_get_row_ids(database, saved));
+    DLOG_TRY(rewrite_with_keys(database, saved, {}));
+    table.topic = saved.topic;
+    database.notice("table " + quoted(table.name) +
+                    " has no PRIMARY KEY, so its rows get hidden ids and its topic is compacted");
     return {};
 }
 
@@ -220,6 +268,8 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     const std::string partitions = std::to_string(table.topic->partition_count);
     Settings settings =
         with_inherited_authors(*table.topic, {{"partitions", partitions}, {"retention.ms", "-1"}});
+    DLOG_TRY_ASSIGN(const bool has_level, database.has_namespaces());
+    if (has_level) allow_row_ids(settings);
     DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
     std::erase_if(table.constraints,
                   [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });

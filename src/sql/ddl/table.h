@@ -52,12 +52,15 @@ struct Table {
 
 /// The default topic settings for a table with a primary key.
 [[nodiscard]] Settings keyed_settings();
+/// Lets a new table without a primary key get row ids, unless its settings describe a log that must
+/// remain append-only. Requires `Log::has_namespaces`.
+void allow_row_ids(Settings& settings);
 [[nodiscard]] std::string conflict_table_name(std::string_view table);
 /// Fails with 42939 for the name of a conflict table.
 [[nodiscard]] Done check_not_reserved(const std::string& name);
 [[nodiscard]] Done drop_conflict_table(Database& database, const std::string& table);
 
-/// Returns the lowercase names of all tables and indexes. `changed` overrides its saved version.
+/// Returns the lowercase full names of all tables and indexes. `changed` overrides its saved version.
 [[nodiscard]] Result<std::set<std::string>> relation_names(Database& database,
                                                            const Table* changed = nullptr);
 /// Fails with 42P07 if a table or an index has the name.

@@ -15,6 +15,7 @@
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/object.h"
+#include "schema/row_ids.h"
 #include "schema/sequence.h"
 
 namespace dlog::metadata {
@@ -65,6 +66,7 @@ bool is_definition_setting(std::string_view name) {
                                                   schema::kSequenceSetting,
                                                   schema::kAuthorsSetting,
                                                   schema::kExternalSetting,
+                                                  schema::kRowIdsSetting,
                                                   schema::kObjectSetting,
                                                   schema::kLiveQuerySetting,
                                                   schema::kLiveInputsSetting,

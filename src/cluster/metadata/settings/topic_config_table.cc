@@ -339,6 +339,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "The kind and definition of a SQL object that has no records: a database, "
                     "schema, enum, domain or function. Set by its CREATE statement."},
      .synonyms = {}},
+    {.definition = {"sql.row.ids", kBoolean, "false",
+                    "Whether UPDATE and DELETE may give hidden row ids to a table without a "
+                    "PRIMARY KEY, which makes the topic compacted. Set by CREATE TABLE."},
+     .synonyms = {}},
     {.definition =
          {"unclean.leader.election.enable", kBoolean, "false",
           "Whether a partition that has had no quorum for five seconds elects a leader among the "

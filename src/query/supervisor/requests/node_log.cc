@@ -47,10 +47,12 @@
 #include "schema/live.h"
 #include "schema/object.h"
 #include "schema/pipeline.h"
+#include "schema/row_ids.h"
 #include "schema/sequence.h"
 #include "supervisor/column_policy.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/row_id_checks.h"
 #include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/topic_settings.h"
@@ -241,6 +243,8 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     }
     topic.object = as_bytes(setting_of(view, schema::kObjectSetting));
     topic.external = as_bytes(setting_of(view, schema::kExternalSetting));
+    topic.allows_row_ids =
+        metadata::parse_boolean(setting_of(view, schema::kRowIdsSetting)).value_or(false);
     topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =
@@ -596,11 +600,16 @@ port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
     // An interrupt would leave the outcome of a real change unknown.
     std::optional<EndAtInterrupt> watch;
     if (is_check) watch.emplace(client);
+    const bool checks_users = is_check && adds_row_ids(core_, topic, changes);
     auto altered = co_await client::alter_settings(
         client.cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
         std::move(changes), is_check, client.cluster().default_deadline());
     if (is_check && client.is_ended()) co_return std::unexpected(statement_cancelled());
-    co_return engine_result(std::move(altered), "change", topic);
+    if (!altered || !checks_users) co_return engine_result(std::move(altered), "change", topic);
+    InternalClient inspector(core_, access_, {.principal = {}, .is_owner = true}, is_interrupted_);
+    const contract::Result<void> unused = co_await check_unused_as_log(&inspector, topic);
+    co_await inspector.close();
+    co_return unused;
 }
 
 port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) {
