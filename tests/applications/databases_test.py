@@ -50,7 +50,8 @@ CATALOG_QUERIES = [
     f"""SELECT table_schema, table_name, column_name, constraint_schema, constraint_name
         FROM information_schema.constraint_column_usage WHERE table_schema {OWN}""",
     "SELECT sequence_schema, sequence_name FROM information_schema.sequences",
-    f"SELECT view_schema, view_name, table_schema, table_name FROM information_schema.view_table_usage WHERE view_schema {OWN}",
+    f"""SELECT view_schema, view_name, table_schema, table_name
+        FROM information_schema.view_table_usage WHERE view_schema {OWN}""",
     """SELECT pg_get_serial_sequence('sales.orders', 'id'), pg_get_serial_sequence('sales.people', 'id'),
         obj_description('sales.orders'::regclass), to_regclass('orders')::text, to_regclass('nowhere.orders')::text""",
 ]
@@ -66,7 +67,8 @@ def run(sql: psycopg.Connection, statement: str) -> list[tuple] | str:
 
 
 def tables(sql: psycopg.Connection) -> list[str]:
-    return sorted(name for (name,) in sql.execute(f"SELECT table_name FROM information_schema.tables WHERE table_schema {OWN}"))
+    query = f"SELECT table_name FROM information_schema.tables WHERE table_schema {OWN}"
+    return sorted(name for (name,) in sql.execute(query))
 
 
 @pytest.fixture
@@ -83,7 +85,8 @@ def test_a_database_has_its_own_tables_locks_and_channels(node):
             connect(node, dbname="anything")
         with connect(node, dbname="shop") as shop, connect(node, user="bob", dbname="bob") as other:
             assert run(shop, "FROM orders") == "42P01"
-            shop.execute("CREATE TABLE orders (id INT PRIMARY KEY); CREATE TABLE items (n INT); INSERT INTO orders VALUES (2)")
+            shop.execute("CREATE TABLE orders (id INT PRIMARY KEY); CREATE TABLE items (n INT)")
+            shop.execute("INSERT INTO orders VALUES (2)")
             assert (run(shop, "FROM orders"), run(other, "FROM orders")) == ([(2,)], [(1,)])
             assert (tables(shop), tables(main)) == (["items", "orders"], ["orders"])
             assert run(shop, "SELECT datname FROM pg_database ORDER BY 1") == [("dlog",), ("shop",)]
@@ -119,7 +122,8 @@ def test_invalid_statements_are_rejected(node):
             "ALTER DATABASE shop RENAME TO b": "0A000", "DROP DATABASE IF EXISTS nothing": [],
         }.items():
             assert run(sql, statement) == sqlstate, statement
-        for statement in ('INSERT INTO "shop.." VALUES (1)', 'FROM "shop.."', 'DROP TABLE "shop.."', 'TRUNCATE "shop.."',
+        for statement in ('INSERT INTO "shop.." VALUES (1)', 'FROM "shop.."', 'DROP TABLE "shop.."',
+                   'TRUNCATE "shop.."',
                           'ALTER TABLE "shop.." RENAME TO x', 'ALTER TABLE "shop.." ADD COLUMN n INT'):
             assert run(sql, statement) in ("42P01", "42809"), statement
         assert "no records" in dlog(node, "produce", "shop..", text="x\n", code=1)
@@ -162,7 +166,8 @@ def assert_same_catalogs(ours: psycopg.Connection, theirs: psycopg.Connection) -
 def test_catalogs_and_dumps_match_postgresql(node, postgres_path, name):
     def copy(source: str, target: str) -> None:
         dump = subprocess.run(["pg_dump", "--no-owner", source], check=True, capture_output=True, text=True).stdout
-        restored = subprocess.run(["psql", "-Xq", "-v", "ON_ERROR_STOP=1", target], input=dump, capture_output=True, text=True)
+        restored = subprocess.run(["psql", "-Xq", "-v", "ON_ERROR_STOP=1", target], input=dump, capture_output=True,
+                   text=True)
         assert restored.returncode == 0, restored.stderr + dump
 
     server = PostgreSql(postgres_path)
@@ -171,11 +176,12 @@ def test_catalogs_and_dumps_match_postgresql(node, postgres_path, name):
         with server.connect(autocommit=True) as admin, connect(node) as main:
             for sql, database in ((admin, name), (admin, "back"), (main, "shop"), (main, "back"), (main, "twin")):
                 sql.execute(f"CREATE DATABASE {database}")
-        with psycopg.connect(ours + name, autocommit=True) as left, psycopg.connect(theirs + name, autocommit=True) as right:
+        with connect(node, dbname=name) as left, psycopg.connect(theirs + name, autocommit=True) as right:
             for sql in (left, right):
                 sql.execute(OBJECTS)
             assert_same_catalogs(left, right)
-        for source, target in ((ours + name, theirs + "back"), (theirs + name, ours + "back"), (ours + name, ours + "twin")):
+        for source, target in ((ours + name, theirs + "back"), (theirs + name, ours + "back"), (ours + name,
+                   ours + "twin")):
             copy(source, target)
             with psycopg.connect(target, autocommit=True) as sql:
                 assert run(sql, "INSERT INTO sales.orders (person, total) VALUES (1, 6) RETURNING id") == [(2,)]
@@ -207,29 +213,35 @@ def test_privileges_stay_within_their_schema_and_database(tmp_path):
         for database in ("shop", "ann", "nothing"):
             with pytest.raises(psycopg.OperationalError, match=f'database "{database}" does not exist'):
                 sql("ann", database, "SELECT 1")
-        assert sql("eve", "dlog", "CREATE DATABASE own", "SELECT datname FROM pg_database ORDER BY 1") == [("dlog",), ("own",)]
+        assert sql("eve", "dlog", "CREATE DATABASE own", "SELECT datname FROM pg_database ORDER BY 1") == [("dlog",),
+                   ("own",)]
         assert sql("eve", "own", "CREATE SCHEMA a", "CREATE TABLE a.t AS SELECT 1", "FROM a.t") == [(1,)]
         assert sql("eve", "dlog", "CREATE DATABASE more") == "42501"
         assert sql("root", "dlog", "GRANT ALL ON DATABASE shpo TO ann") == "3D000"
 
-        assert sql("root", "dlog", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO ann", "GRANT CONNECT ON DATABASE shop TO ann") == []
+        assert sql("root", "dlog", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO ann",
+                   "GRANT CONNECT ON DATABASE shop TO ann") == []
         assert sql("ann", "dlog", "FROM t") == []
         assert [sql("ann", "shop", f"FROM {table}") for table in ("t", "s.t")] == ["42501", "42501"]
         assert sql("ann", "dlog", "DROP DATABASE shop") == "42501"
 
-        assert sql("root", "shop", "SET search_path = s", "GRANT USAGE ON SCHEMA s TO ann", "GRANT SELECT ON t TO ann") == []
+        assert sql("root", "shop", "SET search_path = s", "GRANT USAGE ON SCHEMA s TO ann",
+                   "GRANT SELECT ON t TO ann") == []
         assert [sql("ann", "shop", f"FROM {table}") for table in ("t", "s.t")] == ["42501", []]
-        assert sql("ann", "shop", """SELECT table_catalog, table_schema, table_name, has_table_privilege('s.t', 'SELECT'),
+        assert sql("ann", "shop",
+                   """SELECT table_catalog, table_schema, table_name, has_table_privilege('s.t', 'SELECT'),
                    has_schema_privilege('s', 'USAGE'), has_schema_privilege('s', 'CREATE')
                    FROM information_schema.table_privileges""") == [("shop", "s", "t", True, True, False)]
 
-        assert sql("root", "shop", "BEGIN", "CREATE SCHEMA n", "CREATE TABLE n.a (i INT)", "GRANT ALL ON SCHEMA n TO ann",
+        assert sql("root", "shop", "BEGIN", "CREATE SCHEMA n", "CREATE TABLE n.a (i INT)",
+                   "GRANT ALL ON SCHEMA n TO ann",
                    "GRANT SELECT ON ALL TABLES IN SCHEMA n TO ann", "COMMIT") == []
         assert sql("ann", "shop", "FROM n.a", "CREATE TABLE n.b (i INT)") == []
         assert sql("ann", "shop", "CREATE TABLE s.b (i INT)") == "42501"
         assert sql("root", "shop", "ALTER DEFAULT PRIVILEGES IN SCHEMA n GRANT SELECT ON TABLES TO ann") == []
         assert [sql("ann", "shop", f"FROM {table}") for table in ("n.b", "t")] == [[], "42501"]
-        assert sql("root", "shop", "REVOKE ALL ON ALL TABLES IN SCHEMA n FROM ann", "REVOKE ALL ON SCHEMA n FROM ann") == []
+        assert sql("root", "shop", "REVOKE ALL ON ALL TABLES IN SCHEMA n FROM ann",
+                   "REVOKE ALL ON SCHEMA n FROM ann") == []
         assert [sql("ann", "shop", text) for text in ("FROM n.a", "CREATE TABLE n.c (i INT)")] == ["42501", "42501"]
         assert sql("root", "dlog", "REVOKE CONNECT ON DATABASE shop FROM ann") == []
         with pytest.raises(psycopg.OperationalError, match="does not exist"):
