@@ -45,6 +45,7 @@ SELECT min(m), max(m), array_agg(m ORDER BY m), count(DISTINCT m) FROM days
 SELECT greatest(m, 'ok'), coalesce(ms[1], 'low'), m || '!', to_jsonb(m), pg_typeof(m)::text FROM days ORDER BY id
 SELECT m, count(*) FROM days JOIN trail USING (m) GROUP BY m ORDER BY m
 SELECT 'low'::mood, 'low'::mood < 'high', enum_first(NULL::mood), enum_last(NULL::mood), enum_range(NULL::mood)
+SELECT unnest(enum_range(NULL::mood)) ORDER BY 1 DESC
 SELECT 'bad'::mood
 SELECT 'low'::no_mood
 CREATE TABLE copied AS SELECT m, ms FROM days
@@ -135,6 +136,7 @@ SELECT domain_name, data_type, character_maximum_length, domain_default FROM inf
 WHERE domain_schema = 'public' ORDER BY 1
 """
 DROPS = """
+DROP TABLE trail, moods
 DROP TYPE mood CASCADE
 SELECT * FROM days ORDER BY id
 SELECT * FROM good

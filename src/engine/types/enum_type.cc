@@ -3,6 +3,7 @@
 #include <set>
 #include <string>
 
+#include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
 #include <duckdb/common/extra_type_info.hpp>
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/cast/cast_function_set.hpp>
@@ -69,6 +70,22 @@ duckdb::BoundCastInfo bind_enum_cast(duckdb::BindCastInput& /*input*/,
     return {is_stored_enum(target) ? cast_to_enum : nullptr};
 }
 
+/// DuckDB's `enum_first`, `enum_last` and `enum_range` return text, which sorts differently.
+template <bool kWantsFirst, bool kWantsLast>
+BoundPtr bind_enum_bounds(duckdb::FunctionBindExpressionInput& input) {
+    const LogicalType& type = input.children.at(0)->return_type;
+    if (!is_stored_enum(type)) return nullptr;
+    duckdb::vector<duckdb::Value> all;
+    for (duckdb::idx_t i = 0; i < duckdb::EnumType::GetSize(type); ++i)
+        all.push_back(duckdb::Value::ENUM(i, type));
+    duckdb::Value result(type);
+    if (kWantsFirst && kWantsLast)
+        result = duckdb::Value::LIST(type, std::move(all));
+    else if (!all.empty())
+        result = kWantsFirst ? all.front() : all.back();
+    return duckdb::make_uniq<duckdb::BoundConstantExpression>(std::move(result));
+}
+
 }  // namespace
 
 LogicalType enum_type(const schema::UserType& type) {
@@ -128,6 +145,13 @@ void add_enum_type(duckdb::ClientContext& context) {
     duckdb::Catalog::GetSystemCatalog(context).CreateType(context, info);
     auto& casts = duckdb::CastFunctionSet::Get(context);
     casts.RegisterCastFunction(LogicalType::VARCHAR, LogicalTypeId::ENUM, bind_enum_cast);
+    for (const auto& [name, bind] : {std::pair("enum_first", &bind_enum_bounds<true, false>),
+                                     std::pair("enum_last", &bind_enum_bounds<false, true>),
+                                     std::pair("enum_range", &bind_enum_bounds<true, true>)}) {
+        auto& entry = duckdb::Catalog::GetEntry<duckdb::ScalarFunctionCatalogEntry>(
+            context, SYSTEM_CATALOG, DEFAULT_SCHEMA, name);
+        for (auto& function : entry.functions.functions) function.SetBindExpressionCallback(bind);
+    }
 }
 
 }  // namespace dlog::duck

@@ -113,9 +113,12 @@ bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParam
     for (idx_t row = 0; row < rows; ++row) result.SetValue(row, lists.GetValue(row));
     for (const idx_t row : arrays) {
         try {
-            const LogicalType& type = result.GetType();
-            result.SetValue(row, parameter_of(*data.context, std::string(*texts.at(row)), type)
-                                     .CastAs(*data.context, type));
+            // The labels of an enum are still text. Value::CastAs would lose an error's SQLSTATE.
+            Vector parsed(
+                parameter_of(*data.context, std::string(*texts.at(row)), result.GetType()));
+            Vector list(result.GetType(), 1);
+            duckdb::VectorOperations::Cast(*data.context, parsed, list, 1);
+            result.SetValue(row, list.GetValue(0));
         } catch (const std::exception& thrown) {
             // A cast throws, and TRY_CAST returns NULL.
             if (parameters.error_message == nullptr) throw;

@@ -67,23 +67,6 @@ int drop_rank(const TopicPtr& topic) {
     return topic->is_live() || !topic->view.empty() ? 0 : 1;
 }
 
-Done drop_member(Database& database, const TopicPtr& topic) {
-    if (is_namespace_topic(*topic) || is_external_location(*topic)) return database.drop(topic);
-    if (topic->object_kind() != "function")
-        return run(database, "DROP " + object_text(*topic) + " CASCADE");
-    // DROP FUNCTION would need the signature of each overload.
-    DLOG_TRY(database.drop(topic));
-    const std::string name = topic->name.substr(0, topic->name.rfind(names::kFunctionEnding));
-    DLOG_TRY_ASSIGN(const auto topics, database.topics());
-    for (const TopicPtr& view : topics) {
-        if (!view->fields.empty() || !calls_function(view->view, name)) continue;
-        DLOG_TRY_ASSIGN(const TopicPtr present, database.find(view->name));
-        // As for tables, a view that the user may not drop remains.
-        if (present && drop_view(database, present)) DLOG_TRY(drop_views_of(database, view->name));
-    }
-    return {};
-}
-
 /// With `only_public`, `prefix` is that of a database, whose other schemas are kept.
 Done drop_listed(Database& database, const std::string& name, const std::string& prefix,
                  bool cascades, bool only_public) {
@@ -187,6 +170,23 @@ Done rename_schema(Database& database, const TopicPtr& schema, const std::string
 }
 
 }  // namespace
+
+Done drop_member(Database& database, const TopicPtr& topic) {
+    if (is_namespace_topic(*topic) || is_external_location(*topic)) return database.drop(topic);
+    if (topic->object_kind() != "function")
+        return run(database, "DROP " + object_text(*topic) + " CASCADE");
+    // DROP FUNCTION would need the signature of each overload.
+    DLOG_TRY(database.drop(topic));
+    const std::string name = topic->name.substr(0, topic->name.rfind(names::kFunctionEnding));
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const TopicPtr& view : topics) {
+        if (!view->fields.empty() || !calls_function(view->view, name)) continue;
+        DLOG_TRY_ASSIGN(const TopicPtr present, database.find(view->name));
+        // As for tables, a view that the user may not drop remains.
+        if (present && drop_view(database, present)) DLOG_TRY(drop_views_of(database, view->name));
+    }
+    return {};
+}
 
 Done create_schema(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "not", "exists"});

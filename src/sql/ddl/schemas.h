@@ -37,5 +37,7 @@ namespace dlog::ddl {
 /// Call it before a table gets a new name. If that is in another schema, it checks the names of the
 /// table's indexes there, and moves the table's sequences.
 [[nodiscard]] Done move_parts(Database& database, Table& table, const std::string& name);
+/// Drops an object of any kind, and the objects that depend on it.
+[[nodiscard]] Done drop_member(Database& database, const contract::TopicPtr& topic);
 
 }  // namespace dlog::ddl

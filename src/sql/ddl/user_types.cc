@@ -11,6 +11,7 @@
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/relations.h"
+#include "ddl/schemas.h"
 #include "ddl/statement.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
@@ -223,15 +224,11 @@ bool names_type(std::string_view sql, const UserType& type) {
     });
 }
 
-bool function_names_type(const contract::Topic& function, const UserType& type) {
-    std::string sql;
-    for (const routines::Routine& overload : routines::parse_overloads(function.object_definition())
-                                                 .value_or(std::vector<routines::Routine>())) {
-        for (const routines::Parameter& each : overload.parameters) sql += ", NULL::" + each.type;
-        if (!overload.result.empty()) sql += ", NULL::" + overload.result;
-        if (names_type(overload.query(), type)) return true;
-    }
-    return names_type("SELECT NULL" + sql, type);
+bool routine_names_type(const routines::Routine& routine, const UserType& type) {
+    std::string casts = "SELECT NULL";
+    for (const routines::Parameter& each : routine.parameters) casts += ", NULL::" + each.type;
+    if (!routine.result.empty()) casts += ", NULL::" + routine.result;
+    return names_type(casts, type) || names_type(routine.query(), type);
 }
 
 struct Dependent {
@@ -239,6 +236,8 @@ struct Dependent {
     std::string removal;  ///< the statement that drops it
     /// It has a copy of the definition, instead of only the type's name.
     bool has_copy = false;
+    /// Set instead of `removal` for a function, unless it has overloads that must remain.
+    contract::TopicPtr function = nullptr;
 };
 
 void add_table_dependents(const Table& table, const UserType& type, std::vector<Dependent>& all) {
@@ -282,7 +281,13 @@ Result<std::vector<Dependent>> dependents_of(Database& database, const UserType&
             if (names_type(other->default_value, type)) add("domain", name, false);
         } else if (topic->object_kind() == "function" && name.ends_with(names::kFunctionEnding)) {
             name.remove_suffix(names::kFunctionEnding.size());
-            if (function_names_type(*topic, type)) add("function", name, false);
+            const auto overloads = routines::parse_overloads(topic->object_definition())
+                                       .value_or(std::vector<routines::Routine>());
+            const auto count = std::ranges::count_if(
+                overloads, [&](const auto& one) { return routine_names_type(one, type); });
+            if (count > 0)
+                all.push_back({"function " + quoted(name), "", false,
+                               count == std::ssize(overloads) ? topic : nullptr});
         } else if (topic->is_live()) {
             if (names_type(topic->live.query, type) || std::ranges::any_of(topic->fields, has_it))
                 add(topic->is_materialized() ? "materialized view" : "continuous query", name,
@@ -438,8 +443,8 @@ Done drop_types(Database& database, SqlReader& reader) {
         DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, name));
         if (!stored) {
             // Temporary types belong to the engine.
-            if (database.type_name("temp." + quoted(name)))
-                DLOG_TRY(database.ask("DROP TYPE temp." + quoted(name)));
+            if (database.type_name(quoted(name)))
+                DLOG_TRY(database.ask("DROP TYPE " + quoted(name)));
             else if (is_optional)
                 database.notice("type " + quoted(name) + " does not exist, skipping");
             else
@@ -456,7 +461,11 @@ Done drop_types(Database& database, SqlReader& reader) {
         DLOG_TRY(database.purge(stored->topic));
         for (const Dependent& dependent : dependents) {
             database.notice("drop cascades to " + dependent.description);
-            DLOG_TRY(run(database, dependent.removal));
+            if (dependent.removal.empty() && !dependent.function)
+                return reject("CASCADE cannot drop one overload of " + dependent.description,
+                              "Use DROP FUNCTION first.");
+            DLOG_TRY(dependent.function ? drop_member(database, dependent.function)
+                                        : run(database, dependent.removal));
         }
     }
     return {};

@@ -11,6 +11,7 @@
 #include "names/binding.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
+#include "pgcatalog/user_types.h"
 #include "schema/comments.h"
 #include "schema/external.h"
 #include "schema/foreign_sql.h"
@@ -211,6 +212,21 @@ class CatalogMaker {
                 if (!source.topic->object.empty() &&
                     source.topic->name.ends_with('.') == wants_namespaces)
                     add_object(source.topic);
+        for (const RelationSource& source : sources)
+            for (const contract::Field& field :
+                 source.view_columns.value_or(source.topic->fields)) {
+                add_copied_type(schema::enum_of(field.type));
+                if (!field.domain.empty()) add_copied_type(schema::parse_domain(field.domain));
+            }
+    }
+
+    /// Adds a column's type if the user may not describe the type's own topic.
+    void add_copied_type(const std::optional<schema::UserType>& type) {
+        if (!type || user_type(catalog_, schema::oid_of(*type)) != nullptr) return;
+        auto topic = std::make_shared<contract::Topic>();
+        topic->name = type->name;
+        topic->object = schema::object_text(*type);
+        if (!type->name.empty() && !type->name.ends_with('.')) add_object(topic);
     }
 
     void add_object(const contract::TopicPtr& topic) {
@@ -237,6 +253,14 @@ class CatalogMaker {
                 object.name.resize(name.size() - names::kFunctionEnding.size());
             object.schema = catalog_.find_schema(schema);
             object.oid = new_oid(object.schema, kind, name);
+            if ((object.type = schema::parse_user_type(topic->name, topic->object))) {
+                object.oid = schema::oid_of(*object.type);
+                taken_.insert({object.oid - kFirstOid, object.oid + 1 - kFirstOid});
+                for (const std::string& label : object.type->labels)
+                    object.parts.push_back(new_oid(object.oid, "label", label));
+                for (const schema::DomainCheck& check : object.type->checks)
+                    object.parts.push_back(new_oid(object.oid, "constraint", check.name));
+            }
             catalog_.objects_.push_back(std::move(object));
         }
     }
@@ -314,6 +338,10 @@ class CatalogMaker {
                 .default_value = default_text(
                     catalog_.unbind(schema::self_contained(field.default_value).value_or("")),
                     known->second)};
+            if (const Oid own = user_type_of(field); own != 0 && user_type(catalog_, own)) {
+                column.user_type = own;
+                column.default_value = column_default_text(catalog_, field);
+            }
             if (field.is_generated()) {
                 // Before version 18, pg_dump and psql would print a 'v' column as a DEFAULT.
                 column.generated = 's';
@@ -323,7 +351,7 @@ class CatalogMaker {
             if (!column.default_value.empty())
                 column.default_oid = new_oid(relation.oid, "default", field.name);
             for (const std::string* text :
-                 {&field.name, &field.type, &field.default_value, &field.generation})
+                 {&field.name, &field.type, &field.default_value, &field.generation, &field.domain})
                 version_ = hash_of(*text, version_ + (column.is_required ? 1 : 0));
             relation.columns.push_back(std::move(column));
         }
