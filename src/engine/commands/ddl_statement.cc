@@ -104,6 +104,8 @@ class SessionDatabase : public ddl::Database {
         });
     }
     Result<bool> has_catalog() override { return session_.state().log->has_catalog(); }
+    std::string_view database_name() override { return session_.state().log->database(); }
+    Result<bool> has_namespaces() override { return session_.state().log->has_namespaces(); }
     Done purge(const TopicPtr& topic) override {
         return in_transaction([&] { value_or_raise(staged().purge(topic)); });
     }

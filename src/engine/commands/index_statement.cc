@@ -15,6 +15,7 @@
 #include "commands/search_index_ddl.h"
 #include "ddl/constraints.h"
 #include "ddl/indexes.h"
+#include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "session/session.h"
@@ -110,10 +111,7 @@ ddl::Done run_constraint_command(ddl::Database& database, const IndexCommand& co
         std::vector<std::string> parts{command.index.label};
         for (const schema::IndexColumn& column : command.index.columns)
             parts.push_back(column.name);
-        DLOG_TRY_ASSIGN(const auto taken, ddl::relation_names(database));
-        unique.name = ddl::choose_name(graph.name, parts, "key", [&](const std::string& name) {
-            return taken.contains(lower_ascii(name));
-        });
+        DLOG_TRY_ASSIGN(unique.name, ddl::choose_part_name(database, graph, parts, "key"));
     }
     DLOG_TRY(ddl::add_constraint(database, graph, std::move(unique)));
     return ddl::save_table(database, graph);

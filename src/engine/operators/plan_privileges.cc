@@ -118,8 +118,8 @@ void check_search_path(const duckdb::LogicalSet& set) {
     for (const auto& place : duckdb::CatalogSearchEntry::ParseList(set.value.ToString()))
         if (!is_name_among(kPaths, place.ToString()))
             raise(sqlstate::kInvalidSchemaName,
-                  "schema \"" + place.ToString() + "\" does not exist",
-                  "All tables are in the schema \"public\".");
+                  "search_path cannot be \"" + place.ToString() + "\" in this session",
+                  "Qualify the names, or connect with the PostgreSQL protocol.");
 }
 
 /// DuckDB resolves a session's objects before built-in ones. Reusing a built-in name is rejected,

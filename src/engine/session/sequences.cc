@@ -18,6 +18,7 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/vectors.h"
+#include "namespaces/session_scope.h"
 #include "schema/sequence_record.h"
 #include "session/conflict_retries.h"
 #include "tables/catalog.h"
@@ -182,9 +183,9 @@ class OpenSequence {
           lock_(session_.mutex),
           shared_(state.expr.Cast<duckdb::BoundFunctionExpression>()
                       .function.function_info->Cast<Reservations>()) {
-        SqlReader reader(text);
-        name_ = value_or_raise(ddl::read_relation(reader));
-        value_or_raise(ddl::expect_end(reader));
+        // An unqualified name is already bound. A qualified one may have been computed.
+        const auto parts = names::parse_name(text);
+        name_ = parts.size() == 1 ? parts[0] : SessionScope(context_).full_name(std::string(text));
         if (const auto own = temporary_.find(name_); own != temporary_.end()) {
             sequence_ = own->second.first;
             return;
@@ -378,6 +379,17 @@ void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
     result.Reference(duckdb::Value::BIGINT(*session.last));
 }
 
+/// Binds a name that a statement computes (names/binding.h).
+void full_names(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
+    const Texts texts(input.data[0], input.size());
+    SessionScope scope(state.GetContext());
+    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+        const auto text = texts.at(row);
+        result.SetValue(row, text ? duckdb::Value(ddl::quoted(scope.full_name(std::string(*text))))
+                                  : duckdb::Value(LogicalType::VARCHAR));
+    }
+}
+
 /// Marks the statement as writing, so that a read-only transaction rejects it.
 void note_write(ClientContext& context, duckdb::FunctionModifiedDatabasesInput& input) {
     input.properties.RegisterDBModify(duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase),
@@ -391,10 +403,11 @@ void add_sequence_functions(duckdb::DatabaseInstance& database) {
     duckdb::Connection connection(database);
     ClientContext& context = *connection.context;
     const auto add = [&](const char* name, const duckdb::scalar_function_t& run, bool is_writing,
-                         std::initializer_list<duckdb::vector<LogicalType>> forms) {
+                         std::initializer_list<duckdb::vector<LogicalType>> forms,
+                         const LogicalType& result = LogicalType::BIGINT) {
         duckdb::ScalarFunctionSet set(name);
         for (const auto& arguments : forms) {
-            duckdb::ScalarFunction function(arguments, LogicalType::BIGINT, run);
+            duckdb::ScalarFunction function(arguments, result, run);
             function.SetVolatile();
             function.SetFallible();
             if (is_writing) function.SetModifiedDatabasesCallback(note_write);
@@ -413,6 +426,7 @@ void add_sequence_functions(duckdb::DatabaseInstance& database) {
         add("setval", set_values, true, {{name, number}, {name, number, LogicalType::BOOLEAN}});
         add("pg_sequence_last_value", stored_values, false, {{name}});
         add("lastval", last_value, false, {{}});
+        add("dlog_full_name", full_names, false, {{name}}, name);
     });
 }
 

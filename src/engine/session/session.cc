@@ -6,7 +6,9 @@
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "ddl/user_types.h"
 #include "duck/errors.h"
+#include "namespaces/bound_statement.h"
 #include "operators/row_locks.h"
 #include "rowstore/row_store.h"
 #include "session/statement.h"
@@ -99,6 +101,14 @@ Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
 Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_view text) {
     // A cancel request that arrived after the previous statement ended must not affect this one.
     context().ClearInterrupt();
+    const auto create_type = ddl::guarded_create_type(text);
+    return prepare_bound(context(), create_type ? *create_type : text,
+                         {.prepare = [this](std::string_view sql) { return prepare_resolved(sql); },
+                          .expect_no_failure = [this] { expect_no_failure(); },
+                          .note_failure = [this] { note_failure(); }});
+}
+
+Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::string_view text) {
     try {
         if (auto control = prepare_transaction_statement(*this, text)) return control;
         if (!state_->statement.is_running) block_->expire_definitions();

@@ -176,7 +176,7 @@ TEST_CASE("errors have PostgreSQL's codes, and say where") {
     check("INSERT INTO t (n) VALUES (1, 2)", "42601", 0);
     check("SELECT 'x'::INTEGER", "22P02", 0);
     check("SELECT 300::TINYINT", "22003", 0);
-    check("SELECT * FROM nowhere.t", "3F000", 15);
+    check("SELECT * FROM nowhere.t", "42P01", 15);
 }
 
 TEST_CASE("no session reads the server's files, or changes what others share") {

@@ -301,9 +301,9 @@ TEST_CASE("what is set for a transaction is set back at its end") {
     CHECK(talk.query("SET statement_timeout TO DEFAULT; SHOW statement_timeout")[2] == "D 0");
 }
 
-TEST_CASE("a search path has the schema of topics") {
+TEST_CASE("a search path may name schemas that do not exist") {
     BackendTalk talk;
-    CHECK(talk.query("SET search_path TO tenant7") == Lines{"E 3F000", "Z I"});
+    CHECK(talk.query("SET search_path TO tenant7") == Lines{"C SET", "Z I"});
     CHECK(talk.query("SET search_path TO \"$user\", public; SHOW search_path")[2] ==
           "D \"$user\", public");
 }

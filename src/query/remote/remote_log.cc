@@ -201,13 +201,24 @@ std::optional<RemoteLog::KnownTopic> RemoteLog::known(std::string_view name) {
     return found->second;
 }
 
+bool RemoteLog::was_missing(std::string_view name) {
+    const std::lock_guard lock(mutex_);
+    const auto found = missing_.find(name);
+    return found != missing_.end() && found->second == trusted_version_;
+}
+
 contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
     if (const auto topic = known(name)) return topic->topic;
     ipc::FindTopic question;
     question.name = name;
     DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, question));
     is_metered_ = told.message.is_metered;
-    if (told.message.topics.empty()) return nullptr;
+    if (told.message.topics.empty()) {
+        const std::lock_guard lock(mutex_);
+        if (missing_.size() >= kKnownMax) missing_.clear();
+        missing_.insert_or_assign(std::string(name), told.message.version);
+        return nullptr;
+    }
     const ipc::TopicList::TopicData& found = told.message.topics.front();
     bool is_lasting = true;
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, complete_topic(found, &is_lasting));

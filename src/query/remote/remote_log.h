@@ -43,6 +43,7 @@ class RemoteLog final : public contract::Log {
 
     contract::Result<std::vector<contract::TopicPtr>> topics() override;
     contract::Result<contract::TopicPtr> find(std::string_view name) override;
+    bool was_missing(std::string_view name) override;
     contract::Result<contract::TopicPtr> find_at(std::string_view name,
                                                  std::int64_t time_ns) override;
     contract::Result<std::vector<contract::TopicPtr>> dropped_topics() override;
@@ -140,6 +141,8 @@ class RemoteLog final : public contract::Log {
     std::mutex mutex_;
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< keyed by the requested name
     std::map<std::string, contract::Subjects> subjects_;    ///< keyed by topic id
+    /// The metadata version at which a name was not found.
+    std::map<std::string, std::int64_t, std::less<>> missing_;
     /// The last result of `topics`, and its metadata version.
     std::optional<std::pair<std::int64_t, std::vector<contract::TopicPtr>>> listed_;
     /// For each topic id, the versions of the metadata and of the definition at its last cut.

@@ -47,7 +47,7 @@ TEST_CASE("a first message sets what SET would, and is refused for what SET refu
     CHECK(shown({{"no_such_thing", "1"}}, "timezone") == "42704");
     CHECK(shown({{"client_encoding", "EUC_TW"}}, "client_encoding") == "22023");
     CHECK(shown({{"options", "-c statement_timeout=soon"}}, "timezone") == "22023");
-    CHECK(shown({{"options", "-c search_path=tenant7"}}, "timezone") == "3F000");
+    CHECK(shown({{"options", "-c search_path=tenant7"}}, "search_path") == "tenant7");
     CHECK(shown({{"options", "-c default_transaction_isolation=serializable"}},
                 "transaction_isolation") == "serializable");
 }

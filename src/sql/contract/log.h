@@ -119,6 +119,9 @@ class Log {
     /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<TopicPtr> find(std::string_view name) = 0;
 
+    /// Whether `find` has returned null at the present metadata version. Never blocks.
+    [[nodiscard]] virtual bool was_missing(std::string_view /*name*/) { return false; }
+
     /// Like `find`, at a commit timestamp. If the definition has changed since, the result has
     /// `kAnyVersion`. Fails with 72000 if the definition of that time is no longer kept.
     [[nodiscard]] virtual Result<TopicPtr> find_at(std::string_view name, std::int64_t time_ns);

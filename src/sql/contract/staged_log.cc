@@ -119,6 +119,11 @@ Result<TopicPtr> StagedLog::find(std::string_view name) {
     return staged_.find_name(name, topic);
 }
 
+bool StagedLog::was_missing(std::string_view name) {
+    const std::lock_guard lock(mutex_);
+    return staged_.all().empty() && !found_.contains(name) && log_->was_missing(name);
+}
+
 Result<std::vector<TopicPtr>> StagedLog::dropped_topics() {
     DLOG_TRY_ASSIGN(std::vector<TopicPtr> all, log_->dropped_topics());
     const std::lock_guard lock(mutex_);

@@ -101,6 +101,7 @@ class StagedLog final : public Log {
     Result<bool> has_live_options() override { return log_->has_live_options(); }
     Result<bool> has_namespaces() override { return log_->has_namespaces(); }
     std::string_view database() override { return log_->database(); }
+    bool was_missing(std::string_view name) override;
     Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
     Result<bool> is_granted(std::string_view user, Privilege privilege,
                             std::string_view topic) override {

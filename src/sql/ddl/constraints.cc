@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/generated.h"
+#include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
 
@@ -58,7 +59,7 @@ bool has_index(const Constraint& constraint) {
 
 Done name_constraint(Database& database, Table& table, Constraint& constraint) {
     if (!constraint.name.empty()) {
-        if (has_index(constraint)) DLOG_TRY(check_free(database, constraint.name, &table));
+        if (has_index(constraint)) DLOG_TRY(check_free_index(database, table, constraint.name));
         if (table.find_constraint(constraint.name) == nullptr) return {};
         return fail(sqlstate::kDuplicateObject, "constraint " + quoted(constraint.name) +
                                                     " for relation " + quoted(table.name) +
@@ -77,10 +78,7 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
         }
     }
     if (ending == "pkey" || (ending == "check" && columns.size() > 1)) columns.clear();
-    DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
-    constraint.name = choose_name(table.name, columns, ending, [&](const std::string& name) {
-        return taken.contains(lower_ascii(name)) || table.find_constraint(name) != nullptr;
-    });
+    DLOG_TRY_ASSIGN(constraint.name, choose_part_name(database, table, columns, ending));
     return {};
 }
 
@@ -292,7 +290,7 @@ Done rename_constraint(Database& database, Table& table, const std::string& from
     if (is_key && table.find_constraint(from) == nullptr)
         table.constraints.push_back({from, ConstraintKind::kPrimaryKey, table.key_columns()});
     Constraint* const found = table.find_constraint(from);
-    if (found == nullptr || has_index(*found)) DLOG_TRY(check_free(database, to, &table));
+    if (found == nullptr || has_index(*found)) DLOG_TRY(check_free_index(database, table, to));
     for (schema::Index& index : table.indexes)
         if (equal_ignoring_case(index.name, from)) index.name = to;
     for (schema::Comment& comment : table.comments)

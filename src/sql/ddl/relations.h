@@ -13,4 +13,7 @@ namespace dlog::ddl {
 [[nodiscard]] Done set_owner(Database& database, const contract::TopicPtr& topic,
                              SqlReader& reader);
 
+/// Reads a user name, or CURRENT_USER.
+[[nodiscard]] Result<std::string> read_owner(Database& database, SqlReader& reader);
+
 }  // namespace dlog::ddl

@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/relations.h"
+#include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
@@ -210,8 +211,11 @@ Result<std::string> add_column_sequence(Database& database, const Table& table,
     if (name.empty()) {
         DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
         const std::string stem = is_temporary ? as_topic_name(table.name) : table.name;
-        name = choose_name(stem, {as_topic_name(column.name)}, "seq",
-                           [&](const auto& one) { return taken.contains(lower_ascii(one)); });
+        DLOG_TRY_ASSIGN(const std::string prefix, prefix_of(database, stem));
+        name = prefix + choose_name(stem.substr(prefix.size()), {as_topic_name(column.name)}, "seq",
+                                    [&](const std::string& one) {
+                                        return taken.contains(lower_ascii(prefix + one));
+                                    });
     }
     column.default_value = next_value_of(name);
     column.is_required = !column.is_key;

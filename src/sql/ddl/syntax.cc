@@ -62,8 +62,7 @@ Result<std::string> read_relation(SqlReader& reader) {
         name = schema::take_relation(reader);
     if (!name) return syntax_error(reader);
     if (reader.peek().is_sign('.'))
-        return fail(sqlstate::kInvalidSchemaName, "schema " + quoted(*name) + " does not exist",
-                    "All tables are in the schema \"public\".");
+        return fail(sqlstate::kInvalidSchemaName, "schema " + quoted(*name) + " does not exist");
     return *std::move(name);
 }
 

@@ -151,14 +151,14 @@ class Binder {
                     resolved_[i] ? lower_ascii(resolved_[i]->schema) : std::string(kPublic));
         if (tables_.empty()) return;
         for (const Reference& column : references_)
-            if (column.form == Form::kColumn)
+            if (column.form == Form::kColumn && column.role == Role::kUse)
                 if (Table* const table = table_of_column(column)) table->is_qualified = true;
         auto next = references_.begin();
         for (SqlReader reader(sql_); !reader.is_at_end(); reader.skip()) {
             const SqlToken& token = reader.peek();
             const auto at = static_cast<std::size_t>(token.text.data() - sql_.data());
             while (next != references_.end() && next->end <= at) ++next;
-            has_insert_clauses_ |= token.is("returning") || token.is("conflict");
+            has_on_conflict_ |= token.is("conflict");
             if (next != references_.end() && next->begin <= at) continue;
             if (token.kind != SqlToken::Kind::kWord && token.kind != SqlToken::Kind::kName)
                 continue;
@@ -199,7 +199,7 @@ class Binder {
             name ? name_text(reference, *name)
                  : std::string(sql_.substr(reference.begin, reference.end - reference.begin));
         if ((!table.is_mentioned && !table.is_qualified) ||
-            (reference.form == Form::kInserted && !has_insert_clauses_))
+            (reference.form == Form::kInserted && !has_on_conflict_))
             return text;
         return text + " AS " +
                alias_of(table, name ? name->schema : kPublic, reference.parts.back());
@@ -230,7 +230,10 @@ class Binder {
     Result<std::optional<std::string>> replacement(const Reference& reference,
                                                    const std::optional<Name>& name) {
         const Form form = reference.form;
+        if (form == Form::kInserted) is_insert_rewritten_ = table_text(reference, name).has_value();
         if (form == Form::kUnaliased || form == Form::kInserted) return table_text(reference, name);
+        if (form == Form::kColumn && reference.role == Role::kTarget)
+            return is_insert_rewritten_ ? std::optional<std::string>(" ") : std::nullopt;
         if (form == Form::kQuery) return query_text(reference.parts[0]);
         if (form == Form::kComputedBegin && !is_default_) return "dlog_full_name((";
         if (form == Form::kComputedEnd && !is_default_) return ")::VARCHAR)";
@@ -251,8 +254,9 @@ class Binder {
     const int depth_;
     /// Unqualified names are full names already.
     bool is_default_ = false;
-    /// An INSERT can mention its table only in these clauses.
-    bool has_insert_clauses_ = false;
+    /// An INSERT needs an alias only for that clause.
+    bool has_on_conflict_ = false;
+    bool is_insert_rewritten_ = false;
     std::vector<std::optional<Name>> resolved_;
     std::map<std::tuple<Kind, bool, Parts>, Resolved> cache_;
     std::map<std::string, Table> tables_;

@@ -53,6 +53,8 @@ TEST_CASE("a table gets an alias only if the statement needs it") {
     CHECK(bound("FROM t, p, pg_class") == R"(FROM "s.t", p, pg_class)");
     CHECK(bound("SELECT t.a, s.t.b FROM s.t") == R"(SELECT t.a, "t".b FROM "s.t" AS "t")");
     CHECK(bound("INSERT INTO t (t) VALUES (1)") == R"(INSERT INTO "s.t" (t) VALUES (1))");
+    CHECK(bound("INSERT INTO t VALUES (1) RETURNING s.t.a, abs(t.b), (SELECT t.c FROM p t)") ==
+          R"(INSERT INTO "s.t" VALUES (1) RETURNING  a, abs( b), (SELECT t.c FROM p t))");
     CHECK(bound("SELECT s.t.a FROM t, public.t") ==
           R"(SELECT "s.t".a FROM "s.t" AS "s.t", public.t AS "public.t")");
 }

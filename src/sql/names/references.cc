@@ -98,6 +98,9 @@ class Scanner {
         bool expects_using = false;
         /// The common table expression that becomes visible when its body ends.
         std::optional<std::string> pending_cte = {};
+        /// The name of the INSERT's target, until its RETURNING and then within it.
+        std::string inserted = {};
+        std::string returned = {};
         std::size_t outer_cte_count = 0;
         /// A computed name ends at the frame's next comma.
         bool has_open_argument = false;
@@ -287,6 +290,7 @@ class Scanner {
         frames_.push_back({.clause = is_join ? Clause::kFrom : Clause::kNone,
                            .opener = previous_,
                            .expects_item = is_join,
+                           .returned = frame().returned,
                            .outer_cte_count = cte_order_.size()});
         skip();
     }
@@ -352,6 +356,7 @@ class Scanner {
         frame().clause = clause;
         frame().expects_item = clause == Clause::kFrom;
         frame().is_query = true;
+        frame().returned.clear();
     }
 
     void add_table(Reference name, bool may_have_alias) {
@@ -366,6 +371,10 @@ class Scanner {
         if (Reference* const name = add_name(Kind::kRelation, Role::kUse))
             if (form == Form::kInserted ? !reader_.peek().is("as") : !starts_alias(reader_))
                 name->form = form;
+        // Each bracket copies the name, and a topic's is short.
+        constexpr std::size_t kNameBytesMax = 256;
+        if (!found_.empty() && found_.back().form == Form::kInserted && form == Form::kInserted)
+            frame().inserted = found_.back().parts.back().substr(0, kNameBytesMax);
         enter(next);
         frame().expects_item = false;
     }
@@ -439,6 +448,7 @@ class Scanner {
         if (is_label) return true;
         if (word.is("select") || word.is("returning")) {
             enter(Clause::kSelect);
+            if (word.is("returning")) frame().returned = frame().inserted;
         } else if (ends_from_list(word)) {
             if (frame().clause == Clause::kFrom) enter(Clause::kNone);
             frame().expects_using = false;
@@ -558,6 +568,13 @@ class Scanner {
         if (reader_.peek().is_sign('(')) return add_call(std::move(name));
         if (reader_.peek().kind == SqlToken::Kind::kString)
             return found_.push_back(std::move(name));
+        // The engine ignores the alias of an INSERT's target in RETURNING, so the qualifier must
+        // go.
+        if (ends.size() > 1 && name.parts[ends.size() - 2] == frame().returned)
+            return found_.push_back({.begin = name.begin,
+                                     .end = begin_of(previous_),
+                                     .form = Form::kColumn,
+                                     .role = Role::kTarget});
         if (ends.size() < 3) return;
         name.parts.pop_back();
         found_.push_back({.begin = name.begin,
