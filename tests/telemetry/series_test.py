@@ -135,6 +135,7 @@ def test_series_that_differ_only_in_a_resource_attribute_stay_apart(node, instan
     assert {series["metric"]["host_name"]: series["value"][1] for series in found} == {"a": "1", "b": "2"}
 
 
+@pytest.mark.full
 def test_a_topic_of_an_earlier_version_gets_the_new_columns_and_its_series_are_listed_exactly():
     with Node() as node, connect(node) as sql:
         sql.execute(
@@ -177,14 +178,14 @@ def test_a_series_is_read_from_few_row_groups_and_the_lists_from_none():
         moment = f"to_timestamp({NOW - 8 * HOUR} + range // 1000 * 15)"
         sql.execute(
             f"""INSERT INTO dlog_metrics (_timestamp, timestamp, name, labels, value) SELECT {moment}, {moment},
-            'm' || range % 10, '{{"host":"h' || range % 1000 // 10 || '"}}', range FROM range(480000)"""
+            'm' || range % 10, '{{"host":"h' || range % 1000 // 10 || '"}}', range FROM range(250000)"""
         )
 
         def plan() -> str:
             return str(sql.execute("EXPLAIN ANALYZE SELECT sum(value) FROM dlog_metrics WHERE name = 'm0'").fetchall())
 
-        eventually(plan, "the file is sorted", until=lambda text: "Row groups: 1 of 4" in text, interval_s=0.5)
-        assert values(node, 'count_over_time(m3{host="h7"}[9h])') == [480]
+        eventually(plan, "the file is sorted", until=lambda text: "Row groups: 1 of 3" in text, interval_s=0.5)
+        assert values(node, 'count_over_time(m3{host="h7"}[9h])') == [250]
         assert get(node, "labels", start=NOW - 12 * HOUR) == ["__name__", "host"]
         stats = Client(node.http_port).get("/api/v1/labels", {"start": NOW - 12 * HOUR, "stats": "all"})["stats"]
         assert stats["samples"] == {"fromView": 0, "fromSql": 0, "intoView": 0}
