@@ -6,6 +6,7 @@ import shutil
 
 import dlt
 from application_steps import URL, main, show
+from waiting import PATIENCE_S
 
 
 def load(day: int, customers: list[dict], **options) -> None:
@@ -32,8 +33,8 @@ def load(day: int, customers: list[dict], **options) -> None:
 
     # Without its local files, the pipeline must restore its schema and its incremental state from the database.
     shutil.rmtree("pipelines", ignore_errors=True)
-    pipeline = dlt.pipeline("shop", "pipelines", destination=dlt.destinations.postgres(URL.replace("@", ":unused@")),
-                            dataset_name="shop")
+    destination = dlt.destinations.postgres(URL.replace("@", ":unused@") + f"?connect_timeout={PATIENCE_S}")
+    pipeline = dlt.pipeline("shop", "pipelines", destination=destination, dataset_name="shop")
     pipeline.run([merged, upserted, versions, replaced, events], **options).raise_on_failed_jobs()
     print(sorted(pipeline.dataset().row_counts().fetchall()))
     show(

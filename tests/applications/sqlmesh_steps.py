@@ -6,11 +6,12 @@ import shutil
 from application_steps import CLIENTS, DATABASE, HOST, PORT, USER, main, show
 from sqlmesh import Context
 from sqlmesh.core.config import Config, GatewayConfig, ModelDefaultsConfig, PostgresConnectionConfig
+from waiting import PATIENCE_S
 
 
 def context() -> Context:
     connection = PostgresConnectionConfig(host=HOST, port=PORT, user=USER, password="", database=DATABASE,
-                                          concurrent_tasks=CLIENTS)
+                                          concurrent_tasks=CLIENTS, connect_timeout=PATIENCE_S)
     return Context(paths=".", config=Config(
         gateways=GatewayConfig(connection=connection), disable_anonymized_analytics=True, snapshot_ttl="in 0 seconds",
         model_defaults=ModelDefaultsConfig(dialect="postgres", start="2026-01-01")))

@@ -10,3 +10,4 @@ shop:
       dbname: "{{ env_var('PGDATABASE') }}"
       schema: analytics
       threads: 4
+      connect_timeout: 240
