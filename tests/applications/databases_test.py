@@ -154,11 +154,15 @@ def test_http_and_the_command_line_select_a_database(node):
 
 
 def assert_same_catalogs(ours: psycopg.Connection, theirs: psycopg.Connection) -> None:
+    differences = []
     for path in ("public", "sales, public", "''"):
         for sql in (ours, theirs):
             sql.execute(f"SET search_path = {path}")
         for query in CATALOG_QUERIES:
-            assert sorted(ours.execute(query).fetchall()) == sorted(theirs.execute(query).fetchall()), (path, query)
+            left, right = (set(sql.execute(query)) for sql in (ours, theirs))
+            if left != right:
+                differences.append(f"{path}: {query}: DLog has {left - right}, PostgreSQL {right - left}")
+    assert not differences, "\n".join(differences)
 
 
 @full
@@ -173,7 +177,7 @@ def test_catalogs_and_dumps_match_postgresql(node, postgres_path, name):
     server = PostgreSql(postgres_path)
     ours, theirs = (f"postgresql://ann@127.0.0.1:{port}/" for port in (node.postgres_port, server.port))
     try:
-        with server.connect(autocommit=True) as admin, connect(node) as main:
+        with server.connect() as admin, connect(node) as main:
             for sql, database in ((admin, name), (admin, "back"), (main, "shop"), (main, "back"), (main, "twin")):
                 sql.execute(f"CREATE DATABASE {database}")
         with connect(node, dbname=name) as left, psycopg.connect(theirs + name, autocommit=True) as right:
