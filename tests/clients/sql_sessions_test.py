@@ -272,7 +272,7 @@ def test_roles_and_grants_are_the_rules_of_dlog_acl(guarded, session):
     assert eve.execute(asked).fetchone() == (True, False, False, True, False)
     of_user = "SELECT has_table_privilege(%s, oid, 'SELECT') FROM pg_class WHERE relname = 'secret'"
     assert one(root, of_user, "eve") and not one(root, of_user, "bob")
-    assert eve.execute("SELECT * FROM dlog_table_grants()").fetchall() == [("readers", "secret", "SELECT")]
+    assert eve.execute("FROM dlog_table_grants()").fetchall() == [("readers", "public", "secret", "SELECT")]
     # root owns the table that eve can read.
     assert one(eve, "SELECT list(rolname ORDER BY rolname) FROM pg_roles") == ["dlog", "eve", "readers", "root"]
     assert outcome(eve, "SELECT has_table_privilege('bob', 'secret', 'SELECT')") == "42704"
