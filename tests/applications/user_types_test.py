@@ -102,8 +102,9 @@ SELECT *, id + 1 FROM stock ORDER BY id
 SELECT 5::posint, '7'::posint + 1, NULL::posint, '{1}'::posint[], id::posint FROM stock ORDER BY id
 SELECT (id - 1)::posint FROM stock
 SELECT NULL::code
+ALTER TABLE stock DROP COLUMN ns
 ALTER DOMAIN posint SET NOT NULL
-ALTER DOMAIN posint ADD CONSTRAINT small CHECK (VALUE < 3)
+ALTER DOMAIN posint ADD CONSTRAINT small CHECK (VALUE < 2)
 ALTER DOMAIN posint ADD CONSTRAINT small CHECK (VALUE < 10)
 ALTER DOMAIN posint SET DEFAULT 4
 INSERT INTO stock (id) VALUES (10)
@@ -260,7 +261,7 @@ def test_column_files_and_live_views_have_enums(node, sql):
                    CREATE TABLE events (m mood, ms mood[], n posint) WITH (partitions = 1, columns = 'always');
                    CREATE INDEX ON events (m)""")
     sql.execute("""INSERT INTO events SELECT CASE WHEN i = 7 THEN 'ok' WHEN i < 1000 THEN 'high' ELSE 'low' END::mood,
-                   '{ok}', 1 FROM range(130000) AS r(i)""")
+                   CASE WHEN i < 1000 THEN '{ok}' END::mood[], 1 FROM range(130000) AS r(i)""")
     for change in ("SELECT 1", "ALTER TYPE mood ADD VALUE 'none' BEFORE 'low'"):
         sql.execute(change)
         eventually(reads_only_files, "files for all records")

@@ -19,6 +19,7 @@
 #include "session/session.h"
 #include "session/statement.h"
 #include "translate/type_modifiers.h"
+#include "types/enum_type.h"
 #include "types/postgres_casts.h"
 #include "types/values.h"
 #include "types/vector_type.h"
@@ -60,7 +61,8 @@ duckdb::Value parse_copied(ClientContext& context, const std::optional<std::stri
     if (text && !duckdb::Value::StringIsValid(text->data(), text->size()))
         raise(sqlstate::kCharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"",
               "Name the data's encoding: COPY ... WITH (ENCODING 'LATIN1').");
-    if (!text || !has_postgres_input(type) || needs_parameter_parser(type))
+    const bool has_enums = with_plain_enums(type) != type;
+    if (!text || (!has_enums && (!has_postgres_input(type) || needs_parameter_parser(type))))
         return parameter_of(context, text, type);
     // Unlike the cast of a `Value`, this one throws the error of the type's input function.
     duckdb::Vector from{duckdb::Value(*text)};
