@@ -30,7 +30,7 @@ std::string_view state_of_catalog_error(const duckdb::ErrorData& thrown) {
 }
 
 /// Maps substrings of DuckDB's binder errors to PostgreSQL SQLSTATEs.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kBinderStates = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kBinderStates = {{
     {"does not have a column", sqlstate::kUndefinedColumn},
     {"not found in FROM clause", sqlstate::kUndefinedColumn},
     {"Referenced update column", sqlstate::kUndefinedColumn},
@@ -43,6 +43,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kBinderS
     {"cannot be negative", sqlstate::kInvalidRowCountInLimitClause},
     {"GROUP BY", sqlstate::kGroupingError},
     {"Cannot compare", sqlstate::kUndefinedFunction},
+    {"does not support the supplied arguments", sqlstate::kUndefinedFunction},
     {"No function matches", sqlstate::kUndefinedFunction},
 }};
 

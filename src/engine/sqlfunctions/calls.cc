@@ -119,6 +119,7 @@ bool is_volatile_call(const duckdb::Expression& part) {
 /// right. `is_moved` says that it is evaluated in another SELECT than the call.
 BoundPtr bind_argument(duckdb::FunctionBindExpressionInput& input) {
     const auto constant = [&](std::size_t place) {
+        if (!input.children[place]->IsFoldable()) reject("dlog_argument() is an internal function");
         return duckdb::ExpressionExecutor::EvaluateScalar(input.context, *input.children[place]);
     };
     const auto reject_argument = [&](const std::string& kind) {

@@ -185,6 +185,7 @@ Failure cannot_follow(const contract::Topic& dependent, const Renaming& renaming
 
 Done follow(Database& database, const Renaming& renaming) {
     std::set<std::string> done;
+    std::vector<contract::Topic> views;
     // While this waits for a lock, other transactions can rename and replace views.
     for (bool has_waited = true; std::exchange(has_waited, false);) {
         DLOG_TRY_ASSIGN(const auto topics, database.topics());
@@ -204,11 +205,13 @@ Done follow(Database& database, const Renaming& renaming) {
                 if (live->is_live() && database.view_refers_to(*live, topic->name, {}))
                     return cannot_follow(*live, renaming, "is a live query");
             DLOG_TRY(redefine(database, topic, definition));
-            if (!topic->view.empty() &&
-                !renaming.accepts({.name = topic->name, .view = definition}))
-                return cannot_follow(*topic, renaming, "its query cannot be rewritten");
+            if (!topic->view.empty()) views.push_back({.name = topic->name, .view = definition});
         }
     }
+    // These checks come last, because the views may read each other.
+    for (const contract::Topic& view : views)
+        if (!renaming.accepts(view))
+            return cannot_follow(view, renaming, "its query cannot be rewritten");
     return {};
 }
 

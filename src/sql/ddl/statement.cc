@@ -272,6 +272,7 @@ std::optional<Form> read_form(SqlReader& reader) {
     if (reader.take({"drop", "schema"})) return Form{{"DROP SCHEMA"}, with_reader<drop_schemas>};
     if (reader.take({"drop", "extension"})) return Form{{"DROP EXTENSION"}, drop_extensions};
     if (reader.take({"truncate"})) return Form{{"TRUNCATE TABLE"}, with_reader<truncate_tables>};
+    if (reader.take({"comment", "on", "function"})) return std::nullopt;
     if (reader.take({"comment", "on"})) return Form{{"COMMENT"}, comment_on};
     if (reader.take({"analyze"})) return Form{{"ANALYZE", false}, maintain};
     if (reader.take({"vacuum"})) return Form{{"VACUUM", false}, maintain};
