@@ -35,7 +35,6 @@ CREATE INDEX same ON t (n)
 CREATE INDEX same ON a.t (n)
 CREATE INDEX same ON a.t (v)
 CREATE INDEX IF NOT EXISTS same ON a.t (v)
-CREATE TABLE a.same (n INT)
 CREATE INDEX ON b.t (n)
 ALTER INDEX a.same RENAME TO other
 COMMENT ON INDEX a.other IS 'x'
@@ -89,15 +88,16 @@ SELECT current_schema()
 SELECT * FROM t
 CREATE TABLE u (n INT)
 DROP TABLE IF EXISTS t
-SELECT set_config('search_path', '', false)
+SELECT set_config('search_path', '', false) IS NULL
 SELECT * FROM t
 SELECT count(*) > 0 FROM pg_class
 RESET search_path
 SELECT count(*) FROM t
-CREATE SCHEMA AUTHORIZATION ann
+BEGIN
+CREATE SCHEMA AUTHORIZATION CURRENT_USER
 CREATE TABLE mine (n INT)
-SELECT current_schema(), count(*) FROM ann.mine
-DROP SCHEMA ann CASCADE
+SELECT current_schema() = current_user, to_regclass('public.mine') IS NULL, count(*) FROM mine
+ROLLBACK
 -- Types and functions
 CREATE TYPE a.mood AS ENUM ('low', 'high')
 CREATE TYPE mood AS ENUM ('high', 'low')

@@ -64,7 +64,8 @@ def test_statements_behave_as_in_postgresql(node, postgres_path, database):
     with contextlib.closing(PostgreSql(postgres_path)) as server, server.connect() as theirs:
         with connect(node, dbname=database) as ours:
             results = [(statement, run(ours, statement), run(theirs, statement)) for statement in statements]
-    assert [result for result in results if result[1] != result[2]] == []
+    differences = [str(result) for result in results if result[1] != result[2]]
+    assert not differences, "\n".join(differences)
 
 
 @full
@@ -73,7 +74,7 @@ def test_live_queries_and_data_models_use_the_search_path(node):
         sql.execute("CREATE SCHEMA s; CREATE TABLE t (id INT PRIMARY KEY); CREATE GRAPH g; SET search_path = s, public")
         sql.execute("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1), (2)")
         sql.execute("CREATE MATERIALIZED VIEW total AS SELECT sum(t.id)::int AS n FROM t")
-        sql.execute("CREATE CONTINUOUS QUERY feed INTO events AS SELECT * FROM t EMIT CHANGES")
+        sql.execute("CREATE CONTINUOUS QUERY feed WITH (envelope = 'debezium') INTO events AS SELECT * FROM t")
         sql.execute("INSERT INTO t VALUES (3)")
         eventually(lambda: run(sql, "SELECT n FROM s.total") == [(6,)], "the view is refreshed")
         eventually(lambda: run(sql, "SELECT count(*) FROM s.events") == [(3,)], "the continuous query writes")
@@ -103,12 +104,14 @@ def test_drop_schema_neither_deletes_nor_reveals_what_the_user_may_not_drop(tmp_
             dlog_at(socket, "acl", "add", "--allow", user, "-o", operation, "--topic", topic)
         eventually(lambda: answers(port), "the port is open")
         with contextlib.ExitStack() as stack:
-            root, ann, eve = (
-                stack.enter_context(psycopg.connect(f"postgresql://{user}:{PASSWORD}@127.0.0.1:{port}/dlog", autocommit=True))
-                for user in ("root", "ann", "eve"))
-            root.execute("CREATE SCHEMA s; CREATE TABLE s.own (n INT); CREATE TABLE s.shared (n INT); CREATE TABLE s.secret (n INT)")
+            address = f"host=127.0.0.1 port={port} dbname=dlog password={PASSWORD}"
+            root, ann, eve = (stack.enter_context(psycopg.connect(address, user=user, autocommit=True))
+                              for user in ("root", "ann", "eve"))
+            root.execute("CREATE SCHEMA s")
+            for table in ("own", "shared", "secret"):
+                root.execute(f"CREATE TABLE s.{table} (n INT)")
             assert run(eve, "SELECT * FROM s.shared") == []
-            for statement in ("SELECT * FROM {}.secret", "DROP SCHEMA {}", "CREATE SCHEMA {}", "CREATE TABLE {}.t (n INT)"):
+            for statement in ("FROM {}.secret", "DROP SCHEMA {}", "CREATE SCHEMA {}", "CREATE TABLE {}.t (n INT)"):
                 assert run(eve, statement.format("s")) == run(eve, statement.format("nothing")) == "42501", statement
             with pytest.raises(psycopg.errors.DependentObjectsStillExist) as error:
                 ann.execute("DROP SCHEMA s")
