@@ -85,7 +85,7 @@ DOMAINS = """
 CREATE DOMAIN posint AS INT DEFAULT 1 CHECK (VALUE > 0)
 CREATE DOMAIN code VARCHAR(3) NOT NULL CONSTRAINT known CHECK (VALUE::text = ANY (ARRAY['a', 'bb', 'long']::text[]))
 CREATE DOMAIN ratio AS REAL
-CREATE DOMAIN feeling AS mood CHECK (VALUE > 'low')
+CREATE DOMAIN feeling AS mood CHECK (VALUE::text <> 'low')
 CREATE DOMAIN broken AS INT CHECK (other > 0)
 CREATE TABLE stock (id posint PRIMARY KEY, n posint, c code DEFAULT 'a', ns posint[], r ratio, f feeling)
 INSERT INTO stock (id) VALUES (1)
@@ -115,7 +115,7 @@ ALTER TABLE stock ADD COLUMN other code
 ALTER TABLE stock ADD COLUMN m posint, ADD COLUMN k INT DEFAULT 0
 ALTER TABLE stock ALTER k TYPE posint
 ALTER TABLE stock ALTER k TYPE posint USING k + 2
-ALTER TABLE stock ALTER c TYPE text
+ALTER TABLE stock ALTER c TYPE text, ALTER c DROP DEFAULT
 UPDATE stock SET k = 0
 UPDATE stock SET c = NULL
 ALTER TYPE mood ADD VALUE 'top'
@@ -130,7 +130,8 @@ WHERE typtype IN ('e', 'd') AND oid > 16383 ORDER BY typname COLLATE "C"
 SELECT enumlabel FROM pg_enum WHERE enumtypid = 'mood'::regtype ORDER BY enumsortorder
 SELECT conname, contype FROM pg_constraint WHERE contypid = 'posint'::regtype
 SELECT attname, format_type(atttypid, atttypmod), attnotnull, atthasdef FROM pg_attribute \
-WHERE attrelid IN ('stock'::regclass, 'days'::regclass) AND attnum > 0 ORDER BY attrelid::regclass::text, attnum
+WHERE attrelid IN ('stock'::regclass, 'days'::regclass) AND attnum > 0 AND NOT attisdropped \
+ORDER BY attrelid::regclass::text, attnum
 SELECT column_name, data_type, udt_schema, udt_name, domain_name, column_default FROM information_schema.columns \
 WHERE table_name IN ('days', 'stock', 'levels', 'good') ORDER BY table_name, ordinal_position
 SELECT domain_name, data_type, character_maximum_length, domain_default FROM information_schema.domains \
