@@ -232,7 +232,7 @@ def test_functions_agree_with_postgresql_and_survive_dumps_in_both_directions(pe
         ours.execute("CREATE DATABASE copy")
         theirs.execute("CREATE DATABASE copy")
         for source, name, target in [(here, "dlog", there), (there, "postgres", here)]:
-            run("psql", target, "copy", "-Xqv", "ON_ERROR_STOP=1", text=run("pg_dump", source, name))
+            run("psql", target, "copy", "-Xqv", "ON_ERROR_STOP=1", text=run("pg_dump", source, name, "-O"))
             assert run("psql", target, "copy", "-XAtc", CALLS) == answer(theirs, CALLS) + "\n"
 
 
