@@ -83,7 +83,8 @@ def test_live_queries_and_data_models_use_the_search_path(node):
         assert run(sql, "SELECT count(*) FROM query('FROM t'), query_table('t')") == [(9,)]
         assert run(sql, "FROM query_table('t' || '')") == "0A000"
         assert run(sql, "ALTER SCHEMA s RENAME TO other") == "0A000"
-        sql.execute("CREATE TABLE gone (id SERIAL PRIMARY KEY, v INT UNIQUE); DROP TABLE gone")
+        sql.execute("CREATE TABLE gone (id SERIAL PRIMARY KEY, v INT UNIQUE)")
+        sql.execute("DROP TABLE gone")
         assert run(sql, "UNDROP TABLE gone; INSERT INTO s.gone (v) VALUES (1)") == []
         assert run(sql, 'CREATE TABLE s.".t" (n INT)') == run(sql, 'CREATE SCHEMA "a.b"') == "42602"
         sql.execute("DROP SCHEMA s CASCADE")

@@ -165,7 +165,8 @@ Done create_index(Database& database, SqlReader& reader, bool is_unique, const s
     }
     DLOG_TRY(expect_end(reader));
     DLOG_TRY_ASSIGN(Table table, load_table(database, name));
-    if (const Done is_free = check_free_index(database, table, read.name); is_optional && !is_free) {
+    if (const Done is_free = check_free_index(database, table, read.name);
+        is_optional && !is_free) {
         database.notice(is_free.error().message + ", skipping");
         return {};
     }

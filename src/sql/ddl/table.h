@@ -60,7 +60,8 @@ void allow_row_ids(Settings& settings);
 [[nodiscard]] Done check_not_reserved(const std::string& name);
 [[nodiscard]] Done drop_conflict_table(Database& database, const std::string& table);
 
-/// Returns the lowercase full names of all tables and indexes. `changed` overrides its saved version.
+/// Returns the lowercase full names of all tables and indexes. `changed` overrides its saved
+/// version.
 [[nodiscard]] Result<std::set<std::string>> relation_names(Database& database,
                                                            const Table* changed = nullptr);
 /// Fails with 42P07 if a table or an index has the name.
