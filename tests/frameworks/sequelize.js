@@ -64,7 +64,7 @@ async function main() {
   await sequelize.sync({ alter: true });
   show(Object.keys(await schema.describeTable("Books")).sort());
   show([await Author.destroy({ where: { firstName: "Anne" } }), await Book.count()]);
-  await sequelize.drop();
+  await sequelize.drop({}); // With enums, it fails without options.
   show(await schema.showAllTables());
   await sequelize.close();
   console.log("done");
