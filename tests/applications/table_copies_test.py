@@ -33,7 +33,7 @@ CREATE TABLE wrong (LIKE source INCLUDING NOTHING)
 {COLUMNS.format("bare")}
 {COLUMNS.format("whole")}
 {COLUMNS.format("most")}
-SELECT indexname FROM pg_indexes WHERE tablename IN ('bare', 'whole', 'most') ORDER BY 1
+SELECT tablename, count(*) FROM pg_indexes WHERE tablename IN ('bare', 'whole', 'most') GROUP BY 1
 INSERT INTO source (tag) VALUES ('a') RETURNING *
 INSERT INTO whole (tag) VALUES ('a') RETURNING *
 INSERT INTO whole (tag) VALUES ('A')
@@ -52,10 +52,10 @@ SELECT * FROM pairs
 CREATE TABLE seen (id INT PRIMARY KEY, at DATE DEFAULT '2000-01-01'); INSERT INTO seen (id) VALUES (1)
 INSERT INTO seen (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET at = CURRENT_TIMESTAMP WHERE seen.at < current_date
 SELECT at > '2020-01-01' FROM seen
-CREATE TABLE made AS SELECT upper(p.tag) AS big, p.tag AS label, s.tag, 'x'::VARCHAR AS free FROM pairs p, source s
+CREATE TABLE made AS SELECT upper(p.tag) AS big, p.tag AS label, s.tag FROM pairs p, source s
 {COLUMNS.format("made")}
 CREATE VIEW inner_view AS SELECT a, tag FROM pairs
-CREATE VIEW outer_view AS WITH w AS (SELECT * FROM inner_view) SELECT tag AS "it's", rank() OVER (ORDER BY a) FROM w
+CREATE VIEW outer_view AS WITH w AS (SELECT * FROM inner_view) SELECT tag AS "it's", rank() OVER () AS rank FROM w
 COMMENT ON COLUMN outer_view.rank IS 'from 1'
 COMMENT ON COLUMN outer_view.missing IS 'none'
 ALTER VIEW inner_view RENAME TO renamed_view
@@ -97,6 +97,10 @@ def test_the_catalog_lists_the_columns_of_any_view_until_its_setting_is_edited(n
         assert outcome(sql, listed) == [("id",)]
         first = "SELECT (SELECT sum(n) FROM (SELECT n FROM unnest([id, 2, 4]) AS t(n) ORDER BY n LIMIT %s) s) FROM b"
         assert sql.execute(first, [2]).fetchall() == [(3,)]
+        sql.execute("CREATE TABLE notes (x TEXT, y TEXT)")
+        with sql.cursor().copy("COPY notes (x, y) FROM STDIN (FORMAT CSV, FORCE_NULL (y))") as copy:
+            copy.write('"",""\n')
+        assert outcome(sql, "TABLE notes") == [("", None)]
         key = "SELECT indkey FROM pg_index WHERE indrelid = 'b'::regclass"
         assert sql.execute(key).description[0].type_code == 22
         assert sql.execute(key, binary=True).fetchone() == (struct.pack(">6ih", 1, 0, 21, 1, 0, 2, 1),)

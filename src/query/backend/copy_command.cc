@@ -90,6 +90,28 @@ class OptionReader {
     }
 
   private:
+    static std::vector<std::string> listed_names(std::string_view list) {
+        std::vector<std::string> names;
+        for (Tokens tokens(list); tokens.now().kind != SqlToken::Kind::kEnd;)
+            if (const SqlToken token = tokens.take(); token.kind != SqlToken::Kind::kSign)
+                names.push_back(token.value());
+        return names;
+    }
+
+    contract::Result<void> set_forced_nulls(std::string_view list) {
+        const auto listed = listed_names(list);
+        const auto columns = listed_names(command_.columns);
+        if (!command_.is_from_client || listed.empty() || columns.empty())
+            return unexpected(refused("FORCE_NULL needs COPY FROM with a column list",
+                                      "Write COPY t (a, b) FROM STDIN (CSV, FORCE_NULL (b))."));
+        std::set<std::string> names(listed.begin(), listed.end());
+        for (std::size_t at = 0; at < columns.size(); ++at)
+            if (names.erase(columns[at]) > 0) format_.forced_nulls.insert(at);
+        if (names.empty()) return {};
+        return contract::fail(sqlstate::kUndefinedColumn, "FORCE_NULL column \"" + *names.begin() +
+                                                              "\" not referenced by COPY");
+    }
+
     contract::Result<void> read_one(bool is_list) {
         const SqlToken name = tokens_.take();
         const bool is_format = name.is("csv") || name.is("binary") || name.is("text");
@@ -113,6 +135,7 @@ class OptionReader {
                 (void)tokens_.take();
             return {};
         }
+        if (name.is("force_null")) return set_forced_nulls(tokens_.take_parentheses());
         (void)tokens_.take("as");
         const SqlToken value = tokens_.take();
         if (name.is("null")) {
@@ -125,9 +148,9 @@ class OptionReader {
                            : name.is("escape")  ? &escape_
                                                 : nullptr;
         if (byte == nullptr) {
-            return unexpected(
-                refused("unknown COPY option \"" + std::string(name.text) + "\"",
-                        "Use FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE or ENCODING."));
+            return unexpected(refused(
+                "unknown COPY option \"" + std::string(name.text) + "\"",
+                "Use FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE, ENCODING or FORCE_NULL."));
         }
         DLOG_TRY_ASSIGN(*byte, one_byte(value, name.text));
         return {};
@@ -180,6 +203,8 @@ class OptionReader {
         }
         format_.delimiter = delimiter_ != '\0' ? delimiter_ : format_.is_csv ? ',' : '\t';
         format_.escape = escape_ != '\0' ? escape_ : format_.quote;
+        if (!format_.is_csv && !format_.forced_nulls.empty())
+            return unexpected(refused("COPY force null available only in CSV mode"));
         format_.null = null_ ? *std::move(null_) : format_.is_csv ? "" : "\\N";
         return check_signs();
     }

@@ -3,6 +3,7 @@
 
 #include <expected>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,8 @@ struct CopyFormat {
     char quote = '"';
     char escape = '"';
     std::string null = "\\N";
+    /// FORCE_NULL: the positions of the columns in which a quoted `null` is NULL too.
+    std::set<std::size_t> forced_nulls = {};
     /// Overrides the client encoding.
     std::optional<pgtypes::Encoding> encoding = {};
     /// If set, the data is a file in this format, and the options above are ignored.

@@ -250,7 +250,7 @@ void CopyReader::split_text(std::string_view line, std::vector<Value>& values) c
 }
 
 void CopyReader::split_csv(std::string_view line, std::vector<Value>& values) const {
-    while (true) {
+    for (std::size_t column = 0;; ++column) {
         std::string value;
         bool is_quoted = false;
         bool was_quoted = false;
@@ -270,7 +270,8 @@ void CopyReader::split_csv(std::string_view line, std::vector<Value>& values) co
                 value += c;
             }
         }
-        const bool is_null = !was_quoted && value == format_.null;
+        const bool is_null =
+            value == format_.null && (!was_quoted || format_.forced_nulls.contains(column));
         values.push_back(is_null ? std::nullopt : Value(std::move(value)));
         if (at >= line.size()) return;
         line.remove_prefix(at + 1);
