@@ -85,15 +85,15 @@ const StatementHandlers& statement_handlers() {
         .expand = expand_models,
         .for_text =
             {
-                prepare_ddl,             // CREATE, ALTER, DROP and the like
-                prepare_with_writes,     // INSERT, UPDATE and DELETE inside WITH
+                prepare_ddl,                 // CREATE, ALTER, DROP and the like
+                prepare_with_writes,         // INSERT, UPDATE and DELETE inside WITH
                 prepare_function_statement,  // functions with LANGUAGE sql
-                prepare_external,        // external tables and locations
-                prepare_live_statement,  // materialized views and continuous queries
-                prepare_subscription,    // SUBSCRIBE
-                prepare_copied_rows,     // COPY FROM STDIN in PostgreSQL's formats
-                prepare_import,          // COPY FROM STDIN of a file
-                prepare_url_copy,        // COPY to and from an object store
+                prepare_external,            // external tables and locations
+                prepare_live_statement,      // materialized views and continuous queries
+                prepare_subscription,        // SUBSCRIBE
+                prepare_copied_rows,         // COPY FROM STDIN in PostgreSQL's formats
+                prepare_import,              // COPY FROM STDIN of a file
+                prepare_url_copy,            // COPY to and from an object store
             },
         .for_call =
             {
