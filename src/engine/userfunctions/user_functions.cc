@@ -113,7 +113,7 @@ void check_on_node(contract::Log& log, std::string_view bytecode, const std::str
     contract::Error error = checked.error();
     if (error.sqlstate == sqlstate::kObjectNotInPrerequisiteState)
         error.message = "function " + name + ": " + error.message;
-    raise(std::move(error));
+    raise(error);
 }
 
 /// The compiler aborts its process if it exhausts the memory, and cannot be interrupted. So:
