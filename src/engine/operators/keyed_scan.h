@@ -16,7 +16,7 @@
 
 namespace dlog::duck {
 
-/// The passes of a higher module, which run while keyed tables still have placeholder scans.
+/// The `search` module rewrites a bound plan with these, before its keyed scans are expanded.
 struct SearchPasses : duckdb::PlannerExtensionInfo {
     /// Runs once, before any scan is replaced.
     std::function<void(duckdb::ClientContext&, duckdb::LogicalOperator& plan)> prepare;

@@ -57,7 +57,7 @@ enum class VectorMetric : std::uint8_t { kL2, kInnerProduct, kCosine, kL1 };
 /// pgvector's operator classes, in the order of `VectorMetric`.
 inline constexpr std::string_view kVectorOperatorClasses[] = {"vector_l2_ops", "vector_ip_ops",
                                                               "vector_cosine_ops", "vector_l1_ops"};
-/// The same limit as in pgvector.
+/// pgvector also limits an hnsw index to this many dimensions.
 inline constexpr std::size_t kHnswDimensionsMax = 2000;
 
 /// The parameters of an hnsw index, with pgvector's defaults.
