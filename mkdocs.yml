@@ -57,7 +57,7 @@ nav:
           - applications.md
           - enums.md
           - schemas.md
-          - functions.md
+          - sql-functions.md
           - databases.md
           - transactions.md
           - live.md
