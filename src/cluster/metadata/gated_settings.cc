@@ -62,6 +62,17 @@ bool has_vector_column(const ConfigMap& topic) {
            });
 }
 
+/// Names a feature of `next` that needs `kSearchLevel`, or returns null.
+const char* search_feature_of(const ConfigMap& present, const ConfigMap& next) {
+    const auto indexes = schema::parse_indexes(live_setting(next, schema::kIndexesSetting));
+    if (indexes && std::ranges::any_of(*indexes, &schema::Index::is_search))
+        return "A fulltext or hnsw index";
+    if (has_vector_column(next) && !has_vector_column(present)) return "A column of type vector";
+    const auto columns = schema::parse_columns(live_setting(next, schema::kSetting));
+    if (columns && std::ranges::any_of(*columns, schema::is_generated)) return "A generated column";
+    return nullptr;
+}
+
 /// The author may have further claims, which only conditions that are newer than the view read.
 /// A view that is older than level 17 may have unknown groups, while its owner has none.
 bool is_stored_owner(const Author& author, std::string_view stored) {
@@ -124,23 +135,12 @@ std::string fault_of_new_settings(const State& state, const ConfigMap& present,
         schema::split_live_query(live_setting(next, schema::kLiveQuerySetting))
             .options.starts_with("envelope"))
         return feature_level_error(state, kRulesLevel, "A changefeed");
-    if (state.feature_level() < kSearchLevel) {
-        const auto indexes = schema::parse_indexes(live_setting(next, schema::kIndexesSetting));
-        if (indexes && std::ranges::any_of(*indexes, &schema::Index::is_search))
-            return feature_level_error(state, kSearchLevel, "A fulltext or hnsw index");
-    }
-    if (state.feature_level() < kSearchLevel && has_vector_column(next) &&
-        !has_vector_column(present))
-        return feature_level_error(state, kSearchLevel, "A column of type vector");
-    const auto columns = next.find(schema::kSetting);
-    if (state.feature_level() < kCommitTimesLevel && columns != next.end() &&
-        schema::has_member_clauses(columns->second))
+    if (state.feature_level() < kCommitTimesLevel &&
+        schema::has_member_clauses(live_setting(next, schema::kSetting)))
         return feature_level_error(state, kCommitTimesLevel, "A schema with a MEMBER clause");
-    if (state.feature_level() < kSearchLevel && columns != next.end()) {
-        const auto parsed = schema::parse_columns(columns->second);
-        if (parsed && std::ranges::any_of(*parsed, schema::is_generated))
-            return feature_level_error(state, kSearchLevel, "A generated column");
-    }
+    if (state.feature_level() < kSearchLevel)
+        if (const char* const feature = search_feature_of(present, next))
+            return feature_level_error(state, kSearchLevel, feature);
     return {};
 }
 

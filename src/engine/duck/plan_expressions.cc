@@ -34,6 +34,14 @@ void cast_argument(BoundPtr& argument, const duckdb::LogicalType& type) {
     argument = duckdb::BoundCastExpression::AddDefaultCastToType(std::move(argument), type);
 }
 
+void refer_to_chunk(BoundPtr& expression) {
+    duckdb::ExpressionIterator::EnumerateExpression(expression, [](BoundPtr& part) {
+        if (part->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF) return;
+        part = duckdb::make_uniq<duckdb::BoundReferenceExpression>(
+            part->return_type, part->Cast<duckdb::BoundColumnRefExpression>().binding.column_index);
+    });
+}
+
 BoundArguments* call_arguments(duckdb::Expression& expression, const char* name) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
     auto& call = expression.Cast<duckdb::BoundFunctionExpression>();

@@ -37,6 +37,8 @@ inline constexpr std::string_view kJsonTextFunction = "json_texts";
 BoundPtr bind_function(duckdb::ClientContext& context, const std::string& name,
                        BoundArguments arguments);
 void cast_argument(BoundPtr& argument, const duckdb::LogicalType& type);
+/// Makes each column reference read the chunk's column of the same index, for an executor.
+void refer_to_chunk(BoundPtr& expression);
 /// Returns the arguments if the expression is a call of this function, else null.
 BoundArguments* call_arguments(duckdb::Expression& expression, const char* name);
 

@@ -11,7 +11,6 @@
 #include <duckdb/main/settings.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
-#include <duckdb/planner/expression/bound_reference_expression.hpp>
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
@@ -19,6 +18,7 @@
 #include "duck/context_link.h"
 #include "duck/errors.h"
 #include "duck/memory_limit.h"
+#include "duck/plan_expressions.h"
 #include "translate/dependencies.h"
 #include "translate/statement_rules.h"
 #include "types/json_fields.h"
@@ -226,11 +226,7 @@ Generation::Generation(duckdb::ClientContext& caller, const contract::Topic& top
     };
     // Binding evaluates some constant arguments.
     run_watched([&] { context.RunFunctionInTransaction(bind_expression); });
-    duckdb::ExpressionIterator::EnumerateExpression(expression_, [](BoundPtr& part) {
-        if (part->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF) return;
-        part = duckdb::make_uniq<duckdb::BoundReferenceExpression>(
-            part->return_type, part->Cast<duckdb::BoundColumnRefExpression>().binding.column_index);
-    });
+    refer_to_chunk(expression_);
     // Some casts require a transaction. This one never accesses a database.
     connection_.BeginTransaction();
 }

@@ -18,8 +18,7 @@
 #include <set>
 #include <utility>
 
-#include <duckdb/planner/expression/bound_reference_expression.hpp>
-
+#include "duck/plan_expressions.h"
 #include "tables/keyed_table.h"
 #include "tables/transaction.h"
 
@@ -58,11 +57,7 @@ IndexSearch::IndexSearch(duckdb::ClientContext& context, duckdb::LogicalGet& sca
     }
     columns.push_back(hidden_column(Source::kOffset));
     const auto executor_of = [&](const duckdb::Expression& expression) {
-        duckdb::ExpressionIterator::VisitExpressionMutable<duckdb::BoundColumnRefExpression>(
-            expressions_.emplace_back(expression.Copy()), [](auto& column, BoundPtr& place) {
-                place = duckdb::make_uniq<duckdb::BoundReferenceExpression>(
-                    duckdb::LogicalType(column.return_type), column.binding.column_index);
-            });
+        refer_to_chunk(expressions_.emplace_back(expression.Copy()));
         return std::make_unique<duckdb::ExpressionExecutor>(context, *expressions_.back());
     };
     BoundArguments conditions;

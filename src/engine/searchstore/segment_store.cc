@@ -30,6 +30,8 @@ constexpr std::int64_t kStaleSegmentAgeMs = 24 * 3600 * 1000;
 constexpr std::int64_t kTrimmedSegmentAgeMs = 3600 * 1000;
 constexpr std::chrono::milliseconds kBuildLockPoll(50);
 constexpr std::size_t kTablesWithNewIndexesMax = 256;
+/// The index of a transaction that commits later than this is built when it is first used.
+constexpr std::chrono::minutes kNewIndexWait(10);
 
 /// Thrown to abandon a job in favour of CREATE INDEX.
 struct JobPreempted {};
@@ -123,15 +125,20 @@ void SegmentStore::note_use(const SearchIndex& index) {
 
 void SegmentStore::note_new_index(const std::string& table) {
     const std::lock_guard lock(mutex_);
-    std::erase(tables_with_new_indexes_, table);
-    if (tables_with_new_indexes_.size() == kTablesWithNewIndexesMax)
-        tables_with_new_indexes_.erase(tables_with_new_indexes_.begin());
-    tables_with_new_indexes_.push_back(table);
+    if (tables_with_new_indexes_.size() < kTablesWithNewIndexesMax ||
+        tables_with_new_indexes_.contains(table))
+        tables_with_new_indexes_[table] = Clock::now();
 }
 
 std::vector<std::string> SegmentStore::tables_with_new_indexes() {
     const std::lock_guard lock(mutex_);
-    return tables_with_new_indexes_;
+    std::vector<std::string> tables;
+    for (const auto& [table, noted] : tables_with_new_indexes_) tables.push_back(table);
+    std::erase_if(tables_with_new_indexes_,
+                  [oldest = Clock::now() - kNewIndexWait](const auto& entry) {
+                      return entry.second < oldest;
+                  });
+    return tables;
 }
 
 std::vector<std::string> SegmentStore::ids() {

@@ -49,7 +49,7 @@ class SegmentStore : public duckdb::ClientContextState {
     /// Records that a transaction has added an index to the table. Until it commits, the index has
     /// no id.
     void note_new_index(const std::string& table);
-    /// Returns the most recent tables of `note_new_index`, whose indexes are all maintained.
+    /// Returns the tables of recent calls of `note_new_index`, whose indexes are all maintained.
     [[nodiscard]] std::vector<std::string> tables_with_new_indexes();
     /// Returns the indexes that have been used or have files.
     [[nodiscard]] std::vector<std::string> ids();
@@ -113,7 +113,8 @@ class SegmentStore : public duckdb::ClientContextState {
     const OpenSession connect_;
     std::mutex mutex_;
     std::map<std::string, Series> series_;
-    std::vector<std::string> tables_with_new_indexes_;
+    /// The time of each table's last `note_new_index`.
+    std::map<std::string, Clock::time_point> tables_with_new_indexes_;
     /// Held during a job, so that only one build's memory is in use.
     std::timed_mutex build_mutex_;
     /// The number of running calls of `build_all`.
