@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include "backend/responses.h"
@@ -10,6 +11,7 @@
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
+#include "names/names.h"
 #include "wire/report.h"
 
 namespace dlog::backend {
@@ -18,6 +20,16 @@ namespace from_client = wire::from_client;
 using contract::TransactionState;
 
 namespace {
+
+std::pair<std::string, std::string> split_table_name(contract::Log* log, std::string_view topic) {
+    const names::Name name = names::name_of(topic, [&](const std::string& prefix) {
+        if (log == nullptr) return false;
+        if (prefix == names::database_topic(log->database())) return true;
+        const contract::TopicPtr found = log->find(prefix).value_or(nullptr);
+        return found != nullptr && !found->object.empty();
+    });
+    return {name.schema, name.object};
+}
 
 std::string_view name_of(char type) {
     switch (type) {
@@ -256,7 +268,8 @@ void Backend::fail(Turn& turn, contract::Error error) {
         error.message = "canceling statement due to statement timeout";
     }
     client_.report(turn.output);
-    wire::write_report(turn.output, wire::Severity::kError, error, client_.style().encoding);
+    wire::write_report(turn.output, wire::Severity::kError, error, client_.style().encoding,
+                       std::bind_front(split_table_name, log_));
     is_skipping_ = !is_in_query_;
 }
 

@@ -21,6 +21,7 @@
 #include "backend/result_rows.h"
 #include "backend/session_client.h"
 #include "contract/engine.h"
+#include "contract/log.h"
 #include "contract/transaction_command.h"
 #include "wire/frames.h"
 #include "wire/messages.h"
@@ -34,7 +35,8 @@ class Backend {
   public:
     using Done = contract::Result<void>;
 
-    Backend() = default;
+    /// `log` tells which schemas exist, for the fields of errors. It must outlive this object.
+    explicit Backend(contract::Log* log = nullptr) : log_(log) {}
     Backend(const Backend&) = delete;
     Backend& operator=(const Backend&) = delete;
 
@@ -211,6 +213,7 @@ class Backend {
     /// Fails if the statement name is in use or a session limit would be exceeded.
     [[nodiscard]] Done check_new_statement(std::string_view name, std::size_t text_bytes) const;
 
+    contract::Log* const log_;
     SessionClient client_{[this](bool wants_cursors) { return list_held(wants_cursors); }};
     NodeStatements node_{client_};
     /// The value of `default_transaction_read_only` last passed to the engine.

@@ -26,7 +26,8 @@ namespace {
 
 class PostgresConversation final : public Conversation {
   public:
-    explicit PostgresConversation(wire::PostgresClient client) : client_(std::move(client)) {}
+    PostgresConversation(wire::PostgresClient client, contract::Log* log)
+        : client_(std::move(client)), backend_(log) {}
 
     wire::Response advance(contract::Session& session, Buffer input) override {
         backend_.set_timed_out(false);
@@ -193,7 +194,7 @@ std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind, Apis* ap
                                      std::bind_front(&Apis::answer, apis, std::ref(*log)));
     }
     if (auto* const client = std::get_if<wire::PostgresClient>(&kind)) {
-        return std::make_unique<PostgresConversation>(std::move(*client));
+        return std::make_unique<PostgresConversation>(std::move(*client), log);
     }
     return std::make_unique<HttpConversation>(std::move(std::get<wire::HttpStatement>(kind)));
 }

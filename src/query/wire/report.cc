@@ -32,8 +32,8 @@ std::string_view name_after(std::string_view message, std::string_view word) {
 
 }  // namespace
 
-void write_report(Output& output, Severity severity, const Error& error,
-                  pgtypes::Encoding encoding) {
+void write_report(Output& output, Severity severity, const Error& error, pgtypes::Encoding encoding,
+                  const SplitTableName& split) {
     const auto write_field = [&](char type, std::string_view text) {
         if (text.empty()) return;
         output.byte(static_cast<std::uint8_t>(type));
@@ -52,8 +52,11 @@ void write_report(Output& output, Severity severity, const Error& error,
     if (error.sqlstate.starts_with("23")) {
         std::string_view table = name_after(error.message, "relation");
         if (table.empty()) table = name_after(error.message, "table");
-        write_field('s', "public");
-        write_field('t', table);
+        if (split && !table.empty()) {
+            const auto [schema, name] = split(table);
+            write_field('s', schema);
+            write_field('t', name);
+        }
         write_field('c', name_after(error.message, "column"));
         write_field('n', name_after(error.message, "constraint"));
     }
