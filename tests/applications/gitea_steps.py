@@ -139,7 +139,9 @@ def again() -> None:
         api("DELETE", REPOSITORY)
         api("DELETE", "/admin/users/bob?purge=true")
     report = gitea("doctor", "check", "--run", "check-db-version", "--run", "check-db-consistency", "--color=false")
-    print([line for line in report.splitlines() if "[E]" in line or "[C]" in line or line == "OK"])
+    # Gitea's warning about the root user has a timestamp, and does not concern the database.
+    lines = [line for line in report.splitlines() if "using the root user" not in line]
+    print([line for line in lines if "[E]" in line or "[C]" in line or line == "OK"])
     show('SELECT name, num_repos FROM "user" ORDER BY id', "SELECT count(*) FROM issue")
 
 
