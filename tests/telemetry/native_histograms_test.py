@@ -150,3 +150,25 @@ def test_a_rule_records_histograms_on_a_node_without_classic_series(tmp_path):
         assert export(node, "took", data_point(now, [1.1, 2.5], 3), data_point(now, [7], 2, "b")) == "{}"
         eventually(lambda: query(node.http_port, "took:sum == sum(took) / 3"), "the histogram is recorded")
         assert Client(node.http_port).get("/api/v1/label/__name__/values")["data"] == ["took", "took:sum"]
+
+
+def test_a_derived_bucket_is_not_added_to_the_one_that_prometheus_sends(node):
+    assert export(node, "both", data_point(NOW - 30, [0.7, 1.5, 1.5, 1.5], 0)) == "{}"
+    for at in NOW - 15, NOW - 30:
+        with connect(node) as sql:
+            sql.execute(
+                f"""INSERT INTO dlog_metrics (timestamp, name, labels, value)
+                VALUES (to_timestamp({at}), 'both_bucket', '{{"host":"a","le":"1.0"}}', 1)"""
+            )
+        assert value(node, "histogram_quantile(0.5, sum by (le) (both_bucket))", at) == pytest.approx(4 / 3)
+
+
+@pytest.mark.full
+def test_a_counter_that_resets_into_new_buckets_at_each_sample_is_summed_once(node):
+    assert export(node, "first", data_point(NOW, [1.5], 0)) == "{}"  # creates the table
+    count = 100_000
+    first_ms = NOW * 1000 - count + 1
+    rows = [{"name": "restless", "timestamp": time_text((first_ms + i) * 1000),
+             "histogram": {"count": 1, "sum": 1, "schema": 20, "positive": {str(i): 1}}} for i in range(count)]
+    dlog(node, "produce", "dlog_metrics", given="".join(json.dumps(row) + "\n" for row in rows))
+    assert value(node, "histogram_count(increase(restless[100s]))") == pytest.approx(count, rel=1e-3)

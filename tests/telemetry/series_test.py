@@ -6,6 +6,7 @@ import random
 import time
 
 import pytest
+from alert_tools import rules_of, write_rules
 from node import Node, NodeCluster
 from readers import Client, dlog
 from sql_clients import connect
@@ -167,7 +168,7 @@ def test_a_topic_of_an_earlier_version_gets_the_new_columns_and_its_series_are_l
         send(node, counter("late", point(NOW - 60, asInt=2), point(NOW, asInt=3)))
         assert values(node, "late_total") == [5]
         columns = [column.name for column in sql.execute("SELECT * FROM dlog_metrics LIMIT 0").description]
-        assert columns[-3:] == ["own", "histogram", "delta_id"]
+        assert columns[-4:] == ["own", "histogram", "delta_id", "delta"]
         assert "name,labels,timestamp" in dlog(node, "topic", "describe", "dlog_metrics")
 
 
@@ -207,3 +208,25 @@ def test_deltas_survive_retries_on_other_nodes_and_restarts(tmp_path):
         for node in nodes:
             for query in "sales_total", "increase(sales_total[1h])":
                 eventually(lambda: values(node, query), query, equals=[63], ignoring=AssertionError)
+
+
+@pytest.mark.full
+def test_a_total_that_may_lack_deleted_deltas_is_reported(tmp_path):
+    rules = [{"record": "paid:all", "expr": "sum(paid_total)"}, {"record": "paid:new", "expr": "rate(paid_total[1h])"}]
+    with Node(tmp_path / "node", {"alerts-rules": write_rules(tmp_path / "rules.yml", *rules)}) as node:
+        now = int(time.time())
+
+        def warnings(query: str) -> str:
+            return str(Client(node.http_port).get("/api/v1/query", {"query": query}).get("warnings", ""))
+
+        for second in now - 2, now - 1:
+            send(node, counter("paid", point(second, 1, asInt=5)))
+        with connect(node) as sql:
+            # An older node ignores rows without a value, so it cannot misread a copy of the topic.
+            stored = sql.execute("SELECT value, delta FROM dlog_metrics WHERE name = 'paid_total'").fetchall()
+            assert stored == [(None, 5), (None, 5)]
+        assert warnings("paid_total") == ""
+        dlog(node, "topic", "erase", "dlog_metrics", "--partition", "0", "--before", "1")
+        assert "retention has deleted" in warnings("paid_total")
+        assert warnings("increase(paid_total[1m])") == warnings("irate(paid_total[1m])") == ""
+        eventually(lambda: [rule["health"] for rule in rules_of(node.http_port)], "a rule fails", equals=["err", "ok"])

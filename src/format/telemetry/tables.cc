@@ -16,7 +16,7 @@ constexpr std::string_view kSpanColumns =
     "trace_state TEXT";
 constexpr std::string_view kSampleColumns =
     "timestamp TIMESTAMP WITH TIME ZONE, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN, "
-    "exemplars JSON, histogram JSON, delta_id BIGINT";
+    "exemplars JSON, histogram JSON, delta_id BIGINT, delta DOUBLE";
 constexpr std::string_view kLogColumns =
     "timestamp TIMESTAMP WITH TIME ZONE, severity TEXT, service TEXT, message TEXT, "
     "trace_id TEXT, span_id TEXT, event_name TEXT, severity_number INTEGER, severity_text TEXT, "

@@ -52,6 +52,11 @@ Result<Vector> parse_query_response(std::string_view body) {
     if (const Json& error = member(answer, "error"); error.is_string()) {
         return unexpected(error.get<std::string>());
     }
+    for (const Json& warning : member(answer, "warnings")) {
+        if (warning.is_string() &&
+            warning.get_ref<const std::string&>().contains(promql::kPartialTotals))
+            return unexpected(std::string(promql::kPartialTotals));
+    }
     const Json& data = member(answer, "data");
     const Json& type = member(data, "resultType");
     const Json& result = member(data, "result");

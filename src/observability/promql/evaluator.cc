@@ -19,6 +19,10 @@
 namespace dlog::promql {
 namespace {
 
+constexpr std::string_view kRelativeFunctions[] = {
+    "absent_over_time", "changes", "count_over_time",   "delta", "deriv", "idelta",
+    "increase",         "irate",   "present_over_time", "rate",  "resets"};
+
 /// The time windows that a selector or subquery reads. Each window excludes its start.
 struct Windows {
     /// The end of each step's window. With `@`, the grid's step is 0.
@@ -29,6 +33,8 @@ struct Windows {
     std::int64_t before_ms = 0;
     std::int64_t after_ms = 0;
     bool keeps_deltas = false;  ///< as in `Selection`
+    /// False if adding a constant to all samples would not change the result.
+    bool needs_totals = true;
 };
 
 /// Computes the value of a step from the points in its window. There is at least one point.
@@ -278,6 +284,8 @@ class Evaluator {
                 continue;
             }
             DLOG_TRY(read);
+            if (found.has_partial_totals && windows.needs_totals)
+                context_.warn(selector, std::string(kPartialTotals));
             const std::size_t bytes = found.bytes();
             DLOG_TRY(context_.hold(bytes));
             std::vector<Series> all = std::move(found).finish();
@@ -367,6 +375,7 @@ class Evaluator {
         DLOG_TRY_ASSIGN(Windows windows, windows_of(range.window, grid));
         windows.keeps_deltas = (call.text == "rate" || call.text == "increase") &&
                                range.window.edges == Window::Edges::kPlain;
+        windows.needs_totals = std::ranges::count(kRelativeFunctions, call.text) == 0;
         RangeFunction sum("sum_over_time");
         const double seconds =
             call.text == "rate" ? static_cast<double>(windows.range_ms) / 1000 : 1;

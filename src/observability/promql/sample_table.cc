@@ -124,9 +124,9 @@ Result<std::set<std::string>> SampleTable::names(const Selection& selection) {
 }
 
 Result<void> SampleTable::read(const std::string& condition, const TakeSample& take) {
-    const std::string columns = std::string(kSeriesColumns) +
-                                ", \"timestamp\"::TIMESTAMPTZ, value::FLOAT8, is_stale::BOOLEAN, " +
-                                column("histogram") + "::TEXT, " + column("delta_id") + "::BIGINT";
+    const std::string columns = std::string(kSeriesColumns) + ", \"timestamp\"::TIMESTAMPTZ, " +
+                                number() + ", is_stale::BOOLEAN, " + column("histogram") +
+                                "::TEXT, " + column("delta_id") + "::BIGINT";
     const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
         for (std::size_t row = 0; row < chunk.row_count; ++row) {
             SampleRow sample{api::text_at(chunk, 0, row), api::text_at(chunk, 1, row),
@@ -223,8 +223,8 @@ Result<void> SampleTable::read_earlier_deltas(const Selection& selection,
                                               const std::set<std::string>& names,
                                               const TakeSum& take) {
     const std::string distinct = statement(
-        "DISTINCT name::TEXT AS name, labels::TEXT AS labels, epoch_ms(\"timestamp\"), delta_id, "
-        "value::FLOAT8 AS value, CASE WHEN value IS NULL THEN " +
+        "DISTINCT name::TEXT AS name, labels::TEXT AS labels, epoch_ms(\"timestamp\"), delta_id, " +
+            number() + " AS amount, CASE WHEN " + number() + " IS NULL THEN " +
             column("histogram") + "::TEXT END AS histogram",
         time_condition(INT64_MIN, selection.first_ms - 1) + name_condition(names) +
             label_conditions(selection.filter) +
@@ -244,14 +244,14 @@ Result<void> SampleTable::read_earlier_deltas(const Selection& selection,
         return {};
     };
     return api::read_rows(source_,
-                          "SELECT name, labels, histogram, sum(value)::FLOAT8, count(*)::FLOAT8 "
+                          "SELECT name, labels, histogram, sum(amount)::FLOAT8, count(*)::FLOAT8 "
                           "FROM (" +
                               distinct + ") AS deltas GROUP BY 1, 2, 3",
                           take_rows);
 }
 
 std::string SampleTable::is_sample() const {
-    return "(value IS NOT NULL OR is_stale OR " + column("histogram") + " IS NOT NULL)";
+    return "(" + number() + " IS NOT NULL OR is_stale OR " + column("histogram") + " IS NOT NULL)";
 }
 
 }  // namespace dlog::promql

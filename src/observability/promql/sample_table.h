@@ -78,6 +78,10 @@ class SampleTable {
     [[nodiscard]] std::string column(std::string_view name) const {
         return std::string(topic_ && topic_->find_field(name) != nullptr ? name : "NULL");
     }
+    /// Returns an expression for the float of a row, be it a sample or an increment.
+    [[nodiscard]] std::string number() const {
+        return "coalesce(value::FLOAT8, " + column("delta") + "::FLOAT8)";
+    }
     /// Returns a condition that excludes the rows that hold only exemplars.
     [[nodiscard]] std::string is_sample() const;
     /// Returns the metric names in the selection's time range that pass its `__name__` matchers.

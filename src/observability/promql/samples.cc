@@ -45,7 +45,15 @@ Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
         DLOG_TRY_ASSIGN(const std::size_t count, rows.select(rest, into));
         counts_.from_sql += count;
     }
-    return selection.keeps_deltas ? Result<void>() : accumulate_deltas(selection, rows, into);
+    into.remove_derived_buckets();
+    if (selection.keeps_deltas || into.delta_series().empty()) return {};
+    DLOG_TRY(accumulate_deltas(selection, rows, into));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, log_.find(kSampleTopic));
+    if (topic == nullptr) return {};
+    DLOG_TRY_ASSIGN(const contract::TopicCuts cuts, log_.ranges({&topic, 1}));
+    into.has_partial_totals =
+        std::ranges::any_of(cuts.front(), [](const auto& range) { return range.first > 0; });
+    return {};
 }
 
 Result<SampleTable> Samples::table() {

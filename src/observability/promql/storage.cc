@@ -8,6 +8,7 @@
 #include "api/failure.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "promql/text.h"
 
 namespace dlog::promql {
 namespace {
@@ -122,6 +123,27 @@ Result<void> SeriesSet::add_delta(Series& series, Delta delta, HistogramPool poo
     if (is_full()) return std::unexpected(too_many_samples());
     series.deltas.push_back(delta);
     return {};
+}
+
+void SeriesSet::remove_derived_buckets() {
+    for (auto& [key, scraped] : series_) {
+        const std::string_view text = scraped.labels.get("le");
+        if (!text.ends_with(".0") && !text.contains('e')) continue;
+        const std::optional<double> bound = parse_value(text);
+        if (!bound || !scraped.labels.get(kNameLabel).ends_with("_bucket")) continue;
+        const auto derived = series_.find(scraped.labels.with("le", plain_text(*bound)).key());
+        if (derived == series_.end() || derived->first == key) continue;
+        sort_points(scraped.points, scraped.histograms);
+        std::vector<Point>& points = derived->second.points;
+        for (std::size_t i = 0, count = points.size(); i < count; ++i) {
+            const auto later = points_between(scraped.points, points[i].ms, INT64_MAX);
+            if (later.empty() || !is_float(later.front().value)) continue;
+            if (later.front().ms == points[i].ms)
+                points[i].value = kAbsent;
+            else if (points.back().ms != later.front().ms)
+                points.push_back({later.front().ms, kAbsent});
+        }
+    }
 }
 
 std::vector<Series> SeriesSet::finish() && {

@@ -117,6 +117,14 @@ class SeriesSet {
     /// Charges a histogram's memory, and returns the value that refers to it in `series`.
     [[nodiscard]] Result<double> keep(Series& series, HistogramPtr histogram);
 
+    /// Prometheus may send both forms of a histogram. Ends a bucket that was derived from the
+    /// native form, with `le="1"`, at each sample of Prometheus' own `le="1.0"`, because quantiles
+    /// would add the two.
+    void remove_derived_buckets();
+
+    /// The running totals of delta series may lack deltas that the storage has deleted.
+    bool has_partial_totals = false;
+
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     /// True if a call failed on the memory limit. A shorter time range may fit.
     [[nodiscard]] bool is_full() const { return bytes_ > bytes_max_; }

@@ -18,6 +18,11 @@ inline constexpr std::int64_t kDurationMsMax = INT64_MAX / 1'000'000;
 
 /// Parses values such as "1.5", "1e-3", "+Inf" and "NaN". Returns nothing for invalid input.
 [[nodiscard]] std::optional<double> parse_value(std::string_view text);
+/// A warning of a query, and an error of a rule, whose consumers would not see a warning.
+inline constexpr std::string_view kPartialTotals =
+    "the total of a delta metric may lack samples that retention has deleted: use rate, increase "
+    "or absent_over_time";
+
 /// Formats a value for the HTTP API: "0.25", "1e-07", "+Inf", "NaN".
 [[nodiscard]] std::string value_text(double value);
 /// Like `value_text`, but never with an exponent.
