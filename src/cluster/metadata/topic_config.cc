@@ -155,9 +155,8 @@ std::expected<void, std::string> check_row_ids(const ConfigMap& topic, const Con
 /// Whether the topic is a table that relies on the default cleanup policy. A node can restart with
 /// another default, under which retention would delete the table's rows.
 bool inherits_compaction(const ConfigMap& topic) {
-    return !topic.contains("cleanup.policy") &&
-           (topic.contains(schema::kLiveQuerySetting) || has_primary_key(topic) ||
-            has_row_ids(topic));
+    return !topic.contains("cleanup.policy") && (topic.contains(schema::kLiveQuerySetting) ||
+                                                 has_primary_key(topic) || has_row_ids(topic));
 }
 
 /// Returns an error message if the settings conflict with the topic's SQL data model.
@@ -344,6 +343,12 @@ std::expected<void, std::string> check_immutable(const ConfigMap& present, const
         return std::unexpected(
             "Configuration compaction.strategy can only be set at topic creation. Create a new "
             "topic, and copy the records into it.");
+    }
+    // A mirror may return to an earlier definition of its source.
+    if (has_row_ids(present) && model_of(next) == "log" && mirror_source_of(next).empty()) {
+        return std::unexpected(
+            "A table with row ids cannot become a log, which would show its deleted and replaced "
+            "rows again. Copy it with CREATE TABLE ... AS.");
     }
     std::string_view changed;
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;

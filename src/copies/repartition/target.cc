@@ -148,6 +148,8 @@ Router::Router(const transfer::TopicDefinition& source, std::int32_t partition_c
 std::optional<std::int32_t> Router::route(std::optional<ByteView> key,
                                           std::int32_t old_partition) const {
     DLOG_ASSERT(old_partition >= 0 && old_partition < old_count_, old_partition, old_count_);
+    // A record from before the table had keys is no row, and a compacted topic would reject it.
+    if (!key && is_keyed_) return std::nullopt;
     if (!key) return old_partition % new_count_;
     const std::int32_t partition = partition_for_key(*key, new_count_);
     if (!is_keyed_ || partition_for_key(*key, old_count_) == old_partition) return partition;

@@ -5,8 +5,11 @@
 #include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
+#include "control/catalog_calls.h"
+#include "metadata/features.h"
 #include "names/databases.h"
 #include "names/names.h"
+#include "port/clock.h"
 #include "schema/object.h"
 #include "supervisor/privileges.h"
 #include "supervisor/topic_settings.h"
@@ -16,22 +19,12 @@ namespace {
 
 bool is_database(const node::TopicView& view) {
     return !view.is_hidden() && view.topic->name.ends_with("..") &&
-           !setting_of(view, schema::kObjectSetting).empty();
+           schema::object_kind(setting_of(view, schema::kObjectSetting)) == "database";
 }
 
-}  // namespace
-
-bool has_database(const node::Core& core, std::string_view name) {
-    const std::string topic = names::database_topic(name);
-    const node::TopicView* const view = core.view->find(std::string_view(topic));
-    return view != nullptr && is_database(*view) && names::check_namespace_name("database", name);
-}
-
-contract::Result<std::string> select_database(const node::Core& core, const access::Caller& caller,
-                                              std::string_view name, std::string_view user) {
-    if (name.empty() || names::is_default_database(name)) return std::string();
-    if (core.view == nullptr)
-        return contract::fail(sqlstate::kCannotConnectNow, "the node is starting");
+contract::Result<std::string> select_known_database(const node::Core& core,
+                                                    const access::Caller& caller,
+                                                    std::string_view name, std::string_view user) {
     if (has_database(core, name)) {
         if (Privileges(core, caller).may(access::Operation::kDescribe, names::database_topic(name)))
             return std::string(name);
@@ -47,6 +40,31 @@ contract::Result<std::string> select_database(const node::Core& core, const acce
         "database " + in_quotes(printable(name.substr(0, 100)), '"') + " does not exist",
         "Connect to the default database \"dlog\", or run CREATE DATABASE there. If the database "
         "exists, you need GRANT CONNECT on it.");
+}
+
+}  // namespace
+
+bool has_database(const node::Core& core, std::string_view name) {
+    const std::string topic = names::database_topic(name);
+    const node::TopicView* const view = core.view->find(std::string_view(topic));
+    return view != nullptr && is_database(*view) && names::check_namespace_name("database", name);
+}
+
+port::Task<contract::Result<std::string>> select_database(node::Core* core, access::Caller caller,
+                                                          std::string name, std::string user) {
+    constexpr Duration kWait = seconds(5);
+    if (name.empty() || names::is_default_database(name)) co_return std::string();
+    if (core->view == nullptr)
+        co_return contract::fail(sqlstate::kCannotConnectNow, "the node is starting");
+    auto known = select_known_database(*core, caller, name, user);
+    if (known == name || core->view->state().feature_level() < metadata::kNamespacesLevel)
+        co_return known;
+    // Another node may just have created the database, or granted access to it.
+    if (!co_await control::catch_up_with_controller(core, core->ports.clock.now() + kWait))
+        co_return contract::fail(sqlstate::kCannotConnectNow,
+                                 "cannot look up the database: the controller is unavailable",
+                                 "Try again, or connect to the default database \"dlog\".");
+    co_return select_known_database(*core, caller, name, user);
 }
 
 }  // namespace dlog::supervisor

@@ -7,6 +7,7 @@
 #include "access/principal.h"
 #include "contract/error.h"
 #include "node/core.h"
+#include "port/task.h"
 
 namespace dlog::supervisor {
 
@@ -14,10 +15,11 @@ namespace dlog::supervisor {
 
 /// Returns `name` if it is a created database that the caller may describe, or an empty string if
 /// it selects the default database. Otherwise fails with 3D000. `user` is the name that the client
-/// has sent, which libpq also uses as the default name of the database.
-[[nodiscard]] contract::Result<std::string> select_database(const node::Core& core,
-                                                            const access::Caller& caller,
-                                                            std::string_view name,
-                                                            std::string_view user = {});
+/// has sent, which libpq also uses as the default name of the database. Fails with 57P03 if this
+/// node does not know the database, and no controller says whether it exists.
+[[nodiscard]] port::Task<contract::Result<std::string>> select_database(node::Core* core,
+                                                                        access::Caller caller,
+                                                                        std::string name,
+                                                                        std::string user = {});
 
 }  // namespace dlog::supervisor

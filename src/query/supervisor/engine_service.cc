@@ -75,7 +75,8 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
                                                                           wire::SessionKind kind) {
     node::Core& core = *settings_.cores.at(home.core().value);
     if (auto* const statement = std::get_if<wire::HttpStatement>(&kind)) {
-        DLOG_CO_TRY_ASSIGN(statement->database, select_database(core, caller, statement->database));
+        DLOG_CO_TRY_ASSIGN(statement->database,
+                           co_await select_database(&core, caller, statement->database));
     }
     Privileges privileges(core, std::move(caller));
     ClientSession::FindLane find = [this, core = &core, name = privileges.name(),

@@ -5,6 +5,7 @@
 #include "base/sqlstate.h"
 #include "client/copies.h"
 #include "client/producer/producer.h"
+#include "contract/writer.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/copy_origin.h"
 #include "record/expectation.h"
@@ -106,6 +107,12 @@ contract::Error engine_error(const client::Error& error) {
 }
 
 contract::Error catalog_error(const metadata::Rejection& rejection) {
+    // A schema has a member that its DROP did not see. The statement's next run can see it.
+    if (rejection.code == ErrorCode::kInvalidUpdateVersion) {
+        contract::Error error = contract::outdated_definition("a schema");
+        error.message = "could not serialize access: " + rejection.message;
+        return error;
+    }
     if (rejection.code == metadata::kCatalogConflict) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "could not serialize access due to concurrent DDL",

@@ -176,9 +176,10 @@ class StartupPhase {
         output.c_string(guard_.core.shared.dir.meta.cluster_id);
         output.end();
         if (!co_await send(&output)) co_return false;
-        auto database = supervisor::select_database(
-            guard_.core, client_.caller,
-            startup->database.empty() ? startup->user : startup->database, startup->user);
+        const std::string user(startup->user);
+        const std::string name(startup->database.empty() ? startup->user : startup->database);
+        auto database =
+            co_await supervisor::select_database(&guard_.core, client_.caller, name, user);
         if (!database) co_return co_await reject(std::move(database).error());
         client_.database = *std::move(database);
         co_return true;

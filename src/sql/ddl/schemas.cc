@@ -169,7 +169,8 @@ Done rename_schema(Database& database, const TopicPtr& schema, const std::string
     DLOG_TRY_ASSIGN(const TopicPtr created, database.find(prefix));
     if (created != nullptr && !schema->owner.empty() && schema->owner != created->owner)
         DLOG_TRY(database.set_owner(created, schema->owner));
-    return database.purge(schema);
+    // The controller rejects new members of a dropped schema, but cannot know a purged one.
+    return database.drop(schema);
 }
 
 }  // namespace
@@ -269,7 +270,7 @@ Done drop_members(Database& database, const std::string& prefix, bool cascades) 
     return drop_listed(database, prefix, prefix, cascades, false);
 }
 
-Result<std::string> prefix_of(Database& database, const std::string& name) {
+Result<names::Name> split_name(Database& database, const std::string& name) {
     std::optional<contract::Error> error;
     names::Name parts = names::name_of(name, [&](const std::string& prefix) {
         const auto topic = database.find(prefix);
@@ -277,6 +278,11 @@ Result<std::string> prefix_of(Database& database, const std::string& name) {
         return topic && *topic && is_namespace_topic(**topic);
     });
     if (error) return Failure(*std::move(error));
+    return parts;
+}
+
+Result<std::string> prefix_of(Database& database, const std::string& name) {
+    DLOG_TRY_ASSIGN(const names::Name parts, split_name(database, name));
     return names::schema_topic(parts.database, parts.schema);
 }
 

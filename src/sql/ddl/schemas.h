@@ -8,6 +8,7 @@
 #include "base/sql_reader.h"
 #include "ddl/database.h"
 #include "ddl/table.h"
+#include "names/names.h"
 
 namespace dlog::ddl {
 
@@ -19,6 +20,8 @@ namespace dlog::ddl {
 /// describe them, but not that topic. Without `cascades`, fails with 2BP01 if there are any.
 [[nodiscard]] Done drop_members(Database& database, const std::string& prefix, bool cascades);
 
+/// Returns the database, the schema and the own name of an object.
+[[nodiscard]] Result<names::Name> split_name(Database& database, const std::string& name);
 /// Returns the part of a full name that its database and schema contribute. Indexes and constraints
 /// are stored without it.
 [[nodiscard]] Result<std::string> prefix_of(Database& database, const std::string& name);

@@ -26,6 +26,7 @@
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
+#include "ddl/user_types.h"
 #include "ddl/views.h"
 #include "schema/sql_parts.h"
 
@@ -230,7 +231,8 @@ Done undrop_table(Database& database, SqlReader& reader) {
         DLOG_TRY_ASSIGN(to, local_name(database, to));
         if (to != index) DLOG_TRY(rename_constraint(database, table, index, to));
     }
-    return restore_foreign_keys(database, table, *old);
+    DLOG_TRY(restore_foreign_keys(database, table, *old));
+    return refresh_types(database, name);
 }
 
 }  // namespace dlog::ddl

@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
+#include "ddl/recorded_columns.h"
 #include "ddl/relations.h"
 #include "ddl/schemas.h"
 #include "ddl/statement.h"
@@ -321,7 +322,8 @@ Done update_table(Database& database, const std::string& name, const UserType& k
         DLOG_TRY(check_no_materialized_view(database, name, field.name));
         DLOG_TRY(check_not_live(*table.topic));
     }
-    return save_table(database, table);
+    DLOG_TRY(save_table(database, table));
+    return known.name == type.name ? Done() : record_columns_above(database, name, {});
 }
 
 Done update_copies(Database& database, const std::string& old_name, const UserType& type) {
@@ -337,10 +339,6 @@ Done update_copies(Database& database, const std::string& old_name, const UserTy
         replace_enum(domain->base, type);
         DLOG_TRY(save_type(database, topic, *domain));
     }
-    // A user who is denied an unused name may be unable to describe some tables.
-    if (database.missing("dlog_unused_name").sqlstate == sqlstate::kInsufficientPrivilege)
-        database.notice("tables that you may not describe keep the previous definition of " +
-                        quoted(old_name));
     return {};
 }
 
@@ -535,6 +533,18 @@ Done set_domain(Database& database, Table& table, const std::string& column,
     field.domain = domain;
     if (inherits) DLOG_TRY(set_default(database, field, {}));
     return check_domain_values(database, table.name, field);
+}
+
+Done refresh_types(Database& database, const std::string& table) {
+    DLOG_TRY_ASSIGN(const Table restored, read_table(database, table));
+    for (const contract::Field& field : restored.fields) {
+        for (const auto& copy : {schema::enum_of(field.type), schema::parse_domain(field.domain)}) {
+            if (!copy) continue;
+            DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, copy->name));
+            if (stored) DLOG_TRY(update_table(database, table, stored->type, stored->type));
+        }
+    }
+    return {};
 }
 
 Done check_domain_values(Database& database, const std::string& table,

@@ -37,6 +37,8 @@ inline constexpr std::string_view kDomainFunction = "dlog_domain";
 /// not save the table.
 [[nodiscard]] Done set_domain(Database& database, Table& table, const std::string& column,
                               const std::string& domain);
+/// Gives the columns of a restored table the present definitions of their types.
+[[nodiscard]] Done refresh_types(Database& database, const std::string& table);
 /// Fails if a value of the column, as it is saved, violates the domain that `field` has.
 [[nodiscard]] Done check_domain_values(Database& database, const std::string& table,
                                        const contract::Field& field);

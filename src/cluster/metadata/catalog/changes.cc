@@ -17,6 +17,7 @@
 #include "metadata/relation_names.h"
 #include "metadata/state.h"
 #include "metadata/topic_name.h"
+#include "schema/object.h"
 
 namespace dlog::metadata {
 
@@ -127,6 +128,70 @@ std::expected<void, Rejection> check_next_names(const State& state, const Pendin
     return {};
 }
 
+bool is_sql_namespace(const ConfigMap& topic) {
+    const auto found = topic.find(schema::kObjectSetting);
+    const std::string_view kind = found == topic.end() ? "" : schema::object_kind(found->second);
+    return kind == "schema" || kind == "database";
+}
+
+/// The name of a schema or database is the prefix of its members (docs/decisions/0065-schemas.md).
+bool is_namespace_member(std::string_view name, std::string_view prefix) {
+    return name.size() > prefix.size() && name.starts_with(prefix) &&
+           (prefix.ends_with("..") || name[prefix.size()] != '.');
+}
+
+/// Whether the change gives a name in the namespace to a topic. A copy follows its source.
+bool adds_member(const State& state, const PendingChange& change, std::string_view prefix) {
+    return std::ranges::any_of(change.topics, [&](const PendingTopic& one) {
+        const TopicPtr topic = state.topic(one.id);
+        const Definition& next = one.next.definition;
+        return topic != nullptr && next.visibility == Visibility::kVisible &&
+               !keeps_name(*topic, next) && is_namespace_member(next.name, prefix) &&
+               !topic->configs.contains(kMirrorSourceSetting);
+    });
+}
+
+std::expected<void, Rejection> check_no_members(const State& state, const TopicState& space,
+                                                const std::set<TopicId>& leaving) {
+    for (const auto& [id, other] : state.pending_changes())
+        if (adds_member(state, *other, space.name)) return std::unexpected(pending_conflict(space));
+    for (const auto& [name, topic] : state.topics()) {
+        if (leaving.contains(topic->id) || !is_namespace_member(name, space.name)) continue;
+        return reject(ErrorCode::kInvalidUpdateVersion,
+                      "'" + space.name +
+                          "' has objects that were created concurrently, or that "
+                          "you may not drop");
+    }
+    return {};
+}
+
+/// A member that outlived its schema or database would silently become a table of `public`. Only
+/// the controller can order the DROP of a namespace and the creation of a member.
+std::expected<void, Rejection> check_namespaces(const State& state, const PendingChange& change,
+                                                const std::set<TopicId>& leaving) {
+    for (const auto& [name, space] : state.topics()) {
+        const Definition& current = space->catalog.current;
+        if (current.visibility == Visibility::kNew || !is_sql_namespace(space->configs)) continue;
+        const auto replaces = [&](const PendingTopic& one) {
+            const Definition& next = one.next.definition;
+            return next.visibility == Visibility::kVisible && next.name == current.name;
+        };
+        if (std::ranges::any_of(change.topics, replaces)) continue;
+        const TopicPtr holder = state.topic(current.name);
+        const bool is_gone = holder == nullptr || leaving.contains(holder->id);
+        if (is_gone && holder == space && !space->configs.contains(kMirrorSourceSetting))
+            DLOG_TRY(check_no_members(state, *space, leaving));
+        if (!adds_member(state, change, current.name)) continue;
+        if (is_gone)
+            return reject(ErrorCode::kInvalidTopicException,
+                          "The schema or database '" + current.name +
+                              "' was dropped or renamed. "
+                              "Create it again, or choose a name without this prefix.");
+        if (holder->catalog.is_pending()) return std::unexpected(pending_conflict(*holder));
+    }
+    return {};
+}
+
 std::expected<PendingChange, Rejection> plan_change(const State& state, const Prepare& request,
                                                     const BrokerRules& rules) {
     if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
@@ -164,6 +229,9 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
         pending.topics.push_back({change.id, std::move(next)});
     }
     DLOG_TRY(check_next_names(state, pending, leaving));
+    // A validation covers only one of a transaction's changes.
+    if (!request.validate_only && !leaving.empty())
+        DLOG_TRY(check_namespaces(state, pending, leaving));
     return pending;
 }
 
