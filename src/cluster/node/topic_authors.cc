@@ -1,6 +1,7 @@
 #include "node/topic_authors.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 
 #include "access/caller_text.h"
@@ -13,6 +14,7 @@
 #include "metadata/settings/external_settings.h"
 #include "node/core.h"
 #include "schema/live.h"
+#include "schema/object.h"
 #include "schema/pipeline.h"
 
 namespace dlog::node {
@@ -35,6 +37,21 @@ bool names_origin(const metadata::NewTopic& topic) {
         is_verified |= name == "verification" && metadata::parse_boolean(*value).value_or(true);
     }
     return has_origin && is_verified;
+}
+
+/// The first database ends the rule that every name connects to the default one, which can lock out
+/// the clients of all other users.
+bool is_first_database(const Core& core, const metadata::NewTopic& topic) {
+    const auto is_database = [](const auto& setting) {
+        const std::optional<std::string_view> value = setting.second;
+        return setting.first == schema::kObjectSetting &&
+               schema::object_kind(value.value_or("")) == "database";
+    };
+    return std::ranges::any_of(topic.configs, is_database) &&
+           std::ranges::none_of(core.view->topics(), [&](const auto& other) {
+               return other.second->topic->name.ends_with("..") &&
+                      std::ranges::any_of(other.second->topic->configs, is_database);
+           });
 }
 
 std::string stored_caller(const Core& core, const access::Caller& caller) {
@@ -61,6 +78,11 @@ bool authorize_settings(const Core& core, const access::Caller& caller, metadata
     if (metadata::is_mirror_journal(topic.name) &&
         !core.view->state().rules().may(core.config.access, caller, access::Operation::kWrite,
                                         access::ResourceType::kTopic, topic.name)) {
+        return false;
+    }
+    if (is_first_database(core, topic) &&
+        !core.view->state().rules().may(core.config.access, caller, access::Operation::kCreate,
+                                        access::ResourceType::kCluster, access::kClusterName)) {
         return false;
     }
     std::erase_if(topic.configs, [](const auto& config) {

@@ -20,6 +20,7 @@
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/access_calls.h"
+#include "supervisor/requests/hidden_dependents.h"
 #include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/topic_settings.h"
@@ -220,6 +221,7 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
     if (removal != Removal::kNone) {
         next.visibility = removal == Removal::kDrop ? metadata::Visibility::kDropped
                                                     : metadata::Visibility::kDeleted;
+        DLOG_TRY(check_hidden_dependents(log_, *topic, next));
         plan.deleted_partitions += topic->topic->partitions.size();
         plan.change.topics.push_back(std::move(next));
         return {};
@@ -255,6 +257,7 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
         next.settings.back().operation = metadata::ConfigOperation::kSet;
         next.settings.back().value = as_text(value);
     }
+    DLOG_TRY(check_hidden_dependents(log_, *topic, next));
     plan.change.topics.push_back(std::move(next));
     return {};
 }

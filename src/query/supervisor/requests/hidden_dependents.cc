@@ -1,0 +1,134 @@
+#include "supervisor/requests/hidden_dependents.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ascii.h"
+#include "base/sql_reader.h"
+#include "base/sqlstate.h"
+#include "names/binding.h"
+#include "schema/authors.h"
+#include "schema/columns.h"
+#include "schema/object.h"
+#include "schema/user_types.h"
+#include "supervisor/topic_settings.h"
+
+namespace dlog::supervisor {
+namespace {
+
+std::vector<schema::Column> declared_columns(std::string_view setting) {
+    return schema::parse_columns(setting).value_or(std::vector<schema::Column>());
+}
+
+std::optional<std::string> new_setting(const metadata::TopicChange& change, std::string_view name) {
+    for (const auto& setting : change.settings)
+        if (setting.name == name) return setting.value;
+    return std::nullopt;
+}
+
+/// Returns the old and the new names of the renamed columns.
+std::vector<std::string> renamed_columns(const node::TopicView& topic,
+                                         const metadata::TopicChange& change) {
+    std::vector<std::string> names;
+    const auto next = new_setting(change, schema::kSetting);
+    if (!next) return names;
+    std::map<std::string, std::string> by_member;
+    for (const schema::Column& column : declared_columns(setting_of(topic, schema::kSetting)))
+        by_member.emplace(column.member(), column.name);
+    for (const schema::Column& column : declared_columns(*next))
+        if (const auto old = by_member.find(column.member());
+            old != by_member.end() && old->second != column.name)
+            names.insert(names.end(), {lower_ascii(old->second), lower_ascii(column.name)});
+    std::ranges::sort(names);
+    return names;
+}
+
+bool mentions_any(std::string_view sql, const std::vector<std::string>& sorted_names) {
+    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip())
+        if (std::ranges::binary_search(sorted_names, lower_ascii(reader.peek().value())))
+            return true;
+    return false;
+}
+
+bool sql_refers_to(std::string_view sql, names::Kind kind, std::string_view name) {
+    return std::ranges::any_of(names::find_references(sql), [&](const names::Reference& each) {
+        if (each.kind != kind || each.parts.empty()) return false;
+        const auto parts = each.form == names::Reference::Form::kLiteral
+                               ? names::parse_name(each.parts[0])
+                               : each.parts;
+        return !parts.empty() && equal_ignoring_case(parts.back(), name);
+    });
+}
+
+bool has_copy_of_type(const node::TopicView& other, const std::string& type) {
+    const auto is_it = [&](const auto& found) { return found && found->name == type; };
+    const auto domain =
+        schema::parse_user_type(other.topic->name, setting_of(other, schema::kObjectSetting));
+    if (domain) return is_it(schema::enum_of(domain->base));
+    const std::string_view columns = setting_of(other, schema::kSetting);
+    if (!columns.contains(type)) return false;
+    return std::ranges::any_of(declared_columns(columns), [&](schema::Column column) {
+        return is_it(schema::parse_domain(schema::split_domain(column.type))) ||
+               is_it(schema::enum_of(column.type));
+    });
+}
+
+}  // namespace
+
+contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::TopicView& topic,
+                                               const metadata::TopicChange& change) {
+    if (topic.is_hidden()) return {};
+    const std::string& name = topic.topic->name;
+    const std::string_view kind = schema::object_kind(setting_of(topic, schema::kObjectSetting));
+    const bool is_removed = change.visibility != metadata::Visibility::kVisible;
+    const bool is_renamed = !change.name.empty() && change.name != name;
+    const bool is_type = kind == "enum" || kind == "domain";
+    const bool checks_members = is_removed && (kind == "schema" || kind == "database");
+    const bool checks_name = is_renamed || (is_type && is_removed);
+    const bool checks_copies =
+        is_type && (checks_name || new_setting(change, schema::kObjectSetting));
+    const std::vector<std::string> columns = renamed_columns(topic, change);
+    if (!checks_members && !checks_name && !checks_copies && columns.empty()) return {};
+
+    const bool is_function = kind == "function" && name.ends_with(names::kFunctionEnding);
+    const std::string written =
+        name.substr(0, name.size() - (is_function ? names::kFunctionEnding.size() : 0));
+    const names::Kind used_as = is_type       ? names::Kind::kType
+                                : is_function ? names::Kind::kFunction
+                                              : names::Kind::kRelation;
+    // SQL whose author may not use the object does not work, and must not block its owner.
+    const auto has_working_reference = [&](const node::TopicView& other, std::string_view sql) {
+        const auto may_use = [&](const std::string& author) {
+            using enum contract::Privilege;
+            return log.is_granted(author, is_type ? kDescribe : kRead, name);
+        };
+        return !sql.empty() && (checks_name || mentions_any(sql, columns)) &&
+               sql_refers_to(sql, used_as, written) &&
+               std::ranges::all_of(
+                   schema::AuthorList(setting_of(other, schema::kAuthorsSetting)).of(sql), may_use);
+    };
+    const auto depends = [&](const node::TopicView& other) {
+        const std::string& own = other.topic->name;
+        // The prefix of a schema is also the start of that of a database with the same name.
+        if (checks_members)
+            return own.starts_with(name) && (kind == "database" || own[name.size()] != '.');
+        return (checks_copies && has_copy_of_type(other, name)) ||
+               has_working_reference(other, setting_of(other, kViewSetting)) ||
+               has_working_reference(other, setting_of(other, schema::kObjectSetting));
+    };
+    for (const auto& [id, other] : log.core().view->topics()) {
+        if (id == topic.topic->id || other->is_hidden() ||
+            log.may(access::Operation::kDescribe, other->topic->name) || !depends(*other))
+            continue;
+        return contract::fail(
+            sqlstate::kDependentObjectsStillExist,
+            "cannot change \"" + name + "\": an object that you may not describe depends on it",
+            "Ask an administrator to run the statement.");
+    }
+    return {};
+}
+
+}  // namespace dlog::supervisor
