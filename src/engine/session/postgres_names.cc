@@ -22,16 +22,22 @@
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
+#include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "namespaces/session_scope.h"
 #include "operators/ctid.h"
+#include "operators/row_locks.h"
 #include "syscatalog/pg_catalog.h"
 #include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
 #include "translate/column_names.h"
 #include "translate/operand_types.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
+#include "types/literals.h"
 #include "usertypes/type_lookup.h"
 
 namespace dlog::duck {
@@ -157,6 +163,39 @@ TableTree as_subquery(duckdb::TableFunctionRef& ref) {
                        subquery_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
 }
 
+/// Returns the output of a scalar subquery, or else the expression itself.
+const ParsedExpression& selected_value(const ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::SUBQUERY) return expression;
+    const auto& subquery = expression.Cast<duckdb::SubqueryExpression>();
+    const duckdb::QueryNode& query = *subquery.subquery->node;
+    if (subquery.subquery_type != duckdb::SubqueryType::SCALAR ||
+        query.type != duckdb::QueryNodeType::SELECT_NODE)
+        return expression;
+    return *query.Cast<duckdb::SelectNode>().select_list.at(0);
+}
+
+/// DuckDB's parser drops the alias of an INSERT's target unless the statement has ON CONFLICT.
+void restore_insert_alias(duckdb::SQLStatement& statement, std::string_view text) {
+    if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
+        return restore_insert_alias(*statement.Cast<duckdb::ExplainStatement>().stmt, text);
+    if (statement.type == duckdb::StatementType::PREPARE_STATEMENT)
+        return restore_insert_alias(*statement.Cast<duckdb::PrepareStatement>().statement, text);
+    if (statement.type != duckdb::StatementType::INSERT_STATEMENT) return;
+    auto& insert = statement.Cast<duckdb::InsertStatement>();
+    if (insert.table_ref || insert.returning_list.empty()) return;
+    SqlReader reader(text);
+    while (!reader.is_at_end() && !reader.take({"insert", "into"})) reader.skip();
+    do {
+        reader.skip();
+    } while (reader.take_sign('.'));
+    const auto alias = reader.take({"as"}) ? reader.take_name() : std::nullopt;
+    if (!alias) return;
+    auto target = duckdb::make_uniq<duckdb::BaseTableRef>();
+    target->table_name = insert.table;
+    target->alias = *alias;
+    insert.table_ref = std::move(target);
+}
+
 /// `array_agg(attname)` has the type `name[]`. Node.js drivers leave that type as a string, and
 /// Sequelize relies on it. Inside a statement names are plain strings, so only the outermost output
 /// columns are cast.
@@ -168,14 +207,15 @@ void type_lists_of_names(duckdb::SQLStatement& statement,
     duckdb::LogicalType name = duckdb::LogicalType::VARCHAR;
     name.SetAlias("name");
     for (ExpressionTree& output : query.Cast<duckdb::SelectNode>().select_list) {
-        if (output->GetExpressionClass() != ExpressionClass::FUNCTION) continue;
-        const auto& call = output->Cast<FunctionExpression>();
+        const ParsedExpression& value = selected_value(*output);
+        if (value.GetExpressionClass() != ExpressionClass::FUNCTION) continue;
+        const auto& call = value.Cast<FunctionExpression>();
         if (call.function_name != "array_agg" || call.children.size() != 1 ||
             call.children[0]->GetExpressionClass() != ExpressionClass::COLUMN_REF ||
             !name_columns.contains(
                 call.children[0]->Cast<duckdb::ColumnRefExpression>().GetColumnName()))
             continue;
-        const std::string alias = call.HasAlias() ? call.GetAlias() : call.function_name;
+        const std::string alias = column_name(*output);
         output->ClearAlias();
         output = duckdb::make_uniq<duckdb::CastExpression>(duckdb::LogicalType::LIST(name),
                                                            std::move(output));
@@ -359,7 +399,40 @@ void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& stat
     }
 }
 
+void check_tables_bound(duckdb::ClientContext& context, std::string_view text) {
+    const SessionScope scope(context);
+    // In a created database, the catalog finds no table under a name that is not bound.
+    if (!scope.database.empty()) return;
+    std::vector<std::string> schemas = scope.schemas();
+    std::erase_if(schemas, names::is_system_schema);
+    if (schemas.size() == 1 && schemas[0] == names::kPublic) return;
+    duckdb::Parser parser;
+    try {
+        parse_with_keyword_retry(parser,
+                                 PostgresSql(mark_row_locks(normalized(text))).for_parser());
+    } catch (const std::exception&) {
+        return;  // The statement is one of DLog's own, or fails later.
+    }
+    std::set<std::string> tables;
+    StatementWalk walk;
+    walk.at_table = [&](const TableTree& ref) {
+        if (ref->type != TableReferenceType::BASE_TABLE) return;
+        const auto& table = ref->Cast<duckdb::BaseTableRef>();
+        if (table.schema_name.empty() && !walk.is_cte_reference(table))
+            tables.insert(table.table_name);
+    };
+    for (const auto& statement : parser.statements) walk.visit(*statement);
+    for (const std::string& table : tables) {
+        const auto name = scope.resolve(names::Kind::kRelation, {&table, 1});
+        if (name && (!*name || equal_ignoring_case(names::topic_of(**name), table))) continue;
+        if (value_or_raise(log_of(context).find(table)))
+            reject("cannot apply search_path to the table \"" + table + "\" in this statement",
+                   "Use double quotes for the keywords that are names in it.");
+    }
+}
+
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
+    restore_insert_alias(statement, statement.query);
     Resolver(context).resolve(statement);
     translate_domain_casts(context, log_of, statement);
 }

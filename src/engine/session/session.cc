@@ -6,11 +6,13 @@
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "ddl/syntax.h"
 #include "ddl/user_types.h"
 #include "duck/errors.h"
 #include "namespaces/bound_statement.h"
 #include "operators/row_locks.h"
 #include "rowstore/row_store.h"
+#include "session/postgres_names.h"
 #include "session/statement.h"
 #include "session/transaction_block.h"
 #include "translate/parsing.h"
@@ -102,8 +104,19 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_vi
     // A cancel request that arrived after the previous statement ended must not affect this one.
     context().ClearInterrupt();
     const auto create_type = ddl::guarded_create_type(text);
+    const auto prepare_checked = [this](std::string_view sql) {
+        auto statement = prepare_resolved(sql);
+        try {
+            if (statement && (ddl::mentions(sql, "from") || ddl::mentions(sql, "table")))
+                check_tables_bound(context(), sql);
+        } catch (const std::exception& thrown) {
+            note_failure();
+            statement = std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+        return statement;
+    };
     return prepare_bound(context(), create_type ? *create_type : text,
-                         {.prepare = [this](std::string_view sql) { return prepare_resolved(sql); },
+                         {.prepare = prepare_checked,
                           .expect_no_failure = [this] { expect_no_failure(); },
                           .note_failure = [this] { note_failure(); }});
 }

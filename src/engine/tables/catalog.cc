@@ -69,7 +69,9 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         }
         if (lookup.GetCatalogType() == CatalogType::TYPE_ENTRY) {
             auto& client = transaction.GetContext();
-            if (!SessionState::of(client)) return nullptr;
+            if (!SessionState::of(client) || !lookup.GetEntryName().starts_with(
+                                                 names::database_topic(log_of(client).database())))
+                return nullptr;
             return find_type_entry(client, *this, log_of(client), lookup.GetEntryName());
         }
         if (lookup.GetCatalogType() != CatalogType::TABLE_ENTRY) return nullptr;

@@ -87,10 +87,30 @@ class Binder {
                                   true);
         Parts parts = reference.parts;
         if (parts.size() == 1) parts.insert(parts.begin(), name->schema);
+        if (has_temporary_schema(parts)) return resolve_temporary(reference, parts);
         return scope_.resolve(Kind::kRelation, parts, true);
     }
 
+    /// DDL ignores the schema `pg_temp`, and would find a stored object of the default database.
+    Resolved resolve_temporary(const Reference& reference, const Parts& parts) const {
+        if (reference.role == Role::kNew || reference.role == Role::kSibling)
+            return contract::fail(sqlstate::kFeatureNotSupported,
+                                  "this statement cannot create an object in the schema pg_temp",
+                                  "Use CREATE TEMP and a name without a schema.");
+        // A call may be a method of the column `temp`.
+        if ((reference.role == Role::kUse && reference.kind != Kind::kRelation) ||
+            reference.role == Role::kTentative ||
+            scope_.directory.is_implicit(reference.kind, parts.back()))
+            return std::nullopt;
+        if (reference.role == Role::kOptional) return Name{.object = "pg_temp/" + parts.back()};
+        return contract::fail(
+            reference.kind == Kind::kRelation ? sqlstate::kUndefinedTable
+                                              : sqlstate::kUndefinedObject,
+            "the temporary object " + quoted_part(parts.back()) + " does not exist");
+    }
+
     Resolved resolve_name(const Reference& reference, const Parts& parts) {
+        if (has_temporary_schema(parts)) return resolve_temporary(reference, parts);
         // A foreign key may refer to the table that its statement creates.
         const Reference& first = references_.front();
         const bool is_self =
@@ -268,6 +288,12 @@ Result<std::string> bind_nested(std::string_view sql, std::span<const Reference>
 }
 
 }  // namespace
+
+bool has_temporary_schema(std::span<const std::string> parts) {
+    return parts.size() > 1 && std::any_of(parts.begin(), parts.end() - 1, [](const auto& part) {
+               return part == "temp" || part == "pg_temp" || part == "pg_temp_1";
+           });
+}
 
 Result<std::string> bind(std::string_view sql, std::span<const Reference> references,
                          const Scope& scope) {

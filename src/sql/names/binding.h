@@ -54,6 +54,9 @@ struct Reference {
     Role role = Role::kUse;
 };
 
+/// Whether the name is qualified with `pg_temp` or `temp`.
+[[nodiscard]] bool has_temporary_schema(std::span<const std::string> parts);
+
 /// Finds the references of one statement or expression, in order. The names of common table
 /// expressions are left out. Every call and cast is listed, whether or not it is built in.
 [[nodiscard]] std::vector<Reference> find_references(std::string_view sql);

@@ -84,6 +84,17 @@ TEST_CASE("no name leaves a created database") {
     CHECK(bound("FROM shop.public.t") == "0A000");
 }
 
+TEST_CASE("the temporary schema never means a stored object") {
+    CHECK(bound("DROP TABLE pg_temp.t") == "42P01");
+    CHECK(bound("ALTER TABLE temp.public.t ADD n INT") == "42P01");
+    CHECK(bound("DROP TABLE IF EXISTS pg_temp.t", {"public"}) ==
+          R"(DROP TABLE IF EXISTS public."pg_temp/t")");
+    CHECK(bound("CREATE SEQUENCE pg_temp.q") == "0A000");
+    CHECK(bound("ALTER TABLE t RENAME TO temp.u") == "0A000");
+    for (const char* const sql : {"CREATE TABLE pg_temp.t (n INT)", "SELECT temp.lower() FROM p"})
+        CHECK(bound(sql) == sql);
+}
+
 TEST_CASE("unbinding restores qualified names") {
     const HasNamespace exists = [](const std::string& topic) { return topic == "s."; };
     CHECK(unbind(R"(SELECT nextval('"s.q"') FROM "s.t" AS t, p, "x.y")", exists, true) ==

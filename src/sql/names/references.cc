@@ -191,6 +191,7 @@ class Scanner {
             found_.push_back({.parts = {"a property graph"}, .form = Form::kUnbindable});
             return false;
         }
+        const bool is_plain_table = reader_.peek().is("table");
         const auto kind = take_object_kind();
         if (!kind) return reader_.peek().is("macro");
         reader_.take({"concurrently"});
@@ -203,7 +204,9 @@ class Scanner {
             return true;
         }
         if (kind == Kind::kFunction && has_other_language(reader_)) return false;
-        if (add_name(*kind, Role::kNew) && is_temporary) found_.pop_back();
+        if (const Reference* const name = add_name(*kind, Role::kNew);
+            name && (is_temporary || (is_plain_table && has_temporary_schema(name->parts))))
+            found_.pop_back();
         is_definition_ = true;
         is_function_ = kind == Kind::kFunction;
         if (is_function_ || is_table_)
@@ -552,7 +555,8 @@ class Scanner {
     void add_call(Reference name) {
         const SqlToken function = previous_;
         name.kind = Kind::kFunction;
-        const bool is_built_in = name.parts.size() == 1 || name.parts[0] == "pg_catalog";
+        const bool is_built_in = name.parts.size() == 1 || name.parts.end()[-2] == "main" ||
+                                 is_system_schema(name.parts[0]);
         found_.push_back(std::move(name));
         if (is_built_in) read_name_argument(function);
     }
