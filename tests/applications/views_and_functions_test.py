@@ -86,8 +86,10 @@ SELECT name, name_of(boss), name_of(people.id + 1) AS next, name_of(2) AS fixed 
 SELECT name_of(max(id)), name_of((SELECT min(id) FROM people)) AS first FROM people
 SELECT id FROM people WHERE name_of(boss) = 'ann'
 WITH people AS (SELECT 1 AS id, 'wrong' AS name) SELECT name_of(id) FROM people
-CREATE FUNCTION precedence(id int) RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM people WHERE id > precedence.id'
-CREATE FUNCTION aliased(n int) RETURNS int LANGUAGE sql AS 'SELECT id * 2 AS n FROM people WHERE id >= n ORDER BY n DESC'
+CREATE FUNCTION precedence(id int) RETURNS bigint LANGUAGE sql
+    AS 'SELECT count(*) FROM people WHERE id > precedence.id'
+CREATE FUNCTION aliased(n int) RETURNS int LANGUAGE sql
+    AS 'SELECT id * 2 AS n FROM people WHERE id >= n ORDER BY n DESC'
 CREATE FUNCTION total(int) RETURNS bigint LANGUAGE sql STRICT AS 'SELECT count(*) FROM people WHERE boss = $1'
 SELECT id, precedence(id), aliased(id + 2), total(boss) FROM people
 CREATE FUNCTION last_report(of int) RETURNS text LANGUAGE sql
@@ -105,7 +107,8 @@ CREATE FUNCTION upto(n int) RETURNS SETOF int LANGUAGE sql
 SELECT x FROM upto(3) x
 SELECT * FROM upto(2)
 SELECT id, upto(id) FROM people WHERE id < 3
-CREATE FUNCTION both_of(who int, OUT called text, OUT int) LANGUAGE sql AS 'SELECT name, boss FROM people WHERE id = who'
+CREATE FUNCTION both_of(who int, OUT called text, OUT int) LANGUAGE sql
+    AS 'SELECT name, boss FROM people WHERE id = who'
 SELECT * FROM both_of(2)
 SELECT * FROM both_of(9)
 SELECT (both_of(2)).called AS called
@@ -155,6 +158,47 @@ ALTER FUNCTION half(float8) RENAME TO halved
 SELECT halved(1), plus(1)
 """
 
+ARGUMENTS = """
+CREATE FUNCTION next_of(n int DEFAULT 1.5) RETURNS int RETURN n + 1
+CREATE FUNCTION up_to(n bigint) RETURNS SETOF bigint LANGUAGE sql AS 'SELECT i FROM generate_series(1, n) i'
+CREATE FUNCTION day_of(d date) RETURNS date RETURN d
+CREATE FUNCTION first_in(a int[]) RETURNS int RETURN a[1]
+CREATE FUNCTION negated(b boolean) RETURNS boolean RETURN NOT b
+CREATE FUNCTION ignoring(n bigint) RETURNS int RETURN 5
+SELECT ignoring(count(*)) FROM (VALUES (1), (2)) t
+SELECT ignoring(nothing)
+SELECT ignoring(NULL)
+SELECT next_of(1.5)
+SELECT next_of(x) FROM (VALUES (1.5::float8)) t (x)
+SELECT * FROM up_to(1.5)
+SELECT day_of(timestamp '2020-01-01 12:00')
+SELECT first_in(ARRAY[1.5])
+SELECT negated(2)
+SELECT next_of() AS a, next_of(1.5::int) AS b, next_of('2') AS c, next_of(NULL) AS d, next_of(length('x')) AS e
+SELECT day_of('2020-01-01'), first_in('{3}'), negated('f'), (SELECT count(*) FROM up_to(7 / 2)) AS n
+"""
+
+TYPES = """SELECT table_name, column_name, udt_name FROM information_schema.columns WHERE table_schema = 'public'
+           AND table_name LIKE 'typed%' AND column_name = 'n' ORDER BY 1"""
+
+REGCLASS = """
+CREATE SCHEMA far
+CREATE TABLE near (id INT)
+CREATE TABLE far.away (id INT)
+CREATE TABLE away (other INT)
+SET search_path = far, public
+CREATE VIEW public.named AS SELECT attname::text FROM pg_attribute
+    WHERE attrelid IN ('near'::regclass, CAST('away' AS regclass)) AND attnum > 0 AND attrelid <> 'pg_class'::regclass
+RESET search_path
+SELECT * FROM named
+ALTER TABLE near RENAME TO nearer
+ALTER TABLE far.away RENAME TO off
+CREATE TABLE near (other INT)
+SELECT * FROM named
+ALTER TABLE nearer SET SCHEMA far
+SELECT * FROM named
+"""
+
 CALLS = """SELECT plus(1), plus(1, 2, 3), halved(3), label('a'), last_report(1), app.a(1), app.better('low'),
            (SELECT count(*) FROM reports(1)), (SELECT n FROM app.things_over(0)), (SELECT sum(plus) FROM uses)"""
 
@@ -183,7 +227,8 @@ def expect_same(script: str, ours: psycopg.Connection, theirs: psycopg.Connectio
     differences = []
     for statement in script.replace("\n    ", " ").strip().splitlines():
         if (got := outcome(ours, statement)) != (expected := outcome(theirs, statement)):
-            differences.append(f"{statement}\n  DLog: {got} {ours.pgconn.get_error_message()}\n  PostgreSQL: {expected}")
+            message = ours.pgconn.get_error_message()
+            differences.append(f"{statement}\n  DLog: {got} {message}\n  PostgreSQL: {expected}")
     assert not differences, "\n".join(differences)
 
 
@@ -209,6 +254,35 @@ def test_a_prepared_call_uses_the_current_definition(sql):
     for factor in [2, 3]:
         sql.execute(f"CREATE OR REPLACE FUNCTION scaled(n int) RETURNS int RETURN n * {factor}")
         assert sql.execute("SELECT scaled(%s)", [5], prepare=True).fetchall() == [(5 * factor,)]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("script", [ARGUMENTS, REGCLASS], ids=["arguments", "regclass"])
+def test_arguments_and_regclass_literals_agree_with_postgresql(sql, peer, script):
+    with peer.connect() as theirs:
+        expect_same(script, sql, theirs)
+
+
+def test_a_built_in_name_does_not_silently_hide_one_on_the_path(sql):
+    sql.execute("""CREATE SCHEMA own; CREATE FUNCTION own.add(a int, b int) RETURNS int RETURN a * b;
+                   CREATE TYPE own.string AS ENUM ('z', 'a'); SET search_path = own""")
+    assert answer(sql, "SELECT add(3, 4)") == answer(sql, "SELECT 'z'::string") == "error 42725"
+    assert answer(sql, "SELECT own.add(3, 4), main.add(3, 4), 1::main.string") == "12|7|1"
+
+
+@pytest.mark.full
+def test_the_catalog_follows_a_changed_type_below_views(sql):
+    sql.execute("""CREATE TABLE typed (id INT PRIMARY KEY, n INT); CREATE VIEW typed_1 AS SELECT n FROM typed;
+                   CREATE VIEW typed_2 AS SELECT max(n) AS n FROM typed_1; CREATE VIEW typed_3 AS TABLE typed_2""")
+    sql.execute("ALTER TABLE typed ALTER n TYPE bigint")
+    assert [row[2] for row in sql.execute(TYPES)] == ["int8"] * 4
+    sql.execute("CREATE OR REPLACE VIEW typed_1 AS SELECT n::float8 AS n FROM typed")
+    assert [row[2] for row in sql.execute(TYPES)] == ["int8"] + ["float8"] * 3
+    sql.execute("CREATE OR REPLACE VIEW typed_1 AS SELECT id FROM typed")
+    assert [row[0] for row in sql.execute(TYPES)] == ["typed"]
+    sql.execute("CREATE TYPE before AS ENUM ('a'); ALTER TABLE typed ALTER n TYPE before USING NULL")
+    sql.execute("CREATE OR REPLACE VIEW typed_1 AS SELECT n FROM typed; ALTER TYPE before RENAME TO later")
+    assert [row[2] for row in sql.execute(TYPES)] == ["later"] * 4
 
 
 @pytest.mark.full
@@ -273,7 +347,11 @@ def test_what_cannot_be_right_is_rejected(sql):
     assert answer(sql, "CREATE FUNCTION f() RETURNS bigint RETURN nextval('counter')") == "error 42501"
     assert answer(sql, "SELECT n_of(count(*)) FROM source").startswith("error")
     assert answer(sql, "CREATE FUNCTION lower(int) RETURNS int RETURN 1") == "error 42723"
-    assert answer(sql, "SELECT " + "square(" * 40 + "n" + ")" * 40 + " FROM source").startswith("error")
+    assert answer(sql, "SELECT " + "square(" * 40 + "n" + ")" * 40 + " FROM source") == "error 54001"
+    # The limit holds although the binder goes on after an error, and does not outlast its statement.
+    sql.execute("BEGIN; SAVEPOINT before")
+    assert answer(sql, "SELECT " + "square(" * 20 + "n" + ")" * 20 + " FROM source") == "error 54001"
+    sql.execute("ROLLBACK TO before; CREATE VIEW squared AS SELECT square(square(3)); ROLLBACK")
     # A body whose column is gone must not find one of its caller.
     sql.execute("ALTER TABLE source DROP COLUMN n")
     assert answer(sql, "SELECT n_of(1) FROM (SELECT 5 AS n) caller") == "error 42703"

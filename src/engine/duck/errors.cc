@@ -30,7 +30,8 @@ std::string_view state_of_catalog_error(const duckdb::ErrorData& thrown) {
 }
 
 /// Maps substrings of DuckDB's binder errors to PostgreSQL SQLSTATEs.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kBinderStates = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kBinderStates = {{
+    {"Max expression depth", sqlstate::kStatementTooComplex},
     {"does not have a column", sqlstate::kUndefinedColumn},
     {"not found in FROM clause", sqlstate::kUndefinedColumn},
     {"Referenced update column", sqlstate::kUndefinedColumn},

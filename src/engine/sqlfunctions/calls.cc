@@ -43,11 +43,14 @@ using duckdb::ParsedExpression;
 
 constexpr const char* kBodyFunction = "dlog_function";
 constexpr const char* kArgumentFunction = "dlog_argument";
+constexpr const char* kImplicitFunction = "dlog_implicit";
 constexpr std::size_t kCallDepthMax = 16;
 /// An expression is inlined only if that makes at most this many copies of an argument.
 constexpr std::size_t kArgumentCopiesMax = 32;
 /// The expression nodes that the expansions of one statement may add.
 constexpr std::size_t kExpandedNodesMax = 500'000;
+/// Loading a function counts as this many nodes. A load that fails is repeated for each call.
+constexpr std::size_t kLoadNodes = 500;
 
 /// One overload, ready to be expanded.
 struct FunctionBody : duckdb::DependencyItem {
@@ -92,9 +95,9 @@ struct LoadedFunctions : duckdb::ClientContextState {
         by_definition.clear();
         node_count = caller_node_count = 0;
     }
+    /// After an error the binder still binds the other operands, so all later calls must fail too.
     void charge(std::size_t nodes) {
         if ((node_count += nodes) <= kExpandedNodesMax) return;
-        node_count = 0;
         raise(sqlstate::kStatementTooComplex, "the SQL functions expand to too large a statement");
     }
 
@@ -126,7 +129,10 @@ BoundPtr bind_argument(duckdb::FunctionBindExpressionInput& input) {
         reject(kind + " cannot be an argument of the SQL function " + constant(1).ToString(),
                "Compute the value in a subquery in FROM, and pass its column.");
     };
+    LoadedFunctions& state = LoadedFunctions::of(input.context);
     const auto check_volatility = [&](const BoundPtr& part) {
+        // Each copy of an argument passes here, so this counts the growth of nested calls.
+        state.charge(1);
         if (is_volatile_call(*part)) reject_argument("a volatile expression");
     };
     const bool is_moved = constant(2) == duckdb::Value::BOOLEAN(true);
@@ -140,6 +146,33 @@ BoundPtr bind_argument(duckdb::FunctionBindExpressionInput& input) {
             part->Cast<duckdb::BoundColumnRefExpression>().depth == 0)
             reject_argument("an aggregate, window or set-returning function");
     });
+    return std::move(input.children[0]);
+}
+
+/// Whether CAST would round or truncate a value that PostgreSQL does not convert implicitly. Other
+/// differences must be accepted, because DuckDB types some expressions differently.
+bool loses_information(const duckdb::LogicalType& from, const duckdb::LogicalType& to) {
+    using enum duckdb::LogicalTypeId;
+    if (from.id() == LIST && to.id() == LIST)
+        return loses_information(duckdb::ListType::GetChildType(from),
+                                 duckdb::ListType::GetChildType(to));
+    if (to.id() == BOOLEAN) return from.IsNumeric();
+    if (to.id() == DATE || to.id() == TIME)
+        return from.id() == TIMESTAMP || from.id() == TIMESTAMP_TZ;
+    return to.IsIntegral() &&
+           (from.IsFloating() || (from.id() == DECIMAL && duckdb::DecimalType::GetScale(from) > 0));
+}
+
+/// `dlog_implicit(value, NULL::type, function)` is `value`, if a parameter of the type accepts it.
+BoundPtr bind_implicit(duckdb::FunctionBindExpressionInput& input) {
+    const duckdb::LogicalType& given = input.children[0]->return_type;
+    const duckdb::LogicalType& wanted = input.children[1]->return_type;
+    if (loses_information(given, wanted))
+        raise(sqlstate::kUndefinedFunction,
+              "function " + input.children[2]->ToString() +
+                  " does not accept an argument of type " + given.ToString() +
+                  " for a parameter of type " + wanted.ToString(),
+              "You might need to add explicit type casts.");
     return std::move(input.children[0]);
 }
 
@@ -173,20 +206,25 @@ ExpressionTree applied(const ParsedExpression& pattern, ExpressionTree value) {
 
 ExpressionTree checked_argument(const FunctionBody& body, std::size_t place,
                                 const ParsedExpression& given) {
-    ExpressionTree value = applied(*body.casts.at(place), copy_of(given));
-    if (body.is_inlined && body.uses[place] < 2) return value;
     using duckdb::ConstantExpression;
+    const ParsedExpression& cast = *body.casts.at(place);
+    ExpressionTree value = applied(
+        cast, call_of(kImplicitFunction, copy_of(given), applied(cast, expression_of("NULL")),
+                      duckdb::make_uniq<ConstantExpression>(duckdb::Value(body.name))));
+    if (body.is_inlined && body.uses[place] < 2) return value;
     return call_of(kArgumentFunction, std::move(value),
                    duckdb::make_uniq<ConstantExpression>(duckdb::Value(body.name)),
                    duckdb::make_uniq<ConstantExpression>(duckdb::Value::BOOLEAN(!body.is_inlined)));
 }
 
-/// Returns the condition under which a STRICT function runs, or null if it always does.
+/// Returns the condition under which the function runs, or null if it needs none.
 ExpressionTree strict_condition(const FunctionBody& body, const ExpressionTrees& arguments) {
     ExpressionTree condition;
-    for (const ExpressionTree& argument : arguments)
+    for (std::size_t i = 0; i < arguments.size(); ++i)
         if (body.routine.is_strict)
-            add_condition(condition, expression_of("$1 IS NOT NULL", {argument.get()}));
+            add_condition(condition, expression_of("$1 IS NOT NULL", {arguments[i].get()}));
+        else if (body.uses[i] == 0)  // It must still be bound, because it may be an aggregate.
+            add_condition(condition, expression_of("$1 IS NULL OR true", {arguments[i].get()}));
     return condition;
 }
 
@@ -424,7 +462,8 @@ void add_macros(const FunctionBodyPtr& body, duckdb::CreateMacroInfo& scalar,
             macro->parameters.push_back(parameters[i]->Copy());
             macro->types.emplace_back(duckdb::LogicalTypeId::UNKNOWN);
             if (body->defaults[i])
-                macro->default_parameters[parameters[i]->GetName()] = body->defaults[i]->Copy();
+                macro->default_parameters[parameters[i]->GetName()] =
+                    applied(*body->casts[i], body->defaults[i]->Copy());
         }
 }
 
@@ -461,6 +500,7 @@ LoadedFunction& loaded_function(duckdb::ClientContext& context, duckdb::SchemaCa
         raise(sqlstate::kStatementTooComplex, "SQL functions are nested too deeply");
     LoadedFunction& loaded = state.by_definition[topic.name + ' ' + topic.object];
     if (loaded.scalar) return loaded;
+    state.charge(kLoadNodes);
     state.callers.emplace_back(topic.name, &loaded);
     try {
         load_function(context, parent, topic, loaded);
@@ -484,7 +524,9 @@ duckdb::CatalogEntry* find_sql_function(duckdb::ClientContext& context,
     if (is_builtin_function(context, name)) return nullptr;
     const auto topic =
         value_or_raise(log_of(context).find(name + std::string(names::kFunctionEnding)));
-    if (!topic || topic->object_kind() != "function") return nullptr;
+    if (!topic || topic->object_kind() != "function" ||
+        !topic->name.starts_with(names::database_topic(log_of(context).database())))
+        return nullptr;
     if (!topic->is_readable)
         raise(sqlstate::kInsufficientPrivilege, "permission denied for function " + name,
               "Calling it requires GRANT EXECUTE, which is Read on the topic " + topic->name + '.');
@@ -509,6 +551,10 @@ bool is_builtin_function(duckdb::ClientContext& context, const std::string& name
            is_builtin_entry(context, CatalogType::TABLE_MACRO_ENTRY, name);
 }
 
+void reset_expansion_limit(duckdb::ClientContext& context) {
+    LoadedFunctions::of(context).node_count = 0;
+}
+
 void check_sql_function(duckdb::ClientContext& context, const std::string& name) {
     // A function that calls this one may have been loaded before this one changed.
     LoadedFunctions::of(context).clear();
@@ -521,14 +567,19 @@ void add_sql_functions(duckdb::DatabaseInstance& database) {
     body.bind_replace = bind_function_body;
     add_table_function(database, std::move(body));
     using enum duckdb::LogicalTypeId;
-    duckdb::ScalarFunction argument(kArgumentFunction, {ANY, VARCHAR, BOOLEAN}, ANY, nullptr);
-    argument.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
-    argument.SetBindExpressionCallback(bind_argument);
     const duckdb::Connection connection(database);
     duckdb::ClientContext& context = *connection.context;
-    context.RunFunctionInTransaction([&] {
-        duckdb::CreateScalarFunctionInfo info(argument);
+    const auto add_check = [&](const char* name, duckdb::vector<duckdb::LogicalType> types,
+                               duckdb::function_bind_expression_t bind) {
+        duckdb::ScalarFunction check(name, std::move(types), ANY, nullptr);
+        check.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+        check.SetBindExpressionCallback(bind);
+        duckdb::CreateScalarFunctionInfo info(check);
         duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
+    };
+    context.RunFunctionInTransaction([&] {
+        add_check(kArgumentFunction, {ANY, VARCHAR, BOOLEAN}, bind_argument);
+        add_check(kImplicitFunction, {ANY, ANY, VARCHAR}, bind_implicit);
         duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase)
             .Cast<LogCatalog>()
             .find_function = find_sql_function;

@@ -23,4 +23,8 @@ bool is_builtin_function(duckdb::ClientContext& context, const std::string& name
 /// Throws unless the function with this full name can be called. Requires a transaction.
 void check_sql_function(duckdb::ClientContext& context, const std::string& name);
 
+/// Call it before a statement is prepared, because a transaction can go on after a statement has
+/// exceeded the limit.
+void reset_expansion_limit(duckdb::ClientContext& context);
+
 }  // namespace dlog::duck
