@@ -26,12 +26,15 @@ struct RunningTotal {
     }
 };
 
-Result<void> append_totals(Series& series, RunningTotal total, SeriesSet& found) {
+Result<void> append_totals(Series& series, RunningTotal total, const SampleTable& table,
+                           SeriesSet& found) {
     sort_deltas(series.deltas, series.histograms);
     const std::vector<Delta> deltas = std::exchange(series.deltas, {});
     for (std::size_t i = 0; i < deltas.size(); ++i) {
         Point point = deltas[i].point;
         if (is_histogram(point.value)) {
+            // Each addition takes as long as the total has buckets.
+            DLOG_TRY(table.check_cancelled());
             DLOG_TRY(total.add(series.labels, *histogram_of(point.value, series.histograms), 1));
         } else {
             total.number.add(point.value);
@@ -69,7 +72,7 @@ Result<void> accumulate_deltas(const Selection& selection, SampleTable& table, S
     DLOG_TRY(table.read_earlier_deltas(selection, names, take));
     for (Series* series : found.delta_series()) {
         DLOG_TRY(table.check_cancelled());
-        DLOG_TRY(append_totals(*series, std::move(totals[series->labels.key()]), found));
+        DLOG_TRY(append_totals(*series, std::move(totals[series->labels.key()]), table, found));
     }
     return {};
 }

@@ -37,8 +37,20 @@ std::optional<Histogram> HistogramRange::growth(std::span<const Histogram* const
     // A first sample that is followed by a reset contributes nothing, so it must not reduce the
     // resolution of the result.
     if (!is_reset(1) && !math_.add(grown, *all[0], -1)) return std::nullopt;
+    std::vector<const Histogram*> peaks;
     for (std::size_t i = 2; i < all.size(); ++i) {
-        if (is_reset(i) && !math_.add(grown, *all[i - 1], 1)) return std::nullopt;
+        if (is_reset(i)) peaks.push_back(all[i - 1]);
+    }
+    // Adding them one by one takes quadratic time if each has other buckets.
+    constexpr std::size_t kAddedSinglyMax = 16;
+    Value total;
+    if (peaks.size() > kAddedSinglyMax) {
+        total = math_.total(peaks, false);
+        if (total.histogram == nullptr) return std::nullopt;
+        peaks = {total.histogram.get()};
+    }
+    for (const Histogram* peak : peaks) {
+        if (!math_.add(grown, *peak, 1)) return std::nullopt;
     }
     grown.is_gauge = true;
     return grown;
