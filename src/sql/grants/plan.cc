@@ -70,6 +70,12 @@ class Planner {
 
     Result<void> add(Privileges change) {
         DLOG_TRY(keep_existing(change));
+        if (change.target == Target::kFutureObjects && !is_open())
+            warn(change.is_grant ? sqlstate::kWarningPrivilegeNotGranted
+                                 : sqlstate::kWarningPrivilegeNotRevoked,
+                 "no privileges were changed: functions and types have no default privileges",
+                 "Use GRANT or REVOKE once they exist. The default privileges on TABLES also "
+                 "cover them.");
         const std::vector<std::string> tables = tables_of(change);
         // Using a schema, database, function or type needs only that its topic is visible.
         const bool is_usage = change.has_common && !tables.empty();

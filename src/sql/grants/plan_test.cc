@@ -91,6 +91,12 @@ TEST_CASE("ALL TABLES are those that exist, without the nodes' own") {
     CHECK(cluster.run("GRANT SELECT ON \"*\" TO bob") == "42P01");
 }
 
+TEST_CASE("default privileges on functions and types warn that they have no effect") {
+    Cluster cluster;
+    CHECK(cluster.run("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO ann") == "01007");
+    CHECK(cluster.run("ALTER DEFAULT PRIVILEGES REVOKE USAGE ON TYPES FROM ann") == "01006");
+}
+
 TEST_CASE("a REVOKE that would leave the right in place fails") {
     Cluster cluster;
     CHECK(cluster.run("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO ann") ==

@@ -254,7 +254,7 @@ class Parser {
     }
 
     Result<Statement> read_default_privileges() {
-        Privileges privileges{.target = Target::kOther};
+        Privileges privileges{.target = Target::kFutureObjects};
         for (int clause = 0; clause < 2; ++clause) {
             // FOR ROLE is ignored: tables have no owner, so the privileges apply to all tables.
             if (reader_.take({"for", "role"}) || reader_.take({"for", "user"}))

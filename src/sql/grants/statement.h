@@ -25,7 +25,8 @@ enum class Target : std::uint8_t {
     kSchema,   ///< or the database
     kObjects,  ///< functions or types, by name
     kAllFunctions,
-    kOther,  ///< objects that all users may use, such as languages
+    kFutureObjects,  ///< ALTER DEFAULT PRIVILEGES on functions or types
+    kOther,          ///< objects that all users may use, such as languages
 };
 
 /// GRANT or REVOKE of privileges.
