@@ -110,6 +110,23 @@ def test_a_database_has_its_own_tables_locks_and_channels(node):
 
 
 @full
+def test_errors_and_show_tables_do_not_print_topic_names(node):
+    def fields(sql: psycopg.Connection, table: str) -> tuple[str, str]:
+        sql.execute(f"CREATE TABLE {table} (n INT NOT NULL)")
+        with pytest.raises(psycopg.errors.NotNullViolation) as failure:
+            sql.execute(f"INSERT INTO {table} VALUES (NULL)")
+        return failure.value.diag.schema_name, failure.value.diag.table_name
+
+    with connect(node) as main:
+        main.execute("CREATE DATABASE shop")
+        assert fields(main, '"a.b"') == ("public", "a.b")
+    with connect(node, dbname="shop") as shop:
+        shop.execute("CREATE SCHEMA sales")
+        assert [fields(shop, "t"), fields(shop, "sales.u")] == [("public", "t"), ("sales", "u")]
+        assert run(shop, "SHOW TABLES") == [("sales.u",), ("t",)]
+
+
+@full
 def test_invalid_statements_are_rejected(node):
     with connect(node) as sql:
         sql.execute("CREATE DATABASE shop; CREATE SCHEMA staging")
@@ -123,8 +140,8 @@ def test_invalid_statements_are_rejected(node):
         }.items():
             assert run(sql, statement) == sqlstate, statement
         for statement in ('INSERT INTO "shop.." VALUES (1)', 'FROM "shop.."', 'DROP TABLE "shop.."',
-                   'TRUNCATE "shop.."',
-                          'ALTER TABLE "shop.." RENAME TO x', 'ALTER TABLE "shop.." ADD COLUMN n INT'):
+                          'TRUNCATE "shop.."', 'ALTER TABLE "shop.." RENAME TO x',
+                          'ALTER TABLE "shop.." ADD COLUMN n INT'):
             assert run(sql, statement) in ("42P01", "42809"), statement
         assert "no records" in dlog(node, "produce", "shop..", text="x\n", code=1)
         assert "sql.object" in dlog(node, "topic", "alter", "shop..", "-c", "sql.object=schema", code=1)

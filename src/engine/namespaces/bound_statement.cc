@@ -5,8 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/quotes.h"
 #include "base/result.h"
+#include "base/sql_reader.h"
 #include "base/sqlstate.h"
+#include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "names/binding.h"
 #include "namespaces/session_scope.h"
@@ -109,6 +112,14 @@ class BoundStatement final : public contract::Statement {
 Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext& context,
                                                            std::string_view text,
                                                            BindingHooks hooks) {
+    if (SqlReader reader(text); reader.take({"show", "tables"}) && ddl::expect_end(reader)) {
+        // DuckDB lists topic names, which start with the name of a created database.
+        const std::string prefix = names::database_topic(SessionScope(context).database);
+        if (!prefix.empty())
+            return hooks.prepare("SELECT regexp_replace(name, '^' || regexp_escape(" +
+                                 in_quotes(prefix, '\'') +
+                                 "), '') AS name FROM (SHOW TABLES) ORDER BY 1");
+    }
     std::vector<names::Reference> references = names::find_references(text);
     if (references.empty()) return hooks.prepare(text);
     auto statement =

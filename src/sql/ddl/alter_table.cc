@@ -8,6 +8,7 @@
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/generated.h"
+#include "ddl/recorded_columns.h"
 #include "ddl/relations.h"
 #include "ddl/rewrites.h"
 #include "ddl/sequences.h"
@@ -203,7 +204,12 @@ class Alteration {
     Done alter_field() {
         reader_.take({"column"});
         DLOG_TRY_ASSIGN(contract::Field* const field, read_field());
-        if (reader_.take({"set", "data", "type"}) || reader_.take({"type"})) return retype(*field);
+        if (reader_.take({"set", "data", "type"}) || reader_.take({"type"})) {
+            const std::string name = field->name;
+            DLOG_TRY(retype(*field));
+            DLOG_TRY(save_table(database_, table_));
+            return record_columns_above(database_, table_.name, name);
+        }
         if (reader_.take({"set", "statistics"}) || reader_.take({"set", "storage"}) ||
             reader_.take({"set", "compression"}))  // See take_storage_action.
             return schema::take_until(reader_).empty() ? syntax_error(reader_) : Done();

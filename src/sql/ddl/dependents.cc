@@ -58,6 +58,38 @@ std::vector<names::Reference> calls_of(std::string_view sql, const std::string& 
     return references;
 }
 
+/// Returns the strings of `'name'::regclass` and `CAST('name' AS regclass)`, the last first.
+std::vector<names::Reference> regclass_literals(std::string_view sql) {
+    std::vector<names::Reference> literals;
+    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip()) {
+        const SqlToken& token = reader.peek();
+        if (token.kind != SqlToken::Kind::kString) continue;
+        SqlReader ahead = reader;
+        const auto text = schema::take_string(ahead);
+        if (!text || (!ahead.take({"as"}) && !(ahead.take_sign(':') && ahead.take_sign(':'))))
+            continue;
+        if (ahead.take({"pg_catalog"})) ahead.take_sign('.');
+        if (!ahead.peek().is("regclass")) continue;
+        const auto begin = static_cast<std::size_t>(token.text.data() - sql.data());
+        literals.push_back({begin, begin + token.text.size(), names::parse_name(*text)});
+    }
+    std::ranges::reverse(literals);
+    return literals;
+}
+
+std::string with_regclass_renamed(std::string sql, const names::Name& from, const names::Name& to) {
+    const std::string literal =
+        in_quotes(schema::quoted_name(to.schema) + '.' + schema::quoted_name(to.object), '\'');
+    for (const names::Reference& each : regclass_literals(sql)) {
+        const auto& parts = each.parts;
+        if (!parts.empty() && parts.back() == from.object &&
+            from.schema ==
+                (parts.size() > 1 ? std::string_view(parts[parts.size() - 2]) : names::kPublic))
+            sql.replace(each.begin, each.end - each.begin, literal);
+    }
+    return sql;
+}
+
 std::string with_table_renamed(Database& database, std::string sql, const contract::Topic& table,
                                const std::string& name) {
     // A common table expression may have the new name.
@@ -221,17 +253,29 @@ Done follow_table(Database& database, const contract::Topic& table, const std::s
     const auto reads_table = [&](const contract::Topic& view) {
         return database.view_refers_to(view, table.name, {});
     };
-    return follow(
-        database,
-        {.table = table,
-         .concerns = reads_table,
-         .rewrite = [&](const auto& sql) { return with_table_renamed(database, sql, table, name); },
-         .accepts =
-             [&](const contract::Topic& view) {
-                 // The check ignores case, so it cannot tell these two names apart.
-                 return equal_ignoring_case(name, table.name) || !reads_table(view);
-             },
-         .table_name = name});
+    DLOG_TRY_ASSIGN(const names::Name from, split_name(database, table.name));
+    DLOG_TRY_ASSIGN(const names::Name to, split_name(database, name));
+    const auto concerns = [&](const contract::Topic& view) {
+        if (reads_table(view)) return true;
+        // Anybody can write such a literal, so it must not block the table's owner.
+        return with_regclass_renamed(view.view, from, to) != view.view &&
+               split_name(database, view.name).value_or(names::Name()).database == from.database &&
+               database.may_alter(view.name);
+    };
+    const auto rewrite = [&](const std::string& sql) {
+        return with_regclass_renamed(with_table_renamed(database, sql, table, name), from, to);
+    };
+    return follow(database, {.table = table,
+                             .concerns = concerns,
+                             .rewrite = rewrite,
+                             .accepts =
+                                 [&](const contract::Topic& view) {
+                                     // The check ignores case, so it cannot tell these two names
+                                     // apart.
+                                     return equal_ignoring_case(name, table.name) ||
+                                            !reads_table(view);
+                                 },
+                             .table_name = name});
 }
 
 Done follow_column(Database& database, const contract::Topic& table,
@@ -251,6 +295,21 @@ Done follow_column(Database& database, const contract::Topic& table,
         return database.column_names(view.view).has_value();
     };
     return follow(database, {table, concerns, rewrite, binds, table.name});
+}
+
+Result<std::string> with_regclass_qualified(Database& database, std::string sql) {
+    for (const names::Reference& each : regclass_literals(sql)) {
+        if (each.parts.size() != 1) continue;
+        DLOG_TRY_ASSIGN(const auto name,
+                        database.ask("SELECT quote_ident(nspname) || '.' || quote_ident(relname) "
+                                     "FROM pg_catalog.pg_class c "
+                                     "JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE "
+                                     "NOT starts_with(nspname, 'pg_') "
+                                     "AND c.oid = to_regclass(" +
+                                     in_quotes(quoted(each.parts[0]), '\'') + ')'));
+        if (name) sql.replace(each.begin, each.end - each.begin, in_quotes(*name, '\''));
+    }
+    return sql;
 }
 
 bool calls_function(std::string_view sql, const std::string& name) {

@@ -21,6 +21,9 @@ namespace dlog::ddl {
                                  const std::vector<std::string>& columns, const std::string& from,
                                  const std::string& to);
 
+/// Adds the schema to each `'name'::regclass`, so that it does not depend on the reader's path.
+[[nodiscard]] Result<std::string> with_regclass_qualified(Database& database, std::string sql);
+
 /// Renames all overloads. A view can follow only a move to another schema. `name` is a full name.
 [[nodiscard]] Done rename_function(Database& database, const contract::TopicPtr& function,
                                    const std::string& name);

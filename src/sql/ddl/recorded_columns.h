@@ -17,6 +17,10 @@ namespace dlog::ddl {
 
 /// Binds the view's query, and records its columns. Fails if the query does not bind.
 [[nodiscard]] Done record_columns(Database& database, const std::string& view);
+/// Records again the columns of the views above a relation whose column has a new type. An empty
+/// `column` means any. Fails with 0A000 if the user may not alter one of these views.
+[[nodiscard]] Done record_columns_above(Database& database, const std::string& relation,
+                                        const std::string& column);
 /// Returns no columns if there is no record for the view's current query.
 [[nodiscard]] std::vector<contract::Field> recorded_columns(const contract::Topic& view);
 /// Returns the setting `comments` that keeps the record valid for a query with the same columns.

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/dependents.h"
@@ -89,6 +91,28 @@ std::string with_view_columns(std::string_view query, const std::string& columns
     return "SELECT * FROM (" + std::string(query) + ") AS named (" + columns + ')';
 }
 
+/// The engine names a view's output such as `rank() OVER ()` or `n::int` after its whole text.
+/// PostgreSQL's names are stored as a column list, so that existing views keep their columns.
+Done name_computed_columns(Database& database, const std::string& name) {
+    DLOG_TRY_ASSIGN(const Table view, read_table(database, name));
+    const auto columns = recorded_columns(*view.topic);
+    const auto may_be_sql = [](const contract::Field& column) {
+        return column.name.find_first_of("([ ") != std::string::npos;
+    };
+    if (std::ranges::none_of(columns, may_be_sql)) return {};
+    DLOG_TRY_ASSIGN(const auto names, database.column_names(view.topic->view));
+    std::set<std::string> distinct;
+    bool has_better_name = false;
+    for (std::size_t i = 0; i < std::min(names.size(), columns.size()); ++i) {
+        distinct.insert(lower_ascii(names[i]));
+        has_better_name |= names[i] != columns[i].name && names[i] != "?column?";
+    }
+    if (!has_better_name || distinct.size() != columns.size()) return {};
+    const std::string query = with_view_columns(view.topic->view, schema::identifiers_text(names));
+    DLOG_TRY(database.alter(view.topic, {.settings = {{"view", query}}}));
+    return record_columns(database, name);
+}
+
 Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlReader& reader) {
     reader.take({"column"});
     DLOG_TRY_ASSIGN(const std::string from, read_name(reader));
@@ -142,7 +166,8 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         return is_no(*existing, ViewKind::kStored);
     if (existing == nullptr || !replaces) DLOG_TRY(check_free(database, name));
     DLOG_TRY(check_query(database, reader, with_view_columns(rest_of(reader), columns)));
-    DLOG_TRY_ASSIGN(const std::string query, with_stars_expanded(database, rest_of(reader)));
+    DLOG_TRY_ASSIGN(const std::string expanded, with_stars_expanded(database, rest_of(reader)));
+    DLOG_TRY_ASSIGN(const std::string query, with_regclass_qualified(database, expanded));
     const Settings settings = {{"view", with_view_columns(query, columns)}};
     if (existing != nullptr) {
         DLOG_TRY(database.alter(existing, {.settings = settings}));
@@ -152,7 +177,14 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         DLOG_TRY(database.create(std::move(view)));
     }
     // This also detects recursive views, and calls to functions that are not allowed in views.
-    return record_columns(database, name);
+    DLOG_TRY(record_columns(database, name));
+    if (columns.empty()) DLOG_TRY(name_computed_columns(database, name));
+    if (existing == nullptr) return {};
+    DLOG_TRY_ASSIGN(const Table replaced, read_table(database, name));
+    const auto before = recorded_columns(*existing);
+    const bool keeps_columns =
+        std::ranges::mismatch(before, recorded_columns(*replaced.topic)).in1 == before.end();
+    return keeps_columns ? Done() : record_columns_above(database, name, {});
 }
 
 bool has_owner_of(const contract::Topic& view, const contract::Topic& table) {

@@ -71,8 +71,14 @@ Resolved resolve_in_path(const Scope& scope, Kind kind, const std::string& objec
     if (!is_new && !(is_relation && schemas.size() == 1))
         for (const std::string& schema : schemas) {
             if (!scope.directory.has(kind, {scope.database, schema, object})) continue;
-            if (!is_relation && scope.directory.is_implicit(kind, object)) return std::nullopt;
-            return member_of(scope, schema, object);
+            if (is_relation || !scope.directory.is_implicit(kind, object))
+                return member_of(scope, schema, object);
+            if (schema == kPublic) return std::nullopt;
+            // PostgreSQL may lack the built-in one, or choose by the types of the arguments.
+            return fail(sqlstate::kAmbiguousFunction,
+                        in_quotes(object, '"') + " is both built in and in the schema " +
+                            in_quotes(schema, '"'),
+                        "Qualify the name with that schema, or with main for the built-in one.");
         }
     if (!is_new && !is_relation && !would_escape(scope, kind, object)) return std::nullopt;
     if (!schemas.empty()) return member_of(scope, schemas.front(), object);
