@@ -83,12 +83,14 @@ PREPARE values_of_t AS SELECT v FROM t ORDER BY 1
 EXECUTE values_of_t
 SET search_path = 'b'
 EXECUTE values_of_t
+SET search_path = 'Mixed Case', b
+SHOW search_path
 SET search_path = nowhere
 SELECT current_schema()
 SELECT * FROM t
 CREATE TABLE u (n INT)
 DROP TABLE IF EXISTS t
-SELECT set_config('search_path', '', false) IS NULL
+SELECT set_config('search_path', '', false)
 SELECT * FROM t
 SELECT count(*) > 0 FROM pg_class
 RESET search_path

@@ -33,7 +33,7 @@ CREATE TABLE wrong (LIKE source INCLUDING NOTHING)
 {COLUMNS.format("bare")}
 {COLUMNS.format("whole")}
 {COLUMNS.format("most")}
-SELECT tablename, count(*) FROM pg_indexes WHERE tablename IN ('bare', 'whole', 'most') GROUP BY 1
+SELECT indexname FROM pg_indexes WHERE tablename IN ('bare', 'whole', 'most') ORDER BY 1
 INSERT INTO source (tag) VALUES ('a') RETURNING *
 INSERT INTO whole (tag) VALUES ('a') RETURNING *
 INSERT INTO whole (tag) VALUES ('A')
@@ -54,8 +54,16 @@ INSERT INTO seen (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET at = CURRENT_TIM
 SELECT at > '2020-01-01' FROM seen
 CREATE TABLE made AS SELECT upper(p.tag) AS big, p.tag AS label, s.tag FROM pairs p, source s
 {COLUMNS.format("made")}
+CREATE TABLE united AS SELECT tag, 'over five'::TEXT AS mixed FROM source UNION ALL SELECT tag, tag FROM source
+{COLUMNS.format("united")}
+CREATE TABLE computed AS SELECT a::BIGINT, b + 1, count(*), rank() OVER (ORDER BY a) FROM pairs GROUP BY a, b
+{COLUMNS.format("computed")}
+CREATE VIEW computing AS SELECT a::BIGINT, (SELECT max(b) FROM pairs), coalesce(b, 0) FROM pairs
+{COLUMNS.format("computing")}
+SELECT a, max, computing.coalesce FROM computing
+INSERT INTO pairs AS p VALUES (5, 6, 'p') RETURNING p.a + 1, p.*
 CREATE VIEW inner_view AS SELECT a, tag FROM pairs
-CREATE VIEW outer_view AS WITH w AS (SELECT * FROM inner_view) SELECT tag AS "it's", rank() OVER () AS rank FROM w
+CREATE VIEW outer_view AS WITH w AS (SELECT * FROM inner_view) SELECT tag AS "it's", rank() OVER (ORDER BY a) FROM w
 COMMENT ON COLUMN outer_view.rank IS 'from 1'
 COMMENT ON COLUMN outer_view.missing IS 'none'
 ALTER VIEW inner_view RENAME TO renamed_view
@@ -85,6 +93,17 @@ def test_each_statement_has_the_outcome_that_it_has_on_postgresql(node, postgres
     with contextlib.closing(PostgreSql(postgres_path)) as server, server.connect() as peer, connect(node) as sql:
         outcomes = [(line, outcome(sql, line), outcome(peer, line)) for line in SCRIPT.strip().splitlines()]
     assert [row for row in outcomes if row[1] != row[2]] == []
+
+
+@pytest.mark.full
+def test_result_columns_have_the_names_and_types_that_clients_expect(node):
+    with connect(node) as sql:
+        sql.execute("CREATE TABLE t (n INT PRIMARY KEY); CREATE TYPE mood AS ENUM ('low')")
+        for write in ("INSERT INTO t VALUES (1)", "UPDATE t SET n = 2", "DELETE FROM t"):
+            described = sql.execute(f"{write} RETURNING n + 1, abs(n), n::BIGINT, n AS Upper").description
+            assert [column.name for column in described] == ["?column?", "abs", "n", "upper"]
+        labels = sql.execute("SELECT (SELECT array_agg(enumlabel) FROM pg_enum)").description[0]
+        assert (labels.name, labels.type_code) == ("array_agg", psycopg.postgres.types["name"].array_oid)
 
 
 def test_the_catalog_lists_the_columns_of_any_view_until_its_setting_is_edited(node):

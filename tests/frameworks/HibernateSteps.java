@@ -34,7 +34,7 @@ public class HibernateSteps {
         double weight = 0.5;
         @Enumerated(EnumType.STRING) Format format = Format.PAPER;
         @ManyToOne(optional = false) Author author;
-        @ElementCollection Set<String> tags = new HashSet<>(Set.of("data"));
+        @ElementCollection List<String> tags = new ArrayList<>(List.of("data", "data"));
     }
 
     static SessionFactory open(String address, String action) {

@@ -29,11 +29,7 @@ public class LiquibaseSteps {
     static void steps() throws Exception {
         var history = "select concat_ws(' ', id, exectype, tag) from databasechangelog order by orderexecuted";
         command("updateCount").addArgumentValue("count", 2).execute();
-        // Tags and rollbacks change rows of the history. On a node, only a table with a key allows that.
-        try (var connection = DriverManager.getConnection(address)) {
-            var addKey = "alter table databasechangelog add primary key (id, author, filename)";
-            connection.createStatement().execute(addKey);
-        }
+        // Tags and rollbacks change rows of the history, which has no primary key.
         command("tag").addArgumentValue("tag", "first").execute();
         command("update").execute();
         command("update").execute();

@@ -13,7 +13,11 @@ const Book = sequelize.define(
   { title: DataTypes.TEXT, price: DataTypes.DECIMAL(8, 2), details: DataTypes.JSONB, published: DataTypes.DATE },
   { indexes: [{ fields: ["title"] }] },
 );
-const Tag = sequelize.define("Tag", { name: DataTypes.STRING }, { timestamps: false });
+const Tag = sequelize.define(
+  "Tag",
+  { name: DataTypes.STRING, kind: { type: DataTypes.ENUM("topic", "genre"), defaultValue: "genre" } },
+  { timestamps: false },
+);
 Author.hasMany(Book, { onDelete: "CASCADE" });
 Book.belongsTo(Author);
 Book.belongsToMany(Tag, { through: "BookTags" });
@@ -60,7 +64,7 @@ async function main() {
   await sequelize.sync({ alter: true });
   show(Object.keys(await schema.describeTable("Books")).sort());
   show([await Author.destroy({ where: { firstName: "Anne" } }), await Book.count()]);
-  await sequelize.drop();
+  await sequelize.drop({}); // With enums, it fails without options.
   show(await schema.showAllTables());
   await sequelize.close();
   console.log("done");

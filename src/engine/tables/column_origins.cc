@@ -209,7 +209,12 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
             return column < source.expressions.size() ? type_of(*source.expressions[column]) : "";
         default:
             const BoundPtr* const computed = source_of(binding);
-            if (computed == nullptr) return padded_type_of(branches_of(source, column));
+            if (computed == nullptr) {
+                const Branches branches = branches_of(source, column);
+                const bool is_union = source.type == Operator::LOGICAL_UNION;
+                const std::string common = is_union ? common_type(branches) : "";
+                return ddl::is_varchar(common) ? common : padded_type_of(branches);
+            }
             // A literal in a query's output has the type `text`.
             return is_literal_or_parameter(**computed) ? "" : type_of(**computed);
     }

@@ -18,6 +18,7 @@
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/query_node/set_operation_node.hpp>
+#include <duckdb/parser/statement/list.hpp>
 
 #include "ddl/user_types.h"
 #include "functions/builtin.h"
@@ -175,6 +176,27 @@ bool is_open(const ParsedExpression& expression) {
     return found;
 }
 
+/// Returns the select list or the RETURNING list, or null if the statement has neither.
+const duckdb::vector<duckdb::unique_ptr<ParsedExpression>>* output_list_of(
+    const duckdb::SQLStatement& statement) {
+    switch (statement.type) {
+        case duckdb::StatementType::SELECT_STATEMENT: {
+            const auto* select = leftmost_select(*statement.Cast<duckdb::SelectStatement>().node);
+            return select == nullptr ? nullptr : &select->select_list;
+        }
+        case duckdb::StatementType::INSERT_STATEMENT:
+            return &statement.Cast<duckdb::InsertStatement>().returning_list;
+        case duckdb::StatementType::UPDATE_STATEMENT:
+            return &statement.Cast<duckdb::UpdateStatement>().returning_list;
+        case duckdb::StatementType::DELETE_STATEMENT:
+            return &statement.Cast<duckdb::DeleteStatement>().returning_list;
+        case duckdb::StatementType::MERGE_INTO_STATEMENT:
+            return &statement.Cast<duckdb::MergeIntoStatement>().returning_list;
+        default:
+            return nullptr;
+    }
+}
+
 /// A parameter with a client-declared type has been rewritten as `CAST($1 AS ...)`.
 bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpression& expression) {
     const duckdb::optional_idx at = expression.GetQueryLocation();
@@ -198,10 +220,9 @@ std::string column_name(const ParsedExpression& expression) {
 std::vector<const ParsedExpression*> column_expressions(const duckdb::SQLStatement& statement,
                                                         std::size_t count) {
     std::vector<const ParsedExpression*> result(count);
-    if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return result;
-    const auto* const select = leftmost_select(*statement.Cast<duckdb::SelectStatement>().node);
-    if (select == nullptr) return result;
-    const auto& list = select->select_list;
+    const auto* const outputs = output_list_of(statement);
+    if (outputs == nullptr) return result;
+    const auto& list = *outputs;
     const bool has_open =
         std::ranges::any_of(list, [](const auto& expression) { return is_open(*expression); });
     if (!has_open && list.size() != count) return result;

@@ -338,12 +338,40 @@ class Translator {
         visit_outputs(merge.returning_list);
     }
 
+    /// Gives the outputs of a new table or temporary view PostgreSQL's names. Where PostgreSQL
+    /// would reject a duplicate name, DuckDB's remains.
+    void visit_stored(duckdb::QueryNode& query) {
+        duckdb::QueryNode* first = &query;
+        while (first->type == QueryNodeType::SET_OPERATION_NODE)
+            first = first->Cast<duckdb::SetOperationNode>().children.at(0).get();
+        if (first->type != QueryNodeType::SELECT_NODE) return visit(query);
+        ParsedArguments& outputs = first->Cast<duckdb::SelectNode>().select_list;
+        const auto name_of = [](const ParsedPtr& output) {
+            const std::string name = column_name(*output);
+            return name.empty() && !may_expand(*output) ? "?column?" : name;
+        };
+        duckdb::case_insensitive_map_t<std::size_t> counts;
+        for (const ParsedPtr& output : outputs) ++counts[name_of(output)];
+        const bool has_star = counts.contains("");
+        for (ParsedPtr& output : outputs) {
+            const std::string name = name_of(output);
+            if (output->HasAlias() || output->GetExpressionClass() == ExpressionClass::COLUMN_REF ||
+                name.empty() || name == "regexp_full_match" || counts[name] > 1 ||
+                (has_star && output->GetExpressionClass() == ExpressionClass::CAST))
+                continue;
+            call_keyword(output, name);
+            output->SetAlias(name);
+        }
+        visit(query);
+    }
+
     void visit_created(duckdb::CreateInfo& info) {
         using duckdb::CatalogType;
         if (info.type == CatalogType::VIEW_ENTRY)
-            return visit(*info.Cast<duckdb::CreateViewInfo>().query->node);
+            return visit_stored(*info.Cast<duckdb::CreateViewInfo>().query->node);
         if (info.type == CatalogType::TABLE_ENTRY) {
-            if (const auto& query = info.Cast<duckdb::CreateTableInfo>().query) visit(*query->node);
+            if (const auto& query = info.Cast<duckdb::CreateTableInfo>().query)
+                visit_stored(*query->node);
             return;
         }
         if (info.type != CatalogType::MACRO_ENTRY && info.type != CatalogType::TABLE_MACRO_ENTRY)

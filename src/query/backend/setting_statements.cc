@@ -55,6 +55,9 @@ std::optional<std::string> take_value(SqlLexer& lexer, std::string_view name) {
             value += ", ";
         } else if (token.kind == SqlToken::Kind::kName && name == "search_path") {
             value += token.text;
+        } else if (token.kind == SqlToken::Kind::kString && name == "search_path" &&
+                   token.value().find_first_of(",\"") == std::string::npos) {
+            value += '"' + token.value() + '"';  // A string keeps its case.
         } else {
             value += token.value();
         }

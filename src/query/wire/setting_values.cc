@@ -173,6 +173,7 @@ contract::Result<std::string> checked_date_style(const SettingInfo& setting, std
 /// As in PostgreSQL, a path may name schemas that do not exist.
 std::string normalized_path(std::string_view value) {
     std::string path;
+    if (value.empty()) return path;
     for (const std::string& name : names_in(value)) {
         const bool is_plain =
             !name.empty() &&

@@ -13,6 +13,7 @@
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
@@ -66,6 +67,14 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
                                                     " already exists");
     }
     std::vector<std::string> columns = constraint.columns;
+    // As in PostgreSQL, an index key that is a call has the name of its function.
+    for (std::size_t i = 0; i < std::min(columns.size(), constraint.keys.size()); ++i) {
+        if (!columns[i].empty()) continue;
+        SqlReader key(constraint.keys[i]);
+        do {
+            columns[i] = schema::take_identifier(key).value_or("");
+        } while (key.take_sign('.'));
+    }
     std::string_view ending = constraint.kind == ConstraintKind::kUnique ? "key" : "idx";
     if (constraint.kind == ConstraintKind::kForeignKey) ending = "fkey";
     if (constraint.kind == ConstraintKind::kPrimaryKey) ending = "pkey";
