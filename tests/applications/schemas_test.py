@@ -120,5 +120,9 @@ def test_drop_schema_neither_deletes_nor_reveals_what_the_user_may_not_drop(tmp_
             assert run(ann, "DROP SCHEMA s CASCADE") == "42501"
             assert run(root, "SELECT * FROM s.own") == []
             root.execute("DROP TABLE s.shared")
+            with pytest.raises(psycopg.errors.DependentObjectsStillExist) as error:
+                ann.execute("DROP SCHEMA s CASCADE")
+            assert "secret" not in str(error.value)
+            assert run(root, "SELECT * FROM s.secret, s.own") == []
+            root.execute("DROP TABLE s.secret")
             assert run(ann, "DROP SCHEMA s CASCADE") == []
-            assert run(root, 'SELECT * FROM "s.secret"') == []
