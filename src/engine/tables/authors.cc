@@ -25,19 +25,12 @@ constexpr std::string_view kTransparentFunctions[] = {
     "cypher dlog_function dlog_view generate_series json_each json_tree pg_timezone_names "
     "query_table range repeat repeat_row sparql summary unnest"};
 /// Prefixes of the scalar functions and types that describe other objects.
-constexpr std::array kDescribingNames = {"pg_get_",
-                                         "has_",
-                                         "to_reg",
-                                         "obj_description",
-                                         "col_description",
-                                         "getvariable",
-                                         "regclass",
-                                         "regrole",
-                                         "dlog_channels",
-                                         "pg_blocking_pids",
-                                         "pg_index_column_",
-                                         "pg_table_is_visible",
-                                         "dlog_granted_topic"};
+// clang-format off
+constexpr std::array kDescribingNames = {
+    "pg_get_", "has_", "to_reg", "obj_description", "col_description", "getvariable", "regclass",
+    "regrole", "dlog_channels", "pg_blocking_pids", "pg_index_column_", "pg_table_is_visible",
+    "dlog_granted_topic"};
+// clang-format on
 
 std::optional<Privilege> privilege_for(duckdb::CatalogEntry& entry) {
     using enum duckdb::CatalogType;
