@@ -102,6 +102,9 @@ SELECT *, id + 1 FROM stock ORDER BY id
 SELECT 5::posint, '7'::posint + 1, NULL::posint, '{1}'::posint[], id::posint FROM stock ORDER BY id
 SELECT (id - 1)::posint FROM stock
 SELECT NULL::code
+CREATE DOMAIN remark AS TEXT
+SELECT ARRAY[1, 2]::remark, 'a '::remark, 5::remark
+DROP DOMAIN remark
 ALTER TABLE stock DROP COLUMN ns
 ALTER DOMAIN posint SET NOT NULL
 ALTER DOMAIN posint ADD CONSTRAINT small CHECK (VALUE < 2)

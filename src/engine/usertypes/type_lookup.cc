@@ -48,6 +48,14 @@ struct LastTypeEntry : duckdb::ClientContextState {
     std::unique_ptr<duckdb::TypeCatalogEntry> entry;
 };
 
+/// Only a written cast is translated to PostgreSQL's text format, such as `{1,2}` for an array.
+void cast_to_text(ExpressionTree& operand) {
+    auto text =
+        duckdb::make_uniq<duckdb::TypeExpression>("varchar", duckdb::vector<ExpressionTree>());
+    operand = duckdb::make_uniq<duckdb::CastExpression>(
+        duckdb::LogicalType::UNBOUND(std::move(text)), std::move(operand));
+}
+
 StatementWalk domain_cast_walk(duckdb::ClientContext& context, LogOfSession log) {
     StatementWalk walk;
     walk.at_expression = [&context, log](ExpressionTree& expression) {
@@ -67,6 +75,7 @@ StatementWalk domain_cast_walk(duckdb::ClientContext& context, LogOfSession log)
             if (!is_plain || !written.GetChildren().empty() || is_builtin_type(name)) return;
             const auto type = stored_type(log(context), name);
             if (!type || type->is_enum()) return;
+            if (depth == 0 && ddl::engine_type(type->base) == "VARCHAR") cast_to_text(cast.child);
             ExpressionTree call =
                 call_of(std::string(ddl::kDomainFunction).c_str(), std::move(cast.child),
                         duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(type->name)),
