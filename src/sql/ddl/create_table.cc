@@ -177,8 +177,7 @@ Done create_table(Database& database, SqlReader& reader) {
             DLOG_TRY(add_index(database, table, std::move(index)));
         return definition.indexes.empty() ? Done() : save_table(database, table);
     }
-    if (!is_optional || created.error().sqlstate != sqlstate::kDuplicateTable)
-        return created;
+    if (!is_optional || created.error().sqlstate != sqlstate::kDuplicateTable) return created;
     // If another session has just created the table, the statement runs again and skips it.
     DLOG_TRY_ASSIGN(const contract::TopicPtr other, database.find(table.name));
     return other ? Failure(contract::outdated_definition(table.name)) : created;
