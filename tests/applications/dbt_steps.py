@@ -32,7 +32,7 @@ def first() -> None:
     shutil.copytree(pathlib.Path(__file__).with_name("dbt_project"), ".", dirs_exist_ok=True)
     execute("""
         CREATE SCHEMA raw;
-        CREATE TABLE raw.customers (id int PRIMARY KEY, name text, code text);
+        CREATE TABLE raw.customers (id int PRIMARY KEY, name text, code varchar(2));
         CREATE TABLE raw.orders (id int, customer_id int, amount numeric(10,2), status text, updated_at timestamp);
         INSERT INTO raw.customers VALUES (1, 'Ann', 'it'), (2, 'Bo', 'no'), (3, 'Cy', NULL);
         INSERT INTO raw.orders VALUES (1, 1, 10.50, 'placed', '2026-01-01'), (2, 2, 25, 'placed', '2026-01-02')""")
