@@ -3,7 +3,6 @@
 import asyncio
 import subprocess
 
-import asyncpg
 import confluent_kafka
 import psycopg
 import pytest
@@ -225,6 +224,8 @@ def test_statements_catalogs_and_dumps_equal_those_of_postgresql(node, sql, post
 
 @pytest.mark.full
 def test_parameters_and_copy_follow_a_change_of_the_type(node, sql):
+    import asyncpg  # Only the set-up of --full installs it.
+
     async def with_asyncpg() -> list:
         connection = await asyncpg.connect(host="127.0.0.1", port=node.postgres_port, user="ann", database="dlog")
         await connection.copy_records_to_table("t", records=[(9, "low", ["high"], 9)])
