@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -16,9 +17,10 @@ namespace dlog::client {
 /// Like `SqlSession::open`. With `uses_record_time`, it also sets `time_travel_by`.
 [[nodiscard]] inline port::Task<Result<std::unique_ptr<SqlSession>>> open_sql_session(
     Cluster* cluster, bool uses_record_time, Instant deadline, Duration statement_timeout = {},
-    std::optional<port::Endpoint> broker = {}) {
-    DLOG_CO_TRY_ASSIGN(auto session, co_await SqlSession::open(cluster, deadline, statement_timeout,
-                                                               std::move(broker)));
+    std::optional<port::Endpoint> broker = {}, std::string database = {}) {
+    DLOG_CO_TRY_ASSIGN(auto session,
+                       co_await SqlSession::open(cluster, deadline, statement_timeout,
+                                                 std::move(broker), std::move(database)));
     if (!uses_record_time) co_return session;
     DLOG_CO_TRY(co_await session->ask("SET time_travel_by = record_time"));
     for (;;) {

@@ -1,5 +1,4 @@
 #include "client/sql_messages.h"
-#include "client/sql_database.h"
 
 #include <utility>
 
@@ -204,10 +203,6 @@ std::optional<std::optional<SqlMessage>> read_sql_message(std::uint8_t type, Byt
     }
     if (!reader.is_whole()) return std::nullopt;
     return message;
-}
-
-Buffer sql_startup(std::string_view user, Duration statement_timeout) {
-    return sql_startup(user, "dlog", statement_timeout);
 }
 
 Buffer sql_startup(std::string_view user, std::string_view database, Duration statement_timeout) {

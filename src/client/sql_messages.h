@@ -72,7 +72,8 @@ inline constexpr std::size_t kSqlHeadBytes = 5;
                                                                         ByteView body);
 
 /// The server cancels statements that run longer than `statement_timeout`; zero means no limit.
-[[nodiscard]] Buffer sql_startup(std::string_view user, Duration statement_timeout);
+[[nodiscard]] Buffer sql_startup(std::string_view user, std::string_view database,
+                                 Duration statement_timeout);
 [[nodiscard]] Buffer sql_cancel(std::string_view key);
 /// SQL text, which may contain several statements.
 [[nodiscard]] Buffer sql_query(std::string_view text);

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/sql_database.h"
 #include "port/clock.h"
 #include "port/close_after.h"
 #include "protocol/messages/start_sql.h"
@@ -46,12 +45,25 @@ port::Task<Result<port::ConnectionPtr>> start_sql(Cluster* cluster, port::Endpoi
     co_return own->take_stream();
 }
 
-port::Task<Result<void>> finish_startup(SqlSession* session, Duration statement_timeout) {
+}  // namespace
+
+port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(
+    Cluster* cluster, Instant deadline, Duration statement_timeout,
+    std::optional<port::Endpoint> broker, std::string database) {
+    if (!broker) {
+        DLOG_CO_TRY_ASSIGN(broker, co_await cluster->any_address());
+    }
+    DLOG_CO_TRY_ASSIGN(port::ConnectionPtr stream, co_await start_sql(cluster, *broker, deadline));
+    auto session = std::make_unique<SqlSession>(*cluster, std::move(stream), *std::move(broker));
+    session->deadline_ = deadline;
+    if (database.empty()) database = "dlog";
+    DLOG_CO_TRY(co_await session->send(sql_startup("dlog", database, statement_timeout)));
     for (;;) {
         DLOG_CO_TRY_ASSIGN(const SqlMessage message, co_await session->next());
         if (std::holds_alternative<SqlReady>(message)) {
-            if (statement_timeout.ns > 0) session->set_read_timeout(statement_timeout + kLastWords);
-            co_return {};
+            if (statement_timeout.ns > 0) session->patience_ = statement_timeout + kLastWords;
+            session->is_open_ = true;
+            co_return session;
         }
         if (const auto* const failure = std::get_if<SqlFailure>(&message)) {
             std::string text = failure->message;
@@ -61,39 +73,6 @@ port::Task<Result<void>> finish_startup(SqlSession* session, Duration statement_
             co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = std::move(text)});
         }
     }
-}
-
-}  // namespace
-
-port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(
-    Cluster* cluster, Instant deadline, Duration statement_timeout,
-    std::optional<port::Endpoint> broker) {
-    if (!broker) {
-        DLOG_CO_TRY_ASSIGN(broker, co_await cluster->any_address());
-    }
-    DLOG_CO_TRY_ASSIGN(port::ConnectionPtr stream, co_await start_sql(cluster, *broker, deadline));
-    auto session = std::make_unique<SqlSession>(*cluster, std::move(stream), *std::move(broker));
-    session->deadline_ = deadline;
-    DLOG_CO_TRY(co_await session->send(sql_startup("dlog", statement_timeout)));
-    DLOG_CO_TRY(co_await finish_startup(session.get(), statement_timeout));
-    co_return session;
-}
-
-port::Task<Result<std::unique_ptr<SqlSession>>> open_database(Cluster* cluster,
-                                                              std::string database,
-                                                              Instant deadline,
-                                                              Duration statement_timeout) {
-    DLOG_CO_TRY_ASSIGN(port::Endpoint broker, co_await cluster->any_address());
-    DLOG_CO_TRY_ASSIGN(port::ConnectionPtr stream, co_await start_sql(cluster, broker, deadline));
-    port::Connection& connection = *stream;
-    auto session = std::make_unique<SqlSession>(*cluster, std::move(stream), std::move(broker));
-    const Limit limit(cluster->ports().clock, connection, deadline);
-    std::vector<port::OutPart> parts;
-    parts.emplace_back(sql_startup("dlog", database, statement_timeout));
-    // If the write fails, the next read reports the lost connection.
-    (void)co_await connection.write(std::move(parts));
-    DLOG_CO_TRY(co_await finish_startup(session.get(), statement_timeout));
-    co_return session;
 }
 
 port::Task<Result<void>> SqlSession::ask(std::string text) {
@@ -168,7 +147,6 @@ port::Task<Result<SqlMessage>> SqlSession::next() {
 }
 
 bool SqlSession::follow(const SqlMessage& message) {
-    is_open_ = is_open_ || std::holds_alternative<SqlReady>(message);
     if (const auto* const ready = std::get_if<SqlReady>(&message)) {
         is_in_transaction_ = ready->transaction != 'I';
     }

@@ -26,10 +26,11 @@ class SqlSession {
   public:
     /// Opens a new connection to `broker`, or else to any. Fails with kUnsupported if that broker
     /// has no SQL. The broker cancels statements after `statement_timeout`, unless that is zero. If
-    /// it fails to, the session closes with kTimedOut shortly afterwards.
+    /// it fails to, the session closes with kTimedOut shortly afterwards. An empty `database`
+    /// is the default one. Fails with kRefused if the database does not exist.
     [[nodiscard]] static port::Task<Result<std::unique_ptr<SqlSession>>> open(
         Cluster* cluster, Instant deadline, Duration statement_timeout = {},
-        std::optional<port::Endpoint> broker = {});
+        std::optional<port::Endpoint> broker = {}, std::string database = {});
     SqlSession(Cluster& cluster, port::ConnectionPtr connection, port::Endpoint broker)
         : cluster_(cluster), connection_(std::move(connection)), broker_(std::move(broker)) {}
     SqlSession(const SqlSession&) = delete;

@@ -22,7 +22,6 @@
 #include "cli/sql/file_copy.h"
 #include "cli/sql/results.h"
 #include "client/record_time.h"
-#include "client/sql_database.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -237,12 +236,9 @@ std::vector<std::string> with_file(const std::vector<std::string>& texts,
 }
 
 port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
-    auto opening = plan.database.empty()
-                       ? client::open_sql_session(&session.cluster, plan.uses_record_time,
-                                                  session.deadline(), session.statement_timeout)
-                       : client::open_database(&session.cluster, plan.database, session.deadline(),
-                                               session.statement_timeout);
-    const auto sql = co_await std::move(opening);
+    const auto sql = co_await client::open_sql_session(
+        &session.cluster, plan.uses_record_time, session.deadline(), session.statement_timeout, {},
+        plan.database);
     if (!sql) co_return tell(sql.error());
     if (!plan.texts) {
         Shell shell(session, **sql, plan.style, plan.database.empty() ? "dlog" : plan.database);
