@@ -80,18 +80,12 @@ namespace dlog::duck {
 namespace {
 
 /// To add a kind of statement, write a handler and register it here.
-std::unique_ptr<contract::Statement> reset_limits(DuckSession& session,
-                                                  const std::string& /*text*/) {
-    reset_expansion_limit(session.context());
-    return nullptr;
-}
-
 const StatementHandlers& statement_handlers() {
     static const StatementHandlers handlers{
         .expand = expand_models,
+        .reset_limits = reset_expansion_limit,
         .for_text =
             {
-                reset_limits,                // accepts no statement
                 prepare_ddl,                 // CREATE, ALTER, DROP and the like
                 prepare_with_writes,         // INSERT, UPDATE and DELETE inside WITH
                 prepare_function_statement,  // functions with LANGUAGE sql

@@ -128,6 +128,7 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::
         // Rewrite first, because DuckDB's parser would reject or misread the original text.
         const std::string sql = mark_row_locks(handlers_.expand(normalized(text)));
         reject_long_numbers(sql);
+        handlers_.reset_limits(context());
         for (const auto handler : handlers_.for_text)
             if (auto statement = handler(*this, sql)) return statement;
         if (const auto call = parse_call(context(), sql))

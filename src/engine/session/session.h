@@ -26,6 +26,8 @@ struct StatementHandlers {
 
     /// Rewrites shorthand statements before they are split or prepared.
     std::string (*expand)(std::string sql);
+    /// Resets the limits that apply to each statement, before it is prepared.
+    void (*reset_limits)(duckdb::ClientContext& context);
     std::vector<Prepared (*)(DuckSession&, const std::string& sql)> for_text;
     /// Tried after `for_text`, and only for a CALL, which is parsed once for all handlers.
     std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const std::string& sql)>
