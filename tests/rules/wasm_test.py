@@ -51,6 +51,19 @@ def test_sql_calls_the_version_that_is_deployed(tmp_path):
         assert node.stop() == 0
 
 
+def test_an_sql_function_cannot_capture_the_calls_of_a_deployed_one(tmp_path):
+    with Node(settings={"cores": "1"}) as node, connect(node) as sql:
+        deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE)
+        with pytest.raises(psycopg.errors.AmbiguousFunction):
+            sql.execute("CREATE FUNCTION f(bigint) RETURNS bigint RETURN 0")
+        sql.execute("CREATE FUNCTION g(bigint) RETURNS bigint RETURN 0")
+        deploy(node, tmp_path, "g", scalar("local.get 0"), "--sql", SIGNATURE)
+        with pytest.raises(psycopg.errors.AmbiguousFunction, match="g__fn and g.function"):
+            sql.execute("SELECT g(20)")
+        sql.execute("DROP FUNCTION g")
+        assert sql.execute("SELECT f(20), g(20)").fetchone() == (20, 20)
+
+
 def test_a_function_has_a_sandboxed_process_that_is_replaced_when_it_dies(tmp_path):
     with Node(settings={"cores": "2"}) as node:
         for topic in ("in", "out"):

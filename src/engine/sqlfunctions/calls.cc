@@ -24,6 +24,7 @@
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "names/names.h"
+#include "schema/pipeline.h"
 #include "session/postgres_names.h"
 #include "sqlfunctions/body.h"
 #include "streamsession/pinned_log.h"
@@ -527,6 +528,13 @@ duckdb::CatalogEntry* find_sql_function(duckdb::ClientContext& context,
     if (!topic || topic->object_kind() != "function" ||
         !topic->name.starts_with(names::database_topic(log_of(context).database())))
         return nullptr;
+    // The two topics have separate ACLs, so the author of one must not capture calls of the other.
+    if (const auto deployed = value_or_raise(log_of(context).find(schema::function_topic_of(name)));
+        deployed && !deployed->pipeline.empty())
+        raise(sqlstate::kAmbiguousFunction,
+              name + " is the name of both an SQL function and a WebAssembly function",
+              "Drop or rename one of them. Their topics are " + topic->name + " and " +
+                  deployed->name + '.');
     if (!topic->is_readable)
         raise(sqlstate::kInsufficientPrivilege, "permission denied for function " + name,
               "Calling it requires GRANT EXECUTE, which is Read on the topic " + topic->name + '.');
