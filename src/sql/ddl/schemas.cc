@@ -16,6 +16,7 @@
 #include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "names/names.h"
+#include "schema/namespaces.h"
 #include "schema/object.h"
 
 namespace dlog::ddl {
@@ -25,15 +26,13 @@ namespace {
 using contract::TopicPtr;
 
 bool is_namespace_topic(const contract::Topic& topic) {
-    return topic.object_kind() == "schema" || topic.object_kind() == "database";
+    return schema::is_namespace_kind(topic.object_kind());
 }
 
 Result<std::vector<TopicPtr>> members_of(Database& database, const std::string& prefix) {
     DLOG_TRY_ASSIGN(auto topics, database.topics());
     std::erase_if(topics, [&](const TopicPtr& topic) {
-        // The prefix of a schema is also the start of that of a database with the same name.
-        return topic->is_internal || !topic->name.starts_with(prefix) || topic->name == prefix ||
-               (!prefix.ends_with("..") && topic->name[prefix.size()] == '.');
+        return topic->is_internal || !schema::is_namespace_member(topic->name, prefix);
     });
     return topics;
 }

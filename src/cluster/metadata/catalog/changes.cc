@@ -17,6 +17,7 @@
 #include "metadata/relation_names.h"
 #include "metadata/state.h"
 #include "metadata/topic_name.h"
+#include "schema/namespaces.h"
 #include "schema/object.h"
 
 namespace dlog::metadata {
@@ -130,14 +131,7 @@ std::expected<void, Rejection> check_next_names(const State& state, const Pendin
 
 bool is_sql_namespace(const ConfigMap& topic) {
     const auto found = topic.find(schema::kObjectSetting);
-    const std::string_view kind = found == topic.end() ? "" : schema::object_kind(found->second);
-    return kind == "schema" || kind == "database";
-}
-
-/// The name of a schema or database is the prefix of its members (docs/decisions/0065-schemas.md).
-bool is_namespace_member(std::string_view name, std::string_view prefix) {
-    return name.size() > prefix.size() && name.starts_with(prefix) &&
-           (prefix.ends_with("..") || name[prefix.size()] != '.');
+    return found != topic.end() && schema::is_namespace_kind(schema::object_kind(found->second));
 }
 
 /// Whether the change gives a name in the namespace to a topic. A copy follows its source.
@@ -146,7 +140,7 @@ bool adds_member(const State& state, const PendingChange& change, std::string_vi
         const TopicPtr topic = state.topic(one.id);
         const Definition& next = one.next.definition;
         return topic != nullptr && next.visibility == Visibility::kVisible &&
-               !keeps_name(*topic, next) && is_namespace_member(next.name, prefix) &&
+               !keeps_name(*topic, next) && schema::is_namespace_member(next.name, prefix) &&
                !topic->configs.contains(kMirrorSourceSetting);
     });
 }
@@ -156,7 +150,7 @@ std::expected<void, Rejection> check_no_members(const State& state, const TopicS
     for (const auto& [id, other] : state.pending_changes())
         if (adds_member(state, *other, space.name)) return std::unexpected(pending_conflict(space));
     for (const auto& [name, topic] : state.topics()) {
-        if (leaving.contains(topic->id) || !is_namespace_member(name, space.name)) continue;
+        if (leaving.contains(topic->id) || !schema::is_namespace_member(name, space.name)) continue;
         return reject(ErrorCode::kInvalidUpdateVersion,
                       "'" + space.name +
                           "' has objects that were created concurrently, or that "

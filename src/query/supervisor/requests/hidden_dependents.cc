@@ -12,6 +12,7 @@
 #include "names/binding.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
+#include "schema/namespaces.h"
 #include "schema/object.h"
 #include "schema/user_types.h"
 #include "supervisor/topic_settings.h"
@@ -86,7 +87,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
     const bool is_removed = change.visibility != metadata::Visibility::kVisible;
     const bool is_renamed = !change.name.empty() && change.name != name;
     const bool is_type = kind == "enum" || kind == "domain";
-    const bool checks_members = is_removed && (kind == "schema" || kind == "database");
+    const bool checks_members = is_removed && schema::is_namespace_kind(kind);
     const bool checks_name = is_renamed || (is_type && is_removed);
     const bool checks_copies =
         is_type && (checks_name || new_setting(change, schema::kObjectSetting));
@@ -111,10 +112,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
                    schema::AuthorList(setting_of(other, schema::kAuthorsSetting)).of(sql), may_use);
     };
     const auto depends = [&](const node::TopicView& other) {
-        const std::string& own = other.topic->name;
-        // The prefix of a schema is also the start of that of a database with the same name.
-        if (checks_members)
-            return own.starts_with(name) && (kind == "database" || own[name.size()] != '.');
+        if (checks_members) return schema::is_namespace_member(other.topic->name, name);
         return (checks_copies && has_copy_of_type(other, name)) ||
                has_working_reference(other, setting_of(other, kViewSetting)) ||
                has_working_reference(other, setting_of(other, schema::kObjectSetting));
