@@ -13,6 +13,8 @@
 #include "commands/ddl_statement.h"
 #include "commands/index_statement.h"
 #include "contract/engine.h"
+#include "documents/document_plans.h"
+#include "documents/member_statement.h"
 #include "duck/errors.h"
 #include "duck/function_limits.h"
 #include "duck/memory_limit.h"
@@ -101,6 +103,7 @@ const StatementHandlers& statement_handlers() {
                 prepare_copied_rows,         // COPY FROM STDIN in PostgreSQL's formats
                 prepare_import,              // COPY FROM STDIN of a file
                 prepare_url_copy,            // COPY to and from an object store
+                prepare_member_statement,    // SELECT by an indexed JSON member
             },
         .for_call =
             {
@@ -294,6 +297,7 @@ class DuckEngine : public contract::Engine {
         });
         add_number_casts(database);
         add_document_functions(database);
+        add_member_lookups_function(database);
         add_text_functions(database);
         add_cypher_functions(database);
         add_changes_function(database);
@@ -345,9 +349,9 @@ class DuckEngine : public contract::Engine {
         register_shortcuts(config);
         register_scan_orders(config);
         register_record_guards(config);
-        register_keyed_tables(config, search_passes([](contract::Log& log) {
+        register_keyed_tables(config, with_document_passes(search_passes([](contract::Log& log) {
                                   return dynamic_cast<PinnedLog*>(&log) != nullptr;
-                              }));
+                              })));
         config.options.load_extensions = false;
         auto database =
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
+#include "ddl/member_path.h"
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
@@ -34,6 +35,14 @@ std::optional<schema::Index> served_index(const Constraint& read) {
         if (!reader.is_at_end()) return std::nullopt;
     }
     return index;
+}
+
+/// Whether the engine uses this index of an expression.
+bool is_member_index(const Table& table, const Constraint& read) {
+    const auto path = indexed_member(read);
+    const contract::Field* const field = path ? table.topic->find_field(path->column) : nullptr;
+    return field != nullptr && table.topic->is_keyed() &&
+           (equal_ignoring_case(field->type, "json") || equal_ignoring_case(field->type, "jsonb"));
 }
 
 /// Recording an index of another method would let users believe that it speeds up their queries.
@@ -83,11 +92,11 @@ Done add_read_index(Database& database, Table& table, Constraint read, std::stri
     if (!table.topic->view.empty())
         return reject("cannot create an index on a view",
                       "Create the index on the table that the view reads.");
-    if (!served)
+    if (!served && !is_member_index(table, read))
         database.notice("the index is recorded" +
                         std::string(read.is_unique ? " and enforced" : "") +
-                        ", but speeds up no query: only btree and hash indexes on columns, without "
-                        "WHERE, are used");
+                        ", but speeds up no query: only btree and hash indexes on columns or on "
+                        "JSON members, without WHERE, are used");
     return add_constraint(database, table, std::move(read));
 }
 

@@ -1,0 +1,20 @@
+#include "documents/document_plans.h"
+
+#include <utility>
+
+#include "documents/member_plan.h"
+
+namespace dlog::duck {
+
+SearchPasses with_document_passes(SearchPasses passes) {
+    passes.replace_scan = [first = std::move(passes.replace_scan)](
+                              duckdb::ClientContext& context, duckdb::LogicalGet& scan,
+                              std::span<duckdb::LogicalOperator* const> above) {
+        auto rows = first(context, scan, above);
+        if (!rows) rows = plan_member_lookup(context, scan, above);
+        return rows;
+    };
+    return passes;
+}
+
+}  // namespace dlog::duck
