@@ -6,14 +6,16 @@ Each statement is compared with the same statement on a subquery with OFFSET, wh
 import contextlib
 import json
 import random
+import re
 
 import psycopg
 import pytest
+from confluent_kafka import Producer
 from node import Node
 from proofs_test import done
 from sql_clients import connect
 from sql_privileges_test import Guarded
-from waiting import eventually
+from waiting import PATIENCE_S, eventually
 
 EMAIL = "doc->'owner'->>'email'"
 NUMBER = "(doc->>'n')::int"
@@ -234,3 +236,154 @@ def test_a_forgotten_document_is_in_no_index_and_no_cache(tmp_path):
                 assert (outcome(sql, lookup), outcome(sql, scan)) == (["(9,)"], ["('user 9',)"])
         done("forget", "forgotten", "--key", 9, "--bootstrap", node.bootstrap)
         eventually(is_answered, "the engine responds")
+
+
+# ---- The path cache
+
+ITEMS = "KIND_array_elements(doc->'items')"
+SCANS = [
+    f"SELECT count(*) FROM TABLE WHERE {EMAIL} LIKE 'user 1%'",
+    f"SELECT {EMAIL}, sum({NUMBER}), max(id) FROM TABLE WHERE id % 1000 < 60 GROUP BY 1",
+    """SELECT id FROM TABLE WHERE doc @> '{"items": [{"sku": "a rather long name 1"}]}'""",
+    "SELECT id, jsonpath(doc, '$.items[*].sku') FROM TABLE WHERE jsonpath_exists(doc, '$.items[?@.count > 2]')",
+    f"SELECT item->>'sku', sum((item->>'count')::bigint) FROM TABLE, {ITEMS} AS item GROUP BY 1",
+    f"SELECT id, item, item->>'sku' FROM TABLE, {ITEMS} AS item WHERE (item->>'count')::int > 2",
+    f"SELECT id FROM TABLE, {ITEMS} item WHERE item->>'count' = '3' AND (SELECT item->>'sku' LIKE '%1')",
+    "SELECT id, sku #>> '{}' FROM TABLE, unnest(jsonpath(doc, '$.items[*].sku')) AS sku WHERE id % 1000 < 60",
+    f"SELECT i, (SELECT count(item->>'sku') FROM TABLE, {ITEMS} item WHERE id = i) FROM generate_series(1, 9) i",
+    f"SELECT i, {EMAIL} FROM generate_series(50, 70) i LEFT JOIN TABLE ON id = i AND id % 2 = 0",
+    f"WITH w AS NOT MATERIALIZED (SELECT max({NUMBER}) AS n FROM TABLE) SELECT n FROM w UNION ALL SELECT n FROM w",
+]
+
+
+def is_cached(sql, statement: str) -> bool:
+    """EXPLAIN counts as a scan. It omits the arguments of UNNEST, but shows that the offset is read."""
+    return re.search(r"dlog_cached_path|\bpos\b", plan_of(sql, statement)) is not None
+
+
+def wait_until_cached(sql, statement: str, table: str) -> None:
+    """A merge in the background drops the cache."""
+    plain = statement.replace("TABLE", f"{table} t")
+    eventually(lambda: any(is_cached(sql, plain) for _ in range(3)), f"the cache serves {plain}")
+
+
+@pytest.mark.parametrize(("kind", "partitions", "count", "rounds"), SHAPES)
+def test_cached_scans_equal_scans(node, sql, kind, partitions, count, rounds):
+    table = f"scanned_{kind}_{partitions}_{count}"
+    create(sql, table, count, kind, f"WITH (partitions = {partitions})")
+    scans = [scan.replace("KIND", kind) for scan in SCANS]
+    for scan in scans:
+        wait_until_cached(sql, scan, table)
+
+    def check(session, rng, at):
+        for scan in rng.sample(scans, 4):
+            assert isinstance(compare(session, scan, table, at=at), list), scan
+
+    run_randomly(node, sql, table, rounds, check)
+    for scan in scans:
+        wait_until_cached(sql, scan, table)
+        compare(sql, scan, table)
+
+
+def test_the_third_scan_builds_the_column_unless_it_has_a_limit(sql):
+    create(sql, "counted", 10)
+    assert [is_cached(sql, "SELECT doc->>'n' FROM counted LIMIT 1") for _ in range(4)] == [False] * 4
+    assert [is_cached(sql, "SELECT max(doc->>'n') FROM counted") for _ in range(4)] == [False, False, True, True]
+    # Later paths displace it.
+    sql.execute(f"SELECT {', '.join(f'doc->>{str(i)!r}' for i in range(64))} FROM counted")
+    assert not is_cached(sql, "SELECT max(doc->>'n') FROM counted")
+    assert outcome(sql, "SELECT dlog_cached_path(1)") == "42883"
+
+
+def test_a_cached_path_fails_only_on_rows_that_the_statement_evaluates(sql):
+    create(sql, "failing", 10)
+    total = f"SELECT sum({NUMBER}) FROM TABLE"
+    elements = "SELECT sum((item->>'count')::int) FROM TABLE, json_array_elements(doc->'items') item"
+    statements = [total, f"{total} WHERE id <> 1", f"{total} WHERE doc->>'n' <> 'x' AND {NUMBER} > 3", elements,
+                  f"{elements} WHERE json_typeof(doc->'items') = 'array' AND item->>'count' <> 'x'"]
+    for document, failing in [("{}", []), ('{"n": "x", "items": 1}', [0, 3]), ('{"items": [{"count": "x"}]}', [3]),
+                              ("{}", [])]:
+        sql.execute("UPDATE failing SET doc = %s WHERE id = 1", [document])
+        for _ in range(4):
+            found = [compare(sql, statement, "failing") for statement in statements]
+            assert [i for i, each in enumerate(found) if isinstance(each, str)] == failing
+
+
+def test_lateral_functions_that_need_a_join_keep_their_rows(sql):
+    create(sql, "joined", 4)
+    sql.execute("""UPDATE joined SET doc = '{"items": []}' WHERE id = 1""")
+    items = ITEMS.replace("KIND", "json")
+    for statement in [
+        f"SELECT id, n, item->>'count' FROM TABLE, {items} WITH ORDINALITY AS e(item, n)",
+        f"SELECT id, item->>'count' FROM TABLE LEFT JOIN LATERAL {items} item ON true",
+        f"SELECT id FROM TABLE JOIN LATERAL {items} item ON item->>'count' = '2'",
+        f"SELECT id, {NUMBER} FROM TABLE WHERE EXISTS (SELECT 1 FROM {items} item WHERE item->>'count' = '2')",
+        f"SELECT count(*) FROM TABLE, {items} a, {items} b WHERE a->>'count' = b->>'count'",
+    ] * 3:
+        assert isinstance(compare(sql, statement, "joined"), list), statement
+
+
+def test_writes_and_column_changes_use_current_values(sql):
+    create(sql, "rewritten", 10)
+    total = f"SELECT sum({NUMBER}) FROM TABLE"
+    for change in [
+        f"UPDATE rewritten SET doc = json_build_object('n', {NUMBER} + 1) WHERE {NUMBER} > 3",
+        f"DELETE FROM rewritten WHERE {NUMBER} = 6",
+        "ALTER TABLE rewritten RENAME doc TO former",
+        "TRUNCATE rewritten",
+    ]:
+        before = [compare(sql, total, "rewritten") for _ in range(3)][-1]
+        sql.execute(change)
+        if "RENAME" in change:
+            sql.execute("ALTER TABLE rewritten ADD COLUMN doc json")
+            sql.execute("""UPDATE rewritten SET doc = '{"n": 1}'""")
+        assert compare(sql, total, "rewritten") != before
+
+
+def test_an_open_kafka_transaction_stays_invisible(node, sql):
+    sql.execute("CREATE DOCUMENTS produced")
+    sql.execute("CREATE INDEX produced_n ON produced ((doc->>'n'))")
+    producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "produced"})
+    producer.init_transactions(PATIENCE_S)
+    producer.begin_transaction()
+    producer.produce("produced", key="a", value='{"n": 1}')
+    producer.flush(PATIENCE_S)
+    sql.execute("""INSERT INTO produced VALUES ('b', '{"n": 1}')""")
+
+    def found() -> list:
+        lookup = compare(sql, "SELECT id FROM TABLE WHERE doc->>'n' = '1'", "produced")
+        assert compare(sql, f"SELECT id FROM TABLE WHERE {NUMBER} > 0", "produced") == lookup
+        return lookup
+
+    assert [found() for _ in range(4)] == [["('b',)"]] * 4
+    producer.commit_transaction(PATIENCE_S)
+    eventually(lambda: len(outcome(sql, "SELECT id FROM produced")) == 2, "the transaction is visible")
+    assert [found() for _ in range(4)] == [["('a',)", "('b',)"]] * 4
+
+
+@pytest.mark.full
+def test_indexes_and_columns_follow_a_merge(node, sql):
+    create(sql, "merged", 100)
+    add_indexes(sql, "merged")
+    statements = [f"SELECT sum({NUMBER}) FROM TABLE", f"SELECT id FROM TABLE WHERE {NUMBER} = 7"]
+    with connect(node) as old:
+        old.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        before = [compare(old, statement, "merged") for statement in statements * 3]
+        sql.execute("DELETE FROM merged WHERE id = 7")
+        rows = f"SELECT range, json_build_object('n', range - 100) FROM range(100, {MERGED_ROWS})"
+        sql.execute(f"INSERT INTO merged (id, doc) {rows}")
+        assert [compare(sql, statement, "merged") for statement in statements * 3][-1] == ["(107,)"]
+        wait_until_cached(sql, statements[0], "merged")
+        assert compare(sql, statements[0], "merged") != before[0]
+        assert [compare(old, statement, "merged") for statement in statements * 3] == before
+
+
+@pytest.mark.full
+def test_values_beyond_a_quarter_of_the_memory_are_not_cached(tmp_path):
+    with Node(tmp_path, {"sql-memory-bytes": str(128 << 20)}) as node, connect(node) as sql:
+        sql.execute("CREATE TABLE large (id INT PRIMARY KEY, doc json)")
+        document = json.dumps({"short": 1, "long": "x" * 5000})
+        for first in range(0, 8000, 1000):
+            sql.execute(f"INSERT INTO large SELECT range, '{document}' FROM range({first}, {first + 1000})")
+        wait_until_cached(sql, "SELECT max(doc->>'short') FROM TABLE", "large")
+        assert not any(is_cached(sql, "SELECT max(doc->>'long') FROM large") for _ in range(4))

@@ -15,6 +15,7 @@
 #include "contract/engine.h"
 #include "documents/document_plans.h"
 #include "documents/member_statement.h"
+#include "documents/path_function.h"
 #include "duck/errors.h"
 #include "duck/function_limits.h"
 #include "duck/memory_limit.h"
@@ -298,6 +299,7 @@ class DuckEngine : public contract::Engine {
         add_number_casts(database);
         add_document_functions(database);
         add_member_lookups_function(database);
+        add_cached_path_function(database);
         add_text_functions(database);
         add_cypher_functions(database);
         add_changes_function(database);
