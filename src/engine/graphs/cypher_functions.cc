@@ -7,7 +7,6 @@
 
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/parser/parsed_data/create_table_function_info.hpp>
-#include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
@@ -20,6 +19,7 @@
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "graphs/cypher_environment.h"
+#include "graphs/cypher_scan.h"
 #include "graphs/graph_elements.h"
 #include "graphs/graph_tables.h"
 #include "types/json_document.h"
@@ -276,29 +276,27 @@ duckdb::Value time_option(const duckdb::named_parameter_map_t& named) {
 
 duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context,
                                                   duckdb::TableFunctionBindInput& input) {
+    if (is_cypher_placeholder(input)) return nullptr;
     if (input.inputs[0].IsNull() || input.inputs[1].IsNull()) reject_unknown_query();
     const std::string text = input.inputs[1].ToString();
     const auto named = input.named_parameters.find("params");
     const duckdb::Value given = input.inputs.size() > 2                 ? input.inputs[2]
                                 : named != input.named_parameters.end() ? named->second
                                                                         : duckdb::Value("{}");
-    cypher::Map parameters;
-    if (!given.IsNull()) parameters = cypher_parameters(context, given);
-    const CypherEnvironment world(context, given.IsNull() ? nullptr : &parameters);
+    CypherCall call{.at = time_option(input.named_parameters)};
+    if (!given.IsNull()) call.parameters = cypher_parameters(context, given);
+    const CypherEnvironment world(context, call.parameters ? &*call.parameters : nullptr);
     auto query = cypher_value_or_raise(cypher::parse(text), text);
     query = cypher_value_or_raise(cypher::bind(std::move(query), world.environment()), text);
     if (query.is_writing())
         reject("Cypher: a query that changes the graph is not allowed in FROM",
                "Use CALL cypher('graph', 'query').");
-    const GraphTables graph =
-        find_graph(context, input.inputs[0].ToString(), time_option(input.named_parameters));
-    const std::string sql =
+    const GraphTables graph = find_graph(context, input.inputs[0].ToString(), call.at);
+    call.sql =
         cypher_value_or_raise(cypher::translate(query, graph.sql, world.environment()), text);
-    duckdb::Parser parser(context.GetParserOptions());
-    parser.ParseQuery(sql);
-    auto select = duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(
-        std::move(parser.statements.at(0)));
-    return duckdb::make_uniq<duckdb::SubqueryRef>(std::move(select), "cypher");
+    call.graph = graph.topic;
+    call.query = std::move(query);
+    return plan_cypher_call(*input.binder, std::move(call));
 }
 
 void add_cypher_table_function(duckdb::ClientContext& context) {
@@ -306,7 +304,10 @@ void add_cypher_table_function(duckdb::ClientContext& context) {
     for (const std::size_t count : {2, 3}) {
         duckdb::vector<LogicalType> arguments(count, LogicalType::VARCHAR);
         if (count == 3) arguments[2] = LogicalType::ANY;
-        duckdb::TableFunction function(arguments, nullptr, nullptr);
+        const auto scan = [](duckdb::ClientContext&, duckdb::TableFunctionInput&, DataChunk&) {
+            reject("cypher() is not supported in this statement");
+        };
+        duckdb::TableFunction function(arguments, scan, bind_cypher_placeholder);
         function.bind_replace = replace_call;
         function.named_parameters["params"] = LogicalType::ANY;
         function.named_parameters["at"] = LogicalType::TIMESTAMP_TZ;

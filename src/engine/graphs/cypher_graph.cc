@@ -11,6 +11,7 @@
 
 #include "base/joined.h"
 #include "base/result.h"
+#include "cypher/interpreter/lookup.h"
 #include "cypher/json.h"
 #include "cypher/translator/translator.h"
 #include "cypher/translator/translator_state.h"
@@ -35,14 +36,21 @@ std::string in_ids(std::span<const std::int64_t> ids) {
     return " IN (SELECT unnest(CAST('[" + list + "]' AS BIGINT[])))";
 }
 
-/// The maximum number of elements to look up by id. A query scans all elements if it needs more, or
-/// if the whole graph is no larger than this.
+/// The maximum number of elements to look up by id. A query scans all elements if it needs more.
 constexpr std::int64_t kFewMax = 20'000;
+/// A graph with at most this many records is scanned, and needs no indexes.
+constexpr std::int64_t kSmallGraphRecords = 1'000;
+/// Within these limits, the interpreter finishes before DuckDB would have planned the query.
+constexpr std::int64_t kNarrowElements = 10'000;
+constexpr std::int64_t kNarrowSteps = 200'000;
 /// The fixed overhead of one lookup equals the cost of loading this many nodes or relationships.
 constexpr std::int64_t kStepElements = 20;
 /// Finding one relationship in an index costs as much as scanning this many.
 constexpr std::int64_t kScanLinks = 30;
 constexpr std::int64_t kAllElements = std::numeric_limits<std::int32_t>::max();
+
+/// Thrown through the interpreter if it needs an SQL query while a statement is being planned.
+struct NeedsScan : std::exception {};
 
 std::string text_or_empty(const duckdb::Value& value) {
     return value.IsNull() ? "" : value.ToString();
@@ -128,16 +136,33 @@ StoredGraph::StoredGraph(duckdb::ClientContext& context, const std::string& name
       }()) {
     if (!graph_.topic) return;
     context_.RunFunctionInTransaction(
-        [&] {
-            auto& transaction = log_transaction(context_);
-            if (transaction.changes(graph_.topic).all().empty())
-                end_ = contract::sum_of_ends(transaction.ranges(graph_.topic));
-        },
+        [&] { end_ = contract::sum_of_ends(log_transaction(context_).ranges(graph_.topic)); },
         false);
 }
 
-bool StoredGraph::is_large() const {
-    return end_ && *end_ > kFewMax;
+StoredGraph::StoredGraph(duckdb::ClientContext& context, KeyedTable& table,
+                         const std::optional<PointInTime>& at)
+    : context_(context),
+      graph_{.sql = {}, .topic = table.topic(), .table = ""},
+      is_planning_(true),
+      end_(contract::sum_of_ends(log_transaction(context).ranges(table.topic()))),
+      elements_(*end_ > kSmallGraphRecords ? GraphElements::open(context, table, at) : nullptr) {}
+
+std::optional<cypher::Table> StoredGraph::run_narrow(const cypher::Query& query,
+                                                     const cypher::Environment& environment,
+                                                     cypher::Graph& graph, cypher::Ids& ids) {
+    if (end_.value_or(0) <= kSmallGraphRecords || !cypher::has_selective_start(query) ||
+        elements() == nullptr)
+        return std::nullopt;
+    std::optional<cypher::Table> table;
+    room_ = kNarrowElements;
+    try {
+        auto found = cypher::Interpreter(graph, environment, ids, kNarrowSteps).run(query);
+        if (found) table = *std::move(found);
+    } catch (const NeedsScan&) {  // NOLINT(bugprone-empty-catch): the caller falls back to SQL
+    }
+    room_.reset();
+    return table;
 }
 
 std::size_t StoredGraph::lookup_max() const {
@@ -153,6 +178,7 @@ cypher::Result<void> StoredGraph::take_room(std::int64_t elements) {
 }
 
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> StoredGraph::ask(const std::string& sql) {
+    if (is_planning_) throw NeedsScan();
     // Check first, because starting a query clears a pending interrupt.
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
     auto result = context_.Query(sql, duckdb::QueryParameters(false));
@@ -167,8 +193,9 @@ GraphElements* StoredGraph::elements() {
     context_.RunFunctionInTransaction(
         [&] {
             auto& table = graph_entry(context_, graph_.topic->name);
-            elements_ =
-                is_keyed(table) ? GraphElements::open(context_, table.Cast<KeyedTable>()) : nullptr;
+            elements_ = is_keyed(table) ? GraphElements::open(context_, table.Cast<KeyedTable>(),
+                                                              as_of(context_))
+                                        : nullptr;
         },
         false);
     return elements_->get();
@@ -378,7 +405,7 @@ bool has_large_graph(duckdb::ClientContext& context, const std::string& name) {
     auto& transaction = log_transaction(context);
     const auto topic = transaction.find(name);
     return topic && topic->is_readable && topic->model == "graph" &&
-           contract::sum_of_ends(transaction.ranges(topic)) > kFewMax;
+           contract::sum_of_ends(transaction.ranges(topic)) > kSmallGraphRecords;
 }
 
 }  // namespace dlog::duck

@@ -22,14 +22,18 @@ namespace dlog::duck {
 class StoredGraph : public cypher::Source {
   public:
     StoredGraph(duckdb::ClientContext& context, const std::string& name);
+    /// For use while DuckDB plans a statement, when no other query can run. Only `run_narrow` may
+    /// be called.
+    StoredGraph(duckdb::ClientContext& context, KeyedTable& table,
+                const std::optional<PointInTime>& at);
 
     const cypher::GraphSql& sql() const { return graph_.sql; }
-    /// Whether the graph is large enough for index lookups to be faster than the equivalent SQL
-    /// query.
-    bool is_large() const;
-    /// Limits the number of elements loaded from now on, which also rules out full scans. Nullopt
-    /// removes the limit.
-    void limit(std::optional<std::int64_t> elements) { room_ = elements; }
+    /// Interprets a query that reads only a small part of a large graph, through the indexes.
+    /// Returns nullopt for any other query, and for one that fails. The caller must then discard
+    /// `graph`, and run the query without limits to get its real outcome.
+    std::optional<cypher::Table> run_narrow(const cypher::Query& query,
+                                            const cypher::Environment& environment,
+                                            cypher::Graph& graph, cypher::Ids& ids);
     /// Runs an internal SELECT in the session. Throws on error.
     duckdb::unique_ptr<duckdb::MaterializedQueryResult> ask(const std::string& sql);
 
@@ -70,8 +74,9 @@ class StoredGraph : public cypher::Source {
 
     duckdb::ClientContext& context_;
     const GraphTables graph_;
-    /// The sum of the end offsets of the transaction's snapshot. Unset if the transaction has
-    /// changed the graph, or if the graph is defined over other tables.
+    const bool is_planning_ = false;
+    /// The sum of the end offsets of the transaction's snapshot. Unset if the graph is defined over
+    /// other tables.
     std::optional<std::int64_t> end_;
     /// Initialized on first use.
     std::optional<std::unique_ptr<GraphElements>> elements_;
@@ -80,11 +85,11 @@ class StoredGraph : public cypher::Source {
     /// All relationships, without properties. A scan loads them once the indexes are unavailable or
     /// too slow.
     std::optional<GraphLinks> links_;
-    /// Elements that may still be loaded, if there is a limit.
+    /// Elements that may still be loaded, if there is a limit. It also rules out full scans.
     std::optional<std::int64_t> room_;
 };
 
-/// Whether the named graph has enough elements for `StoredGraph::is_large` to be true.
+/// Whether the named graph is large enough for `StoredGraph::run_narrow`.
 bool has_large_graph(duckdb::ClientContext& context, const std::string& name);
 
 }  // namespace dlog::duck

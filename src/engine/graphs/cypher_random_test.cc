@@ -501,12 +501,16 @@ class GraphComparison {
     }
 
     /// CALL {} cannot run as SQL, so the engine's interpreter loads the elements: through the
-    /// indexes, or by SQL if the transaction has changed the graph.
+    /// indexes and the write set, or by SQL if the transaction has changed very many.
     std::size_t compare_loaded() {
         const bool has_changes = queries_.pick(4) == 0;
         if (has_changes) {
             REQUIRE(sql_("BEGIN") == "");
             REQUIRE(sql_("UPDATE g SET props = props") == "");
+            if (++changed_count_ % 2 == 0) {
+                REQUIRE(sql_("INSERT INTO g (id) SELECT -1 - range FROM range(10001)") == "");
+                REQUIRE(sql_("DELETE FROM g WHERE id < 0") == "");
+            }
         }
         std::size_t count = 0;
         for (const std::string& query :
@@ -548,6 +552,7 @@ class GraphComparison {
     TestingSession sql_;
     Queries queries_;
     Elements now_;
+    int changed_count_ = 0;
     /// Earlier states of the graph, each with SQL for a time at which it was current.
     std::vector<std::pair<std::string, Elements>> past_;
 };

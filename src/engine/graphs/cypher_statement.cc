@@ -8,7 +8,6 @@
 #include "cypher/binder/binder.h"
 #include "cypher/interpreter/lookup.h"
 #include "cypher/json.h"
-#include "cypher/operators.h"
 #include "cypher/parser/parser.h"
 #include "cypher/translator/translator.h"
 #include "duck/errors.h"
@@ -16,6 +15,7 @@
 #include "graphs/cypher_environment.h"
 #include "graphs/cypher_functions.h"
 #include "graphs/cypher_graph.h"
+#include "graphs/cypher_scan.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/session.h"
@@ -26,40 +26,6 @@ namespace dlog::duck {
 namespace {
 
 using duckdb::LogicalType;
-
-/// Within these limits, the interpreter finishes before DuckDB would have planned the query.
-constexpr std::int64_t kNarrowElements = 10'000;
-constexpr std::int64_t kNarrowSteps = 200'000;
-
-LogicalType sql_type(cypher::Type type) {
-    switch (type) {
-        case cypher::Type::kInteger:
-            return LogicalType::BIGINT;
-        case cypher::Type::kBoolean:
-            return LogicalType::BOOLEAN;
-        case cypher::Type::kFloat:
-            return LogicalType::DOUBLE;
-        case cypher::Type::kDate:
-            return LogicalType::DATE;
-        case cypher::Type::kString:
-        case cypher::Type::kTemporal:
-        case cypher::Type::kDuration:
-            return LogicalType::VARCHAR;
-        default:
-            return LogicalType::JSON();
-    }
-}
-
-duckdb::Value sql_value(duckdb::ClientContext& context, const cypher::Value& value,
-                        const LogicalType& type) {
-    if (value.is_null()) return duckdb::Value(type);
-    if (type.IsJSONType()) {
-        duckdb::Value json(cypher::show(value));
-        json.Reinterpret(type);
-        return json;
-    }
-    return duckdb::Value(cypher::text_of(value).value_or("")).CastAs(context, type);
-}
 
 /// The result rows of a completed query.
 class TableRows : public contract::Rows {
@@ -81,7 +47,8 @@ class TableRows : public contract::Rows {
             chunk->Initialize(duckdb::Allocator::DefaultAllocator(), types_);
             for (std::size_t row = 0; row < count; ++row, ++next_)
                 for (std::size_t i = 0; i < types_.size(); ++i)
-                    chunk->SetValue(i, row, sql_value(context_, table_.rows[next_][i], types_[i]));
+                    chunk->SetValue(
+                        i, row, cypher_column_value(context_, table_.rows[next_][i], types_[i]));
             chunk->SetCardinality(count);
             return &view_.show(context_, std::move(chunk));
         } catch (const std::exception& thrown) {
@@ -170,7 +137,7 @@ std::unique_ptr<contract::Statement> CypherStatement::prepare(DuckSession& sessi
 void CypherStatement::describe(const cypher::Query& query) {
     is_writing_ = query.is_writing();
     for (const cypher::Column& column : query.columns) {
-        column_types_.push_back(sql_type(column.type));
+        column_types_.push_back(cypher_column_type(column.type));
         columns_.push_back(column_of(column.name, column_types_.back()));
     }
 }
@@ -222,6 +189,7 @@ contract::Result<std::unique_ptr<contract::Rows>> CypherStatement::run(
         if (table)
             return std::make_unique<TableRows>(session_.context(), *std::move(table), column_types_,
                                                changed_count_);
+        const WithoutGraphLookups tried(session_.context());
         return in_duckdb().run(values);
     } catch (const std::exception& thrown) {
         session_.note_failure();
@@ -255,19 +223,13 @@ std::optional<cypher::Table> CypherStatement::run_once(const cypher::Map& parame
     query = cypher_value_or_raise(cypher::bind(std::move(query), world->environment()), text_);
     if (query.is_writing()) session_.expect_writable("CALL");
     cypher::Ids ids{.random = [&] { return world->random(); }};
-    for (bool is_narrow = stored.is_large() && cypher::has_selective_start(query);;) {
+    for (bool is_narrow = true;;) {
         cypher::Graph graph(&stored);
-        cypher::Table table;
+        std::optional<cypher::Table> table;
         if (is_narrow) {
-            // If the query exceeds the limits or fails, rerun it without limits to get the real
-            // outcome.
-            stored.limit(kNarrowElements);
-            cypher::Interpreter interpreter(graph, world->environment(), ids, kNarrowSteps);
-            auto found = interpreter.run(query);
-            stored.limit(std::nullopt);
-            is_narrow = found.has_value();
-            if (!found) continue;
-            table = *std::move(found);
+            table = stored.run_narrow(query, world->environment(), graph, ids);
+            is_narrow = table.has_value();
+            if (!table) continue;
         } else if (sql_.empty()) {
             table = interpret(query, world->environment(), graph, stored, ids);
         } else {

@@ -416,7 +416,11 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
     const auto compare = [&](const std::string& query, const std::string& parameters = "{}") {
         const std::string called = call("large", query, parameters);
         const Answer narrow = sql.run(called);
-        const Answer usual = sql.run("SELECT * FROM " + called.substr(called.find("cypher(")));
+        // A query whose first pattern has no property is always translated to SQL.
+        const Answer usual =
+            sql.run(call("large", "OPTIONAL MATCH (:None) WITH 1 AS one " + query, parameters));
+        const Answer in_from = sql.run("SELECT * FROM " + called.substr(called.find("cypher(")));
+        CHECK_MESSAGE(in_from.text() == usual.text(), query);
         CHECK_MESSAGE(!narrow.error, query << ": " << narrow.text());
         CHECK_MESSAGE(narrow.text() == usual.text(), query);
         REQUIRE(narrow.columns.size() == usual.columns.size());

@@ -9,12 +9,16 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "cypher/graph.h"
 #include "duck/duckdb.h"
 #include "rowstore/row_lookup.h"
 #include "tables/keyed_table.h"
+#include "tables/time_travel.h"
+#include "tables/write_set.h"
 #include "types/json_document.h"
 
 namespace dlog::duck {
@@ -38,12 +42,14 @@ struct RelationshipRow {
 const duckdb_yyjson::yyjson_val* stored_property(const JsonDocument& properties,
                                                  std::string_view name);
 
-/// Reads in the session's transaction, which must not have changed the graph. The functions return
-/// nullopt if no suitable index exists, and throw on error.
+/// Reads in the session's transaction, including its own writes. The functions return nullopt if no
+/// suitable index exists, and throw on error.
 class GraphElements {
   public:
-    /// Returns null if the table lacks the columns that CREATE GRAPH defines.
-    static std::unique_ptr<GraphElements> open(duckdb::ClientContext& context, KeyedTable& table);
+    /// Reads the graph as of `at`, if that is set. Returns null if the table lacks the columns that
+    /// CREATE GRAPH defines, or if the transaction has changed too many elements.
+    static std::unique_ptr<GraphElements> open(duckdb::ClientContext& context, KeyedTable& table,
+                                               const std::optional<PointInTime>& at);
 
     std::optional<std::vector<NodeRow>> nodes(std::span<const std::int64_t> ids,
                                               cypher::Parts parts);
@@ -64,8 +70,14 @@ class GraphElements {
         duckdb::idx_t id, labels, type, from, to, properties;
     };
 
-    GraphElements(duckdb::ClientContext& context, KeyedTable& table, Columns columns)
-        : context_(context), table_(table), columns_(columns) {}
+    GraphElements(duckdb::ClientContext& context, KeyedTable& table, Columns columns,
+                  std::optional<PointInTime> at)
+        : context_(context), table_(table), columns_(columns), at_(std::move(at)) {}
+
+    /// Decodes the transaction's write set, which the indexes do not cover.
+    void read_changes(std::span<const RowChange> changes);
+    /// Whether the transaction has replaced or deleted this stored row. Its first column is the id.
+    bool is_changed(duckdb::DataChunk& rows, duckdb::idx_t row) const;
 
     /// Returns a lookup of only these columns: reading a column costs about as much as finding the
     /// row.
@@ -80,7 +92,12 @@ class GraphElements {
     duckdb::ClientContext& context_;
     KeyedTable& table_;
     const Columns columns_;
+    const std::optional<PointInTime> at_;
     std::map<std::vector<duckdb::idx_t>, RowLookup> lookups_;  ///< keyed by column list
+    /// The elements that the transaction has written or deleted, and the rows that it has written.
+    std::unordered_set<std::int64_t> changed_ids_;
+    std::vector<NodeRow> own_nodes_;
+    std::vector<RelationshipRow> own_relationships_;
 };
 
 }  // namespace dlog::duck

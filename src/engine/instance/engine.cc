@@ -27,6 +27,7 @@
 #include "functions/numeric_operators.h"
 #include "functions/sort_key_aggregates.h"
 #include "graphs/cypher_functions.h"
+#include "graphs/cypher_scan.h"
 #include "graphs/cypher_statement.h"
 #include "graphs/model_statement.h"
 #include "graphs/sparql_functions.h"
@@ -339,6 +340,7 @@ class DuckEngine : public contract::Engine {
         set("autoload_known_extensions", duckdb::Value::BOOLEAN(false));
         set("allow_persistent_secrets", duckdb::Value::BOOLEAN(false));
         register_log(config);
+        register_cypher_scans(config);
         register_dynamic_filters(config);
         register_asof_joins(config);
         register_nested_bounds(config);

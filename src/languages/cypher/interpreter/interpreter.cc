@@ -161,7 +161,7 @@ Result<void> Interpreter::unwind(const Unwind& unwind, Table& table) {
             rows.emplace_back(row).push_back(each);
             DLOG_TRY(evaluator_.count_text(rows.back(), bytes));
         }
-        if (rows.size() > kRowsMax)
+        if (rows.size() > kRowsMax || std::ssize(rows) > steps_left_)
             return fail(Reason::kLimitExceeded, unwind.list->at, "UNWIND produces too many rows");
     }
     table.names.push_back(unwind.variable);
