@@ -42,6 +42,8 @@ GRAPH_QUESTIONS = {
     "shortestPath": "MATCH (a:User {name: '$user'}), (b:User {name: '$other'}), p = shortestPath((a)-[:FOLLOWS*]->(b)) "
     "RETURN length(p) AS hops",
 }
+# In these steps dlog runs `SELECT * FROM cypher(...)`, and in the others `CALL cypher(...)`.
+FROM_QUESTIONS = {"two hops, in FROM": GRAPH_QUESTIONS["two hops"]}
 # Kùzu's paths may follow a relationship twice unless told otherwise, and have at most 30 relationships.
 KUZU_QUESTIONS = {
     "paths of 1 to 3": GRAPH_QUESTIONS["paths of 1 to 3"].replace("*1..3", "* TRAIL 1..3"),
@@ -159,7 +161,8 @@ def ask_all(comparison: Comparison, stores: list, questions: dict, people: int, 
 
             def ask(store, count: int) -> list:
                 own = KUZU_QUESTIONS.get(step, question) if isinstance(store, Kuzu) else question
-                return sorted(store.ask(fill_in(own, people, number * 1_000_000 + count)))
+                form = ["SELECT * FROM"] if step in FROM_QUESTIONS and isinstance(store, DlogGraph) else []
+                return sorted(store.ask(fill_in(own, people, number * 1_000_000 + count), *form))
 
             comparison.take_turns(step, stores, ask, options.seconds, is_warm=number > 0)
 
@@ -202,7 +205,7 @@ def compare_graphs(folder: pathlib.Path, options: argparse.Namespace) -> None:
     comparison = Comparison()
     kinds = [DlogGraph, Kuzu, Neo4j]
     with filled_stores(comparison, kinds, files, COUNT_RELATIONSHIPS, options.rounds) as stores:
-        ask_all(comparison, stores, GRAPH_QUESTIONS, users, options)
+        ask_all(comparison, stores, GRAPH_QUESTIONS | FROM_QUESTIONS, users, options)
     comparison.print()
 
 

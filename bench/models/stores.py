@@ -48,8 +48,8 @@ class DlogGraph(Dlog):
         files = ["--nodes", nodes, "--edges", edges]
         self.run("graph", "import", "social", *files, "--label", "User", "--type", "FOLLOWS")
 
-    def ask(self, question: str) -> list[list[str]]:
-        rows = self.connection.execute(f"CALL cypher('social', $${question}$$)")
+    def ask(self, question: str, form: str = "CALL") -> list[list[str]]:
+        rows = self.connection.execute(f"{form} cypher('social', $${question}$$)")
         return [[str(value) for value in row] for row in rows]
 
     def close(self) -> None:
