@@ -432,40 +432,38 @@ std::string ColumnOrigins::type_of_call(std::string_view name,
     return (keeps_all && type != kLiteralType) || ddl::is_padded(type) ? type : "";
 }
 
-std::string ColumnOrigins::common_type(const Branches& branches) {
-    std::optional<std::string> common;
-    for (BoundPtr* const branch : branches) {
-        if (has_no_value(**branch)) continue;
-        const std::string type = type_of(**branch);
-        if (common.value_or(type) != type) return padded_type_of(branches);
-        common = type;
-    }
-    return common == kLiteralType ? "" : common.value_or("");
-}
-
 bool ColumnOrigins::is_text(Expression& value) {
     const std::string type = type_of(value);
     return type != kLiteralType && !ddl::is_padded(type) && !ddl::is_varchar(type);
 }
 
-/// PostgreSQL 15 §10.5: the text types cast implicitly to each other, so the first one wins.
-std::string ColumnOrigins::padded_type_of(const Branches& branches) {
-    std::string first;
+/// PostgreSQL 15 §10.5: the text types cast implicitly to each other, so the first one wins. Each
+/// branch is visited once, or nested branches would take exponential time.
+std::string ColumnOrigins::common_type(const Branches& branches) {
+    std::set<std::string> types;
+    std::optional<std::string> first;
     std::set<std::optional<std::size_t>> lengths;
     for (BoundPtr* const branch : branches) {
-        if (has_no_value(**branch) || is_empty_array(**branch)) continue;
-        const std::string type = type_of(**branch);
-        const bool is_padded = ddl::is_padded(type);
-        if (!is_padded && type != kLiteralType && first.empty()) return {};
-        if (is_padded && first.empty()) first = type;
+        if (has_no_value(**branch)) continue;
+        const std::string& type = *types.insert(type_of(**branch)).first;
+        if (is_empty_array(**branch)) continue;
+        if (!first && type != kLiteralType) first = type;
+        if (types.size() > 1 && first && !ddl::is_padded(*first)) return {};
         // A literal of the same length, as in `coalesce(flag, 'N')`, keeps the type.
         const std::string* const text = literal_in(without_casts(**branch));
         if (text != nullptr && !(*branch)->return_type.IsNested())
             lengths.insert(count_characters(*text));
         else
-            lengths.insert(is_padded ? ddl::length_of(type) : std::nullopt);
+            lengths.insert(ddl::is_padded(type) ? ddl::length_of(type) : std::nullopt);
     }
-    return lengths.size() > 1 && !first.empty() ? std::string(kAnyChar) : first;
+    if (types.size() <= 1 || !first) return first.value_or("");
+    if (!ddl::is_padded(*first)) return {};
+    return lengths.size() > 1 ? std::string(kAnyChar) : *first;
+}
+
+std::string ColumnOrigins::padded_type_of(const Branches& branches) {
+    const std::string type = common_type(branches);
+    return ddl::is_padded(type) ? type : "";
 }
 
 std::vector<std::string> stored_types_of(ColumnOrigins& origins, LogicalOperator& query,
