@@ -15,6 +15,7 @@
 #include "session/postgres_names.h"
 #include "session/statement.h"
 #include "session/transaction_block.h"
+#include "translate/expansion_limit.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
 #include "translate/statement_rules.h"
@@ -39,6 +40,7 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
         std::move(parser.statements[0]));
     // DuckDB parses some function names as operators, as in CALL ifnull(1, 2).
     if (call->function->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
+    ExpansionMeter().add(*call->function);
     return call;
 }
 
@@ -92,6 +94,7 @@ Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
         duckdb::Parser parser(context().GetParserOptions());
         const std::string expanded = mark_row_locks(handlers_.expand(std::string(text)));
         const PostgresSql sql(expanded);
+        check_parser_copies(sql.for_parser());
         parser.ParseQuery(sql.for_parser());
         return sql.texts_of(parser.statements);
     } catch (const std::exception& thrown) {

@@ -29,6 +29,7 @@
 #include "tables/declared_types.h"
 #include "tables/written_rows.h"
 #include "translate/column_names.h"
+#include "translate/expansion_limit.h"
 #include "translate/operand_types.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
@@ -248,6 +249,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     resolve_names(context, *parser.statements[0]);
     if (author == Author::kUser) sql.translate(*parser.statements[0]);
     if (!is_transaction) {
+        check_temporary_macros(context, *parser.statements[0]);
         // Some PRAGMAs become a SELECT.
         context.PreprocessStatements(parser.statements);
         check_kind(only());

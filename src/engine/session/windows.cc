@@ -255,6 +255,18 @@ std::optional<Window> expand_window(ClientContext& context, SelectNode& select) 
     return window;
 }
 
+/// A session window repeats its FROM and WHERE clauses, so each nested one doubles the statement.
+void check_session_copies(SelectNode& select) {
+    constexpr std::size_t kSessionsMax = 64;
+    std::size_t count = 0;
+    StatementWalk walk;
+    walk.at_table = [&](const TableTree& table) {
+        if (table->alias == "$session" && ++count > kSessionsMax)
+            raise(sqlstate::kStatementTooComplex, "session windows are nested too deeply");
+    };
+    walk.visit(*statement_of(select.Copy()));
+}
+
 }  // namespace
 
 void add_window_functions(duckdb::DatabaseInstance& database) {
@@ -290,6 +302,7 @@ std::optional<Window> expand_windows(ClientContext& context, duckdb::SQLStatemen
     StatementWalk walk;
     walk.at_select = [&](SelectNode& select) {
         std::optional<Window> window = expand_window(context, select);
+        if (window && window->kind == Window::Kind::kSession) check_session_copies(select);
         if (&select == outermost) found = std::move(window);
     };
     walk.visit(statement);

@@ -32,6 +32,7 @@
 #include "tables/plan_copies.h"
 #include "tables/table_expressions.h"
 #include "tables/transaction.h"
+#include "translate/expansion_limit.h"
 #include "translate/statement_rules.h"
 
 namespace dlog::duck {
@@ -378,6 +379,14 @@ FunctionBodyPtr parse_function(duckdb::ClientContext& context, const std::string
         ++body->uses[parameter_place(*part)];
     };
     walk.visit(*body->query);
+    // Built-in macros, such as nullif(), make further copies while the body is bound.
+    ExpansionMeter meter;
+    meter.at_node = [&](const ParsedExpression& part, std::size_t instances) {
+        body->node_count += instances - 1;
+        if (const std::size_t place = parameter_place(part); place < body->uses.size())
+            body->uses[place] += instances - 1;
+    };
+    meter.add(*body->query->node);
     return body;
 }
 

@@ -11,6 +11,7 @@
 #include "duck/errors.h"
 #include "pgcatalog/facts.h"
 #include "schema/foreign_sql.h"
+#include "translate/expansion_limit.h"
 
 #include <duckdb/parser/keyword_helper.hpp>
 
@@ -64,6 +65,7 @@ std::array<SqlToken, 2> tokens_at(std::string_view text, std::size_t place) {
 }  // namespace
 
 void parse_with_keyword_retry(duckdb::Parser& parser, const std::string& text) {
+    check_parser_copies(text);
     auto failure = try_to_parse(parser, text);
     if (!failure) return;
     std::string repaired = text;

@@ -18,6 +18,7 @@
 #include "duck/sql_trees.h"
 #include "functions/builtin.h"
 #include "translate/column_names.h"
+#include "translate/expansion_limit.h"
 #include "translate/postgres_calls.h"
 #include "translate/row_constructors.h"
 #include "translate/set_functions.h"
@@ -88,6 +89,7 @@ class Translator {
         if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
             return name_value(expression->Cast<duckdb::ColumnRefExpression>());
         const std::size_t beside = std::exchange(growth_, 1);
+        ++depth_;
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
             visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
         const Place inner = child_context(*expression, place);
@@ -108,6 +110,7 @@ class Translator {
         if (growth > 0 && !alias.empty()) expression->SetAlias(alias);
         growth_ = std::max(beside, growth_ * std::max<std::size_t>(growth, 1));
         expect_growth(growth_);
+        if (--depth_ == 0) expansion_.add(*expression);
     }
 
   private:
@@ -392,6 +395,9 @@ class Translator {
     /// The largest factor by which rewriting has enlarged an expression visited so far at this
     /// level.
     std::size_t growth_ = 1;
+    /// The number of expressions around the one that is being visited.
+    std::size_t depth_ = 0;
+    ExpansionMeter expansion_;
 };
 
 /// `parse_with_keyword_retry` may have quoted keywords in `parsed`. Returns the user's text with

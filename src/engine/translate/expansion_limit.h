@@ -1,0 +1,58 @@
+/// Limits the growth of a statement while DuckDB parses and binds it, which cannot be cancelled.
+/// Some constructs copy an operand, so nesting them takes exponential time and memory. The checks
+/// predict the size without making the copies, and throw SQLSTATE 54001 if it is excessive.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// Checks the copies that the parser makes: the operand of `CASE x WHEN`, the ORDER BY of
+/// `ARRAY(SELECT ...)`, and the definitions in a WINDOW clause.
+void check_parser_copies(std::string_view sql);
+
+/// Checks the copies that the binder makes: the operand of BETWEEN, and the arguments of macros.
+/// The expressions that one meter is given share a limit.
+class ExpansionMeter {
+  public:
+    /// With a context, which must be in a transaction, the session's temporary macros count too.
+    explicit ExpansionMeter(duckdb::ClientContext* context = nullptr) : context_(context) {}
+
+    void add(duckdb::ParsedExpression& expression);
+    void add(duckdb::QueryNode& query);
+
+    /// If set, it is called for each node with the number of its instances after the expansion.
+    std::function<void(const duckdb::ParsedExpression&, std::size_t instances)> at_node = {};
+
+  private:
+    struct Macro {
+        std::size_t node_count = 0;
+        /// For each parameter, how often the expansion contains its argument.
+        std::vector<std::size_t> copies = {};
+    };
+
+    void count(duckdb::ParsedExpression& expression, std::size_t instances);
+    void count(duckdb::QueryNode& query, std::size_t instances);
+    void count_call(duckdb::FunctionExpression& call, std::size_t instances);
+    /// Returns a macro without parameters if the name is not that of a macro.
+    Macro find_macro(const std::string& name);
+    void check() const;
+
+    duckdb::ClientContext* const context_;
+    std::size_t written_ = 0;
+    std::size_t expanded_ = 0;
+    duckdb::case_insensitive_map_t<Macro> temporary_macros_;
+    std::size_t macro_depth_ = 0;
+};
+
+/// Applies `ExpansionMeter` to a statement that may call the session's temporary macros. The
+/// translation of a statement checks it only for the built-in ones.
+void check_temporary_macros(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
+
+}  // namespace dlog::duck

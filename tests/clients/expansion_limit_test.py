@@ -1,0 +1,126 @@
+"""A statement that would grow exponentially while it is parsed or bound fails at once, with SQLSTATE 54001."""
+
+import psycopg
+import pytest
+from node import Node
+from sql_clients import connect
+
+DEPTH = 30
+PATTERNS = [
+    "nullif(@, 1)",
+    "fmod(y := 1, x := @)",
+    "(@).nullif(1)",
+    "(SELECT nullif(@, 1))",
+    "main.split_part(@, 'a', 1)",
+    "(@ BETWEEN false AND true)",
+    "(@ NOT BETWEEN false AND true)",
+    "CASE @ WHEN 1 THEN 1 WHEN 2 THEN 2 END",
+    "CASE @ WHEN 1 THEN 1when 2 THEN 2end",
+    "EXISTS (SELECT 1 FROM t LEFT JOIN t u ON @ = ANY (ARRAY[u.n > 0]))",
+    "((@, 1) = ('t', 1))",
+    "((@, 1) IN (('t', 1), ('f', 2)))",
+    "switch(@, MAP {1: 1, 2: 2})",
+    "ARRAY(SELECT 1 ORDER BY @)",
+    "(SELECT rank() OVER w + count(*) OVER w WINDOW w AS (ORDER BY @))",
+]
+
+
+def nested(pattern: str, depth: int = DEPTH, inner: str = "n") -> str:
+    for _ in range(depth):
+        inner = pattern.replace("@", inner)
+    return inner
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Node(tmp_path_factory.mktemp("expansion") / "data") as running, connect(running) as sql:
+        sql.execute("CREATE TABLE t (n INT PRIMARY KEY); INSERT INTO t VALUES (5)")
+        yield running
+
+
+@pytest.fixture
+def sql(node):
+    with connect(node) as connection:
+        # Without the limit, the node then terminates the engine, so that the test fails instead of hanging.
+        connection.execute("SET statement_timeout = '20s'")
+        yield connection
+
+
+def sqlstate(sql, statement: str, **options) -> str | None:
+    try:
+        sql.execute(statement, **options)
+    except psycopg.Error as error:
+        return error.sqlstate or "closed"
+    return None
+
+
+@pytest.mark.parametrize("pattern", PATTERNS)
+def test_nested_constructs_that_repeat_an_operand_are_rejected(sql, pattern):
+    statement = f"SELECT {nested(pattern)} FROM t"
+    assert sqlstate(sql, statement) == "54001"
+    assert sqlstate(sql, statement, prepare=True) == "54001"
+
+
+@pytest.mark.parametrize("pattern", ["nullif(@, 1)", "CASE @ WHEN 1 THEN 1 WHEN 2 THEN 2 END"])
+def test_the_limit_applies_to_every_kind_of_statement(sql, pattern):
+    value, constant = nested(pattern), nested(pattern, inner="3")
+    for statement in [
+        f"SELECT * FROM t WHERE n = {constant}",
+        f"INSERT INTO t VALUES ({constant})",
+        f"UPDATE t SET n = {value}",
+        f"WITH gone AS (DELETE FROM t WHERE {value} = 1 RETURNING n) SELECT * FROM gone",
+        f"CALL range({constant})",
+        f"CREATE VIEW v AS SELECT {value} AS x FROM t",
+        f"CREATE MATERIALIZED VIEW v AS SELECT {value} AS x FROM t",
+        f"CREATE TABLE u (n INT CHECK ({value} > 0))",
+        f"CREATE TABLE u (n INT DEFAULT {constant})",
+        f"CREATE FUNCTION f(n INT) RETURNS INT LANGUAGE sql AS 'SELECT {value}'",
+        f"CREATE TEMP MACRO m(n) AS {value}",
+    ]:
+        assert sqlstate(sql, statement) == "54001", statement[:40]
+
+
+@pytest.mark.full
+def test_no_built_in_macro_expands_without_a_limit(sql):
+    macros = "SELECT DISTINCT function_name, len(parameters) FROM duckdb_functions() WHERE function_type = 'macro'"
+    rejected = set()
+    for name, count in sql.execute(macros).fetchall():
+        for place in range(count):
+            arguments = ", ".join("@" if i == place else "NULL" for i in range(count))
+            call = nested(f'system."{name}"({arguments})', inner="NULL")
+            state = sqlstate(sql, f"EXPLAIN SELECT {call}")
+            assert state not in ("closed", "57P02", "57014"), name
+            if state == "54001":
+                rejected.add(name)
+    assert {"nullif", "fmod", "dlog_any"} <= rejected
+
+
+def test_functions_and_temporary_macros_count_the_copies_in_their_bodies(sql):
+    sql.execute(f"CREATE FUNCTION few(n INT) RETURNS INT LANGUAGE sql AS 'SELECT {nested('nullif(@, 1)', 4)}'")
+    sql.execute(f"CREATE FUNCTION many(n INT) RETURNS INT LANGUAGE sql AS 'SELECT {nested('nullif(@, 1)', 9)}'")
+    sql.execute("CREATE TEMP MACRO twice(x) AS x + x")
+    sql.execute("CREATE TEMP MACRO four_times(x) AS twice(twice(x))")
+    assert sql.execute("SELECT few(n), many(n), four_times(twice(n)) FROM t").fetchall() == [(5, 5, 40)]
+    for call in [nested("few(@)", 8), nested("many(@)", 4, "3"), nested("four_times(@)", 15)]:
+        assert sqlstate(sql, f"SELECT {call} FROM t") == "54001", call
+
+
+def test_nested_session_windows_are_rejected(sql):
+    query = "(SELECT window_start AS at FROM @ GROUP BY SESSION(at, INTERVAL '1 minute'))"
+    assert sqlstate(sql, f"SELECT * FROM {nested(query, inner='(SELECT now() AS at)')}") == "54001"
+
+
+def test_moderate_nesting_and_long_statements_are_accepted(sql):
+    for value in [
+        nested("nullif(@, 1)", 8),
+        nested("nullif(5, @ + 1)", 20),
+        nested("CASE @ WHEN 4 THEN 4 WHEN 5 THEN 5 END", 6),
+        "CASE abs(n) " + " ".join(f"WHEN {i} THEN {i}" for i in range(500)) + " END",
+    ]:
+        assert sql.execute(f"SELECT {value} FROM t").fetchall() == [(5,)]
+
+
+def test_the_type_of_nested_alternatives_is_found_in_linear_time(sql):
+    for inner, expected in [("n::TEXT", "5"), ("n::TEXT::CHAR(2)", "5 ")]:
+        value = nested("CASE WHEN n = 1 THEN 'ab' ELSE @ END", 40, inner)
+        assert sql.execute(f"SELECT {value} FROM t").fetchall() == [(expected,)]
