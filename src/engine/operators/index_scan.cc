@@ -107,6 +107,11 @@ duckdb::unique_ptr<duckdb::LogicalOperator> make_index_scan(
     return get;
 }
 
+const ColumnDataCollection* rows_of_index_scan(const duckdb::LogicalGet& scan) {
+    if (scan.function.name != kIndexScanName) return nullptr;
+    return scan.bind_data->Cast<FoundData>().rows.get();
+}
+
 void add_index_scan_function(duckdb::DatabaseInstance& database) {
     add_table_function(database, index_scan_function());
 }

@@ -19,12 +19,12 @@
 #include "base/sorted.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "functions/corrected_functions.h"
-#include "functions/sort_key_aggregates.h"
 #include "operators/assigned_values.h"
 #include "operators/fixed_values.h"
 #include "operators/index_scan.h"
+#include "operators/join_conditions.h"
 #include "operators/key_conditions.h"
+#include "operators/plan_corrections.h"
 #include "operators/plan_privileges.h"
 #include "operators/row_locks.h"
 #include "operators/subqueries.h"
@@ -40,11 +40,6 @@
 #include "tables/scan_plan.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
-#include "translate/nested_nulls.h"
-#include "translate/row_comparisons.h"
-#include "types/json_comparisons.h"
-#include "types/literals.h"
-#include "types/postgres_casts.h"
 
 namespace dlog::duck {
 namespace {
@@ -225,7 +220,8 @@ duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput&
                                                   std::span<const std::int32_t> partitions) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
     const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
-    const ScanConditions conditions = find_conditions(input.context, get, above, places);
+    ScanConditions conditions = find_conditions(input.context, get, above, places);
+    add_join_conditions(input.context, get, above, conditions);
     const std::vector<IndexPlan> plans = plan_indexes(scan.table, conditions);
     if (plans.empty()) return nullptr;
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
@@ -347,7 +343,12 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
             plan = std::move(rows);
     }
     above.push_back(plan.get());
-    for (auto& child : plan->children) put_rows(input, child, above);
+    if (starts_with_right_side(input.context, above)) {
+        put_rows(input, plan->children[1], above);
+        put_rows(input, plan->children[0], above);
+    } else {
+        for (auto& child : plan->children) put_rows(input, child, above);
+    }
     above.pop_back();
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_MATERIALIZED_CTE)
         materialize_if_volatile(plan->Cast<duckdb::LogicalMaterializedCTE>());
@@ -366,13 +367,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
         fit_assigned_values(input.binder, *statement.plan, session->on_conflict);
         apply_char_padding(input.context, statement.plan);
     }
-    correct_nested_nulls(input.binder, *statement.plan);
-    cast_row_fields(input.context, *statement.plan);
-    read_literals(input.context, *statement.plan);
-    check_aggregates(*statement.plan);
-    correct_json_order(input.context, *statement.plan);
-    correct_sort_key_aggregates(input.context, *statement.plan);
-    correct_text_casts(input.context, *statement.plan);
+    correct_expressions(input.binder, *statement.plan);
     passes_of(input).prepare(input.context, *statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "rowstore/row_lookup.h"
 #include "rowstore/sorted_part.h"
 #include "tables/keyed_rows.h"
 
@@ -23,6 +24,34 @@ constexpr std::int64_t kOrderedScanFactor = 100;
 constexpr std::int64_t kOrderedFewRows = 500;
 /// Searching for both ends of a range costs as much as fetching this many rows.
 constexpr std::size_t kRowsOfSearch = 4;
+/// Fewer keys than this do not justify a hash index.
+constexpr std::size_t kHashedKeysMin = 8;
+
+/// Returns the record keys, if the plan looks up many values of a PRIMARY KEY that has one integer
+/// or string column. Otherwise returns none.
+std::vector<std::string> listed_keys(const ScanConditions& conditions, const IndexPlan& plan) {
+    if (plan.index.is_declared || plan.index.columns.size() != 1 || plan.fixed_count != 1 ||
+        plan.groups.size() < kHashedKeysMin)
+        return {};
+    const ScanConditions::Choice* shortest = nullptr;
+    for (const ScanConditions::Choice& choice : conditions.choices)
+        if (choice.column == plan.index.columns[0].column &&
+            (shortest == nullptr || choice.values.size() < shortest->values.size()))
+            shortest = &choice;
+    DLOG_ASSERT(shortest != nullptr);
+    std::vector<std::string> keys;
+    for (const duckdb::Value& value : shortest->values) {
+        using duckdb::LogicalType;
+        const LogicalType& type = value.type();
+        if (value.IsNull() || (type != LogicalType::VARCHAR && type != LogicalType::BIGINT &&
+                               type != LogicalType::INTEGER))
+            return {};
+        keys.push_back(type == LogicalType::VARCHAR
+                           ? duckdb::StringValue::Get(value)
+                           : std::to_string(value.GetValue<std::int64_t>()));
+    }
+    return keys;
+}
 
 /// Executes one index plan. Its functions return false if the caller must fall back to a scan.
 class OrderedLookup {
@@ -47,10 +76,40 @@ class OrderedLookup {
             filters_.push_back(std::make_unique<duckdb::ExpressionExecutor>(context, *filter));
     }
 
-    duckdb::unique_ptr<duckdb::ColumnDataCollection> find() {
-        if (!take_room(plan_.groups.size() * kRowsOfSearch * seen_.views.size()) ||
-            !take_room(has_changes_ ? seen_.changes->all().size() : 0))
-            return nullptr;
+    duckdb::unique_ptr<duckdb::ColumnDataCollection> find(std::size_t most,
+                                                          std::vector<std::string> keys) {
+        if (!take_room(plan_.groups.size() * kRowsOfSearch * seen_.views.size())) return nullptr;
+        room_ = std::min(room_, most);
+        if (!take_room(has_changes_ ? seen_.changes->all().size() : 0)) return nullptr;
+        if (!read_keys(std::move(keys)) && !read_ranges()) return nullptr;
+        if (has_changes_) add_changes();
+        return std::move(found_);
+    }
+
+  private:
+    /// A hash index reads one row for each key, and a search of the ordered index about eight.
+    /// Reads nothing if it returns false.
+    bool read_keys(std::vector<std::string> keys) {
+        if (keys.empty() || keys.size() > std::min<std::size_t>(room_, STANDARD_VECTOR_SIZE - 1))
+            return false;
+        if (has_changes_)
+            std::erase_if(keys, [&](const std::string& key) { return seen_.changes->find(key); });
+        DataChunk found;
+        found.Initialize(duckdb::Allocator::DefaultAllocator(), found_->Types(), keys.size() + 1);
+        const auto add = [&](DataChunk& rows, idx_t row) {
+            DLOG_ASSERT(found.size() < keys.size(), keys.size());
+            for (idx_t i = 0; i < columns_.size(); ++i)
+                duckdb::VectorOperations::Copy(rows.data[i], found.data[i], row + 1, row,
+                                               found.size());
+            found.SetCardinality(found.size() + 1);
+        };
+        RowLookup lookup(context_, seen_.table, seen_.views, columns_);
+        if (!lookup.find_keys({keys.begin(), keys.end()}, Making::kAmortized, add)) return false;
+        if (found.size() > 0) found_->Append(found);
+        return true;
+    }
+
+    bool read_ranges() {
         std::vector<SortedPart> parts;
         bool has_all = true;
         // Do not stop at the first missing index: each partition counts its misses to decide when
@@ -60,12 +119,9 @@ class OrderedLookup {
             has_all = has_all && more;
             if (has_all) std::ranges::move(*more, std::back_inserter(parts));
         }
-        if (!has_all || !(plan_.limit ? read_first(parts) : read_all(parts))) return nullptr;
-        if (has_changes_) add_changes();
-        return std::move(found_);
+        return has_all && (plan_.limit ? read_first(parts) : read_all(parts));
     }
 
-  private:
     bool take_room(std::size_t row_count) {
         if (row_count > room_) return false;
         room_ -= row_count;
@@ -236,8 +292,9 @@ class OrderedLookup {
 
 duckdb::unique_ptr<duckdb::ColumnDataCollection> find_ordered_rows(
     duckdb::ClientContext& context, const SeenRows& seen, const std::vector<idx_t>& columns,
-    const ScanConditions& conditions, const IndexPlan& plan) {
-    return OrderedLookup(context, seen, columns, conditions, plan).find();
+    const ScanConditions& conditions, const IndexPlan& plan, std::size_t most) {
+    return OrderedLookup(context, seen, columns, conditions, plan)
+        .find(most, listed_keys(conditions, plan));
 }
 
 }  // namespace dlog::duck

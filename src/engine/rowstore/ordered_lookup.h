@@ -1,6 +1,7 @@
 /// Finds rows of a keyed table through the ordered indexes of its row stores, without a scan.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -23,9 +24,9 @@ struct SeenRows {
 
 /// Returns a superset of the rows that `conditions` requires, in any order. The rows have
 /// `columns`, which are positions in `KeyedRows::types`. Returns null if a scan would be faster or
-/// the index is unavailable. May throw.
+/// the index is unavailable, or if it would read more than `most` rows. May throw.
 [[nodiscard]] duckdb::unique_ptr<duckdb::ColumnDataCollection> find_ordered_rows(
     duckdb::ClientContext& context, const SeenRows& seen, const std::vector<duckdb::idx_t>& columns,
-    const ScanConditions& conditions, const IndexPlan& plan);
+    const ScanConditions& conditions, const IndexPlan& plan, std::size_t most = SIZE_MAX);
 
 }  // namespace dlog::duck

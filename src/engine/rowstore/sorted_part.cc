@@ -19,6 +19,13 @@ using duckdb::idx_t;
 /// This many rows can be sorted in the time that one plan with a scan takes.
 constexpr std::size_t kRowsOfScan = 100'000;
 
+std::string order_name(std::span<const SortColumn> columns) {
+    std::string name = " by";
+    for (const SortColumn& column : columns)
+        name += (column.is_descending ? " -" : " +") + std::to_string(column.column);
+    return name;
+}
+
 }  // namespace
 
 SortedPart::SortedPart(duckdb::ClientContext& context, const StoreState& view,
@@ -40,8 +47,8 @@ std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& c
             if (!add(rows).find_order(0, is_urgent)) return std::nullopt;
             continue;
         }
-        // The index over all complete blocks of `tail` records is cached. Each statement sorts the
-        // few later records itself.
+        // The complete blocks of `tail` records have one index, and the few later records another,
+        // so that a new record does not cause all to be sorted again.
         const std::int64_t count = rows.tail().count();
         std::int64_t kept = count - count % TailRows::kPieceRecords;
         if (kept > 0) {
@@ -50,7 +57,12 @@ std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& c
         }
         if (kept >= count) continue;
         SortedPart& rest = add(rows);
-        rest.order_ = rest.make_order(kept, count);
+        const auto make = [&] { return rest.make_order(kept, count); };
+        const std::string name = "tail from " + std::to_string(kept) + order_name(rest.columns_);
+        rest.order_ = rows.tail().indexes().find_or_make<Order>(
+            context, {.name = name, .version = count}, make);
+        // Another statement may be sorting them.
+        if (!rest.order_) rest.order_ = make();
         if (!rest.order_) return std::nullopt;
     }
     return parts;
@@ -58,9 +70,7 @@ std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& c
 
 /// `end` applies only to `tail`: the index covers at least the records before this position.
 bool SortedPart::find_order(std::int64_t end, bool is_urgent) {
-    std::string name = (rows_.is_tail() ? "tail" : rows_.table().name()) + " by";
-    for (const SortColumn& column : columns_)
-        name += (column.is_descending ? " -" : " +") + std::to_string(column.column);
+    std::string name = (rows_.is_tail() ? "tail" : rows_.table().name()) + order_name(columns_);
     const std::size_t count =
         rows_.is_tail() ? static_cast<std::size_t>(end) : rows_.table().row_id_limit();
     StoreIndexes& indexes = rows_.is_tail() ? rows_.tail().indexes() : *view_.indexes;
@@ -141,6 +151,21 @@ std::size_t SortedPart::rank_of(const std::string& bound) {
 std::string SortedPart::key_at(std::uint32_t place, std::size_t column_count) {
     std::int64_t wanted = place;
     std::string key;
+    if (rows_.is_tail()) {
+        // The sort has decoded the record already. The index may be newer than the statement.
+        const std::int64_t first = wanted - wanted % TailRows::kPieceRecords;
+        const auto piece =
+            rows_.tail().rows().piece(context_, first, std::max(wanted + 1, rows_.tail().count()));
+        const auto at = static_cast<idx_t>(wanted - first);
+        DataChunk row;
+        for (const idx_t column : key_columns(column_count)) {
+            const duckdb::Vector& values = piece->data[column];
+            duckdb::VectorOperations::Copy(values, row.data.emplace_back(values.GetType(), 1),
+                                           at + 1, at, 0);
+        }
+        row.SetCardinality(1);
+        return std::string(bytes_at(sort_keys(row, std::span(columns_).first(column_count)), 0));
+    }
     rows_.fetch({&wanted, 1}, key_columns(column_count), [&](DataChunk& row) {
         // All transactions that share this index see the same rows.
         if (row.size() != 1) throw duckdb::IOException("an index refers to a missing row");

@@ -7,6 +7,7 @@
 
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
+#include "direct/direct_select.h"
 #include "duck/errors.h"
 #include "operators/held_writes.h"
 #include "operators/keyed_scan.h"
@@ -548,7 +549,10 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with_row_ids(
 
 std::unique_ptr<contract::Rows> DuckStatement::start_with(
     const std::vector<duckdb::Value>& parameters) {
-    if ((point_ || entity_) && !with_text_parameters(*parsed_, parameters))
+    const bool may_skip_plan = point_ || entity_ ||
+                               (!has_locking_clause_ && has_direct_form(*parsed_) &&
+                                columns_without_length(columns_, column_types_).empty());
+    if (may_skip_plan && !with_text_parameters(*parsed_, parameters))
         if (auto rows = run_point(parameters)) return rows;
     std::optional<PaddedResultScope> padding;
     if (auto places = columns_without_length(columns_, column_types_); !places.empty())
@@ -573,6 +577,13 @@ std::unique_ptr<contract::Rows> DuckStatement::rows_without_plan(
     if (entity_) {
         auto found = entity_->run(context, parameters);
         if (!found) return nullptr;
+        return std::make_unique<OneChunk>(context, std::move(found), column_types_);
+    }
+    if (!point_) {
+        const DescribedSelect select{text_, *parsed_, parameter_types_, column_types_};
+        auto found = run_direct_select(context, select, parameters);
+        if (!found) return nullptr;
+        pad_columns(*found, padded_lengths(columns_));
         return std::make_unique<OneChunk>(context, std::move(found), column_types_);
     }
     auto answer = point_->run(context, parameters);
