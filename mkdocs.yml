@@ -205,4 +205,5 @@ nav:
           - decisions/0064-search-segments.md
           - decisions/0065-schemas.md
           - decisions/0066-row-ids-and-writes-in-with.md
+          - decisions/0068-keyed-scans-and-loads.md
   - FAQ: faq.md

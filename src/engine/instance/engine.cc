@@ -43,7 +43,7 @@
 #include "operators/row_locks.h"
 #include "operators/writable_catalog.h"
 #include "rowstore/row_stores.h"
-#include "rowstore/tail_scan.h"
+#include "rowstore/store_scan.h"
 #include "search/search_plan.h"
 #include "search/search_scan.h"
 #include "search/text_functions.h"
@@ -299,7 +299,7 @@ class DuckEngine : public contract::Engine {
         add_changes_function(database);
         add_view_function(database);
         add_sql_functions(database);
-        add_tail_function(database);
+        add_rows_function(database);
         add_index_scan_function(database);
         add_search_scan_function(database);
         add_import_functions(database);

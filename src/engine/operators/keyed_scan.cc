@@ -24,7 +24,6 @@
 #include "operators/assigned_values.h"
 #include "operators/fixed_values.h"
 #include "operators/index_scan.h"
-#include "operators/key_conditions.h"
 #include "operators/plan_privileges.h"
 #include "operators/row_locks.h"
 #include "operators/subqueries.h"
@@ -33,6 +32,7 @@
 #include "rowstore/ordered_lookup.h"
 #include "rowstore/row_stores.h"
 #include "rowstore/store_snapshots.h"
+#include "rowstore/store_transaction.h"
 #include "tables/char_padding.h"
 #include "tables/keyed_rows.h"
 #include "tables/plan_copies.h"
@@ -126,9 +126,8 @@ std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::L
 }
 
 std::string rows_for(ClientContext& context, const KeyedScanData& scan,
-                     std::span<const std::int32_t> partitions, bool is_one_key) {
-    const std::string rows =
-        rows_before(snapshot_stores(context, scan.table, scan.at, partitions), is_one_key);
+                     std::span<const std::int32_t> partitions) {
+    const std::string rows = rows_before(snapshot_stores(context, scan.table, scan.at, partitions));
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
     if (scan.at || transaction.changes(scan.table.topic()).all().empty()) return rows;
     const std::string changes = std::string(kChangesFunction) + "()";
@@ -244,7 +243,7 @@ duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput&
     return nullptr;
 }
 
-/// Tells `dlog_changes()` and `dlog_tail()` which table to bind to, for the lifetime of this guard.
+/// Tells `dlog_changes()` and `dlog_rows()` which table to bind to, for the lifetime of this guard.
 class BoundTable {
   public:
     BoundTable(SessionState& session, KeyedTable& table) : session_(session) {
@@ -273,20 +272,19 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
     const bool has_filter =
         !above.empty() && above.back()->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
     auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
-    const KeyConditions conditions(filter, get, scan.table);
+    if (filter != nullptr) filter->SplitPredicates();
     const std::vector<std::int32_t> partitions = partitions_for(input.context, get, filter);
     auto result = filter == nullptr ? nullptr : find_by_hash_index(input, get, *filter, partitions);
     if (!result) result = find_by_order(input, get, above, partitions);
     if (!result) result = passes_of(input).replace_scan(input.context, get, above);
     if (result) return result;
     duckdb::Parser parser;
-    parser.ParseQuery(rows_for(input.context, scan, partitions, conditions.is_one_key()));
+    parser.ParseQuery(rows_for(input.context, scan, partitions));
     auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();
     const auto session = SessionState::of(input.context);
     const BoundTable bound(*session, scan.table);
     const auto binder = duckdb::Binder::CreateBinder(input.context, &input.binder);
     auto rows = binder->Bind(*select.node);
-    conditions.add_to(rows.plan);
     std::vector<duckdb::idx_t> places(rows.types.size());
     std::iota(places.begin(), places.end(), 0);
     return project(get, scan.table, std::move(rows.plan), places);

@@ -431,7 +431,7 @@ TEST_CASE("views of tables cannot be named") {
     CHECK(sql("SELECT count(*) FROM duckdb_databases() WHERE database_name LIKE 'dlog_view%'") ==
           "0\n");
     CHECK(sql("SELECT * FROM dlog_changes()").substr(0, 5) == "42883");
-    CHECK(sql("SELECT * FROM dlog_tail(1)").substr(0, 5) == "42883");
+    CHECK(sql("SELECT * FROM dlog_rows(1)").substr(0, 5) == "42883");
     const auto plan = sql("EXPLAIN (FORMAT JSON) SELECT * FROM users");
     const auto begin = plan.find("dlog_view_");
     REQUIRE(begin != std::string::npos);

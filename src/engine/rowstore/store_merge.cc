@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "rowstore/replaced_rows.h"
 #include "rowstore/row_index.h"
 #include "rowstore/store_table.h"
 #include "rowstore/tail_rows.h"
@@ -79,21 +80,14 @@ class Merge {
     std::int64_t remove_replaced() {
         std::vector<std::int64_t> replaced;
         OldVersions past;
-        std::vector<std::string_view> keys;
-        base_.scan(view_.place_of(RowPart::kKey), [&](DataChunk& rows) {
-            check_();
-            keys.clear();
-            for (idx_t row = 0; row < rows.size(); ++row)
-                keys.push_back(bytes_at(rows.data[0], row));
-            const std::vector<std::int64_t> ended = view_.tail->first_offsets(keys);
-            for (idx_t row = 0; row < rows.size(); ++row) {
-                if (ended[row] >= view_.end) continue;
-                replaced.push_back(duckdb::FlatVector::GetData<std::int64_t>(rows.data[1])[row]);
-                if (ended[row] < first_) continue;
-                past.places.push_back(replaced.back());
-                past.ended.push_back(ended[row]);
-            }
-        });
+        const auto known = view_.tail_rows->replaced().find(context_, view_, check_);
+        for (const auto& [place, ended] : *known) {
+            if (ended >= view_.end) continue;
+            replaced.push_back(place);
+            if (ended < first_) continue;
+            past.places.push_back(place);
+            past.ended.push_back(ended);
+        }
         std::vector<idx_t> columns(column_count_);
         std::iota(columns.begin(), columns.end(), 0);
         write_history(past,

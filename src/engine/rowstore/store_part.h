@@ -34,6 +34,7 @@ class StorePart {
 
     /// Whether the part is `tail` or the overlay.
     [[nodiscard]] bool is_tail() const { return kind_ == Kind::kTail; }
+    [[nodiscard]] bool is_history() const { return kind_ == Kind::kHistory; }
     /// Requires `is_tail`.
     [[nodiscard]] const TailAt& tail() const { return tail_.value(); }
     /// Opens `base` or `hist` at the first call. The other parts have no table.

@@ -1,34 +1,11 @@
 #include "rowstore/store_state.h"
 
-#include <vector>
-
 #include "base/assert.h"
 #include "base/joined.h"
 #include "duck/duckdb.h"
-#include "rowstore/tail_scan.h"
+#include "rowstore/store_scan.h"
 
 namespace dlog::duck {
-namespace {
-
-/// One scan reads all the tails, because each UNION branch costs DuckDB extra memory.
-std::string tails_of(std::span<const StoreAt> views) {
-    const auto arguments = [](const StoreAt& one) {
-        return std::to_string(one.view->partition) + ", " + std::to_string(one.end) + ", " +
-               std::to_string(one.overlay ? one.overlay->number : kNoOverlay);
-    };
-    return std::string(kTailFunction) + '(' + joined(views, ", ", arguments) + ')';
-}
-
-/// Balances the tree, because each UNION level counts against DuckDB's parser depth limit.
-std::string balanced_union(std::span<const std::string> selects) {
-    DLOG_ASSERT(!selects.empty());
-    if (selects.size() == 1) return selects.front();
-    const std::size_t half = selects.size() / 2;
-    return '(' + balanced_union(selects.first(half)) + ") UNION ALL (" +
-           balanced_union(selects.subspan(half)) + ')';
-}
-
-}  // namespace
 
 std::string StoreState::path_of(const char* table) const {
     return duckdb::KeywordHelper::WriteQuoted(database, '"') + ".main." + table;
@@ -47,42 +24,18 @@ std::string column_list(std::size_t own_count) {
     return list + "key, rest, error, moment, pos, part";
 }
 
-std::string rows_before(std::span<const StoreAt> views, bool is_one_key) {
+std::string rows_before(std::span<const StoreAt> views) {
     DLOG_ASSERT(!views.empty());
-    const StoreState& first = *views.front().view;
-    const std::string select = "SELECT " + column_list(first.column_count);
-    std::vector<std::string> all;
-    std::vector<StoreAt> with_tail;
-    std::vector<std::string> outdated;  // scans whose rows a tail or an overlay may supersede
-    for (const StoreAt& store : views) {
-        const auto& [view, end, overlay] = store;
-        const bool has_tail = view->has_tail_before(end) || overlay;
-        if (has_tail) with_tail.push_back(store);
-        std::vector<std::string>& scans = has_tail ? outdated : all;
-        const std::string base = select + " FROM " + view->path_of("base");
-        if (end < view->merged) {
-            const std::string older = " WHERE pos < " + std::to_string(end);
-            scans.push_back(base + older);
-            scans.push_back(select + " FROM " + view->path_of("hist") + older +
-                            " AND ended >= " + std::to_string(end));
-        } else if (view->base_count > 0) {
-            scans.push_back(base);
-        }
-    }
-    if (with_tail.empty())
-        return all.empty() ? select + " FROM " + first.path_of("base") : balanced_union(all);
-    const std::string tails = tails_of(with_tail);
-    if (is_one_key && views.size() == 1 && !outdated.empty() && views.front().end >= first.merged)
-        return select + " FROM (" + select + ", gone FROM " + tails + " UNION ALL " + select +
-               ", false FROM " + first.path_of("base") +
-               " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";
-    // A record that a producer wrote to the wrong partition can have the same key as a row in
-    // another partition.
-    if (!outdated.empty())
-        all.push_back("SELECT * FROM (" + balanced_union(outdated) + ") ANTI JOIN " + tails +
-                      (with_tail.size() == 1 ? " USING (key)" : " USING (key, part)"));
-    all.push_back(select + " FROM " + tails + " WHERE NOT gone");
-    return balanced_union(all);
+    const auto& [view, end, overlay] = views.front();
+    const std::string select = "SELECT " + column_list(view->column_count) + " FROM ";
+    // DuckDB's own scan can also answer count, min and max from its metadata.
+    if (views.size() == 1 && end >= view->merged && !view->has_tail_before(end) && !overlay)
+        return select + view->path_of("base");
+    const auto arguments = [](const StoreAt& one) {
+        return std::to_string(one.view->partition) + ", " + std::to_string(one.end) + ", " +
+               std::to_string(one.overlay ? one.overlay->number : kNoOverlay);
+    };
+    return select + kRowsFunction + '(' + joined(views, ", ", arguments) + ')';
 }
 
 }  // namespace dlog::duck

@@ -84,8 +84,7 @@ struct StoreAt {
 
 /// Returns the column list of `rows_before`. The table's own columns are named c0, c1 and so on.
 std::string column_list(std::size_t own_count);
-/// Returns SQL for the rows of these snapshots, with the columns of `KeyedRows` except `gone`. With
-/// `is_one_key`, the caller must filter out the records of all keys but one.
-std::string rows_before(std::span<const StoreAt> views, bool is_one_key);
+/// Returns SQL for the rows of these snapshots, with the columns of `KeyedRows` except `gone`.
+std::string rows_before(std::span<const StoreAt> views);
 
 }  // namespace dlog::duck

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <duckdb/planner/filter/constant_filter.hpp>
 #include <duckdb/storage/data_table.hpp>
 #include <duckdb/storage/table/append_state.hpp>
 #include <duckdb/storage/table/delete_state.hpp>
@@ -79,6 +80,28 @@ void StoreTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>&
 }
 
 void StoreTable::scan(const std::vector<idx_t>& columns, const Use& use) {
+    scan(columns, nullptr, use);
+}
+
+void StoreTable::scan_between(idx_t column, std::string_view least, std::string_view greatest,
+                              const Use& use) {
+    duckdb::TableFilterSet filters;
+    const auto add = [&](duckdb::ExpressionType comparison, std::string_view bound) {
+        filters.PushFilter(duckdb::ColumnIndex(0),
+                           duckdb::make_uniq<duckdb::ConstantFilter>(
+                               comparison, duckdb::Value(std::string(bound))));
+    };
+    if (least == greatest) {
+        add(duckdb::ExpressionType::COMPARE_EQUAL, least);
+    } else {
+        add(duckdb::ExpressionType::COMPARE_GREATERTHANOREQUALTO, least);
+        add(duckdb::ExpressionType::COMPARE_LESSTHANOREQUALTO, greatest);
+    }
+    scan({column}, &filters, use);
+}
+
+void StoreTable::scan(const std::vector<idx_t>& columns, duckdb::TableFilterSet* filters,
+                      const Use& use) {
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
     auto [types, ids] = describe_stored_columns(table_, columns);
     types.push_back(LogicalType::ROW_TYPE);
@@ -86,7 +109,7 @@ void StoreTable::scan(const std::vector<idx_t>& columns, const Use& use) {
     duckdb::DataChunk rows;
     rows.Initialize(duckdb::Allocator::DefaultAllocator(), types);
     duckdb::TableScanState state;
-    table_.GetStorage().InitializeScan(context_, transaction, state, ids);
+    table_.GetStorage().InitializeScan(context_, transaction, state, ids, filters);
     for (;;) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
         rows.Reset();

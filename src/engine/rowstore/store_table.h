@@ -52,6 +52,7 @@ class StoreTable {
     StoreTable(duckdb::ClientContext& context, const std::string& database, const char* name);
 
     [[nodiscard]] const std::string& name() const { return table_.name; }
+    [[nodiscard]] duckdb::TableCatalogEntry& entry() const { return table_; }
     /// An exclusive upper bound on row positions. Deleted rows keep their positions for a while.
     [[nodiscard]] std::size_t row_id_limit() const;
     /// Reads `columns` of the rows at these positions, in the given order. Skips deleted rows.
@@ -61,11 +62,17 @@ class StoreTable {
     /// interrupted.
     void scan(const std::vector<duckdb::idx_t>& columns, const Use& use);
     void scan(duckdb::idx_t column, const Use& use) { scan(std::vector{column}, use); }
+    /// Like `scan`, for the rows in which a text column is from `least` to `greatest`.
+    void scan_between(duckdb::idx_t column, std::string_view least, std::string_view greatest,
+                      const Use& use);
     /// Deletes the rows at these positions. The transaction must already have written to the
     /// database.
     void remove(std::span<std::int64_t> places);
 
   private:
+    void scan(const std::vector<duckdb::idx_t>& columns, duckdb::TableFilterSet* filters,
+              const Use& use);
+
     duckdb::ClientContext& context_;
     duckdb::TableCatalogEntry& table_;
 };

@@ -111,6 +111,18 @@ std::shared_ptr<const DataChunk> TailRows::piece(duckdb::ClientContext& context,
     return all;
 }
 
+PartStatistics TailRows::statistics(duckdb::ClientContext& context, std::int64_t count,
+                                    idx_t column) {
+    const std::lock_guard lock(summaries_mutex_);
+    ColumnSummary& summary = summaries_.try_emplace(column, shape_->types.at(column)).first->second;
+    while (summary.row_count() < count) {
+        const std::int64_t done = summary.row_count() % kPieceRecords;
+        const auto rows = piece(context, summary.row_count() - done, count);
+        summary.add(rows->data.at(column), static_cast<idx_t>(done), rows->size());
+    }
+    return summary.statistics();
+}
+
 void TailRows::read_from(duckdb::ClientContext& context, std::int64_t first, std::int64_t count,
                          const std::function<void(const DataChunk&)>& add) {
     while (first < count) {

@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "duck/duckdb.h"
+#include "rowstore/column_summary.h"
 #include "rowstore/computed_value.h"
 #include "rowstore/hash_chains.h"
+#include "rowstore/replaced_rows.h"
 #include "rowstore/store_table.h"
 #include "rowstore/tail.h"
 #include "tables/keyed_rows.h"
@@ -43,6 +45,13 @@ class TailRows {
                                                                  std::int64_t first,
                                                                  std::int64_t count);
 
+    /// The rows of `base` that these records replace. It is not used for an overlay.
+    [[nodiscard]] ReplacedRows& replaced() { return replaced_; }
+    /// Covers at least the first `count` records, including those that are not current rows. The
+    /// column's type must be one that `ColumnSummary` supports.
+    [[nodiscard]] PartStatistics statistics(duckdb::ClientContext& context, std::int64_t count,
+                                            duckdb::idx_t column);
+
     /// Like `RowIndex::find`, for the values of a column and several hashes.
     [[nodiscard]] bool find(duckdb::ClientContext& context, std::int64_t count,
                             duckdb::idx_t column, std::span<const std::uint64_t> hashes,
@@ -64,10 +73,14 @@ class TailRows {
     const std::shared_ptr<const RowShape> shape_;
     const std::shared_ptr<const Tail> tail_;
     const std::uint64_t number_;
+    ReplacedRows replaced_;
 
     std::mutex values_mutex_;
     std::map<duckdb::idx_t, HashChains> values_;  ///< by column
     std::map<std::string, HashChains> computed_;  ///< by name
+
+    std::mutex summaries_mutex_;
+    std::map<duckdb::idx_t, ColumnSummary> summaries_;  ///< by column
 };
 
 }  // namespace dlog::duck
