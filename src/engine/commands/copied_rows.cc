@@ -12,12 +12,16 @@
 #include "ddl/column_types.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
+#include "duck/spilled_inserts.h"
 #include "duck/vectors.h"
 #include "import/import_functions.h"
+#include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/generated_targets.h"
 #include "session/session.h"
 #include "session/statement.h"
+#include "tables/table_indexes.h"
+#include "tables/transaction.h"
 #include "translate/type_modifiers.h"
 #include "types/enum_type.h"
 #include "types/postgres_casts.h"
@@ -187,7 +191,7 @@ class CopiedRowsStatement final : public contract::Statement {
         const CopiedValuesScope scope(session_, copied_);
         copied_.values = values;
         copied_.invalid.reset();
-        auto rows = insert_->run({});
+        auto rows = insert_part();
         if (rows) return rows;
         const auto at = copied_.invalid ? copied_.invalid : find_cause(rows.error().sqlstate);
         rows.error().position = at ? static_cast<std::uint32_t>(*at + 1) : 0;
@@ -200,13 +204,48 @@ class CopiedRowsStatement final : public contract::Statement {
         contract::Field field;
     };
 
+    /// Within a transaction, the keys of all parts are checked together, by `finish_load`.
+    contract::Result<std::unique_ptr<contract::Rows>> insert_part() {
+        try {
+            if (session_.transaction() == contract::TransactionState::kOpen)
+                LogTransaction::of(session_.context()).spilled().is_partial = true;
+        } catch (const std::exception& thrown) {
+            return failed(thrown);
+        }
+        auto rows = insert_->run({});
+        if (LogTransaction* const transaction = LogTransaction::if_begun(session_.context()))
+            transaction->spilled().is_partial = false;
+        return rows;
+    }
+
+    std::unexpected<contract::Error> failed(const std::exception& thrown) {
+        session_.note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+    }
+
     contract::Result<std::unique_ptr<contract::Rows>> finish() {
         try {
+            finish_load();
             check_partial_writes(session_);
             return std::make_unique<NoRows>(0);
         } catch (const std::exception& thrown) {
-            session_.note_failure();
-            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+            return failed(thrown);
+        }
+    }
+
+    /// Checks the keys of the spilled rows, or moves them to the write set if they are few.
+    void finish_load() {
+        ClientContext& context = session_.context();
+        LogTransaction* const transaction = LogTransaction::if_begun(context);
+        if (transaction == nullptr) return;
+        SpilledInserts& spilled = transaction->spilled();
+        for (const contract::TopicPtr& topic : spilled.unchecked_tables()) {
+            run_in_block(session_, StatementKind::kQuery, [&] {
+                if (spilled.unchecked_bytes(*topic) < SpilledInserts::load_bytes_min(context))
+                    transaction->changes(topic);
+                else if (const auto key = spilled.check(context, *topic))
+                    reject_duplicate_key(*topic, *key);
+            });
         }
     }
 

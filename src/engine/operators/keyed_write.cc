@@ -29,6 +29,7 @@
 #include "duck/errors.h"
 #include "duck/key_set.h"
 #include "duck/memory_limit.h"
+#include "duck/spilled_inserts.h"
 #include "duck/vectors.h"
 #include "operators/held_writes.h"
 #include "operators/keyed_scan.h"
@@ -131,6 +132,9 @@ struct WriteState : duckdb::GlobalSinkState, RowChanges {
     RowCollector collector;
     std::optional<KeyedRows> seen;       ///< scratch space for decoding one record
     std::optional<StoredValues> stored;  ///< set if the table has a value subject
+    /// For a load, the rows before those in `inserted`.
+    std::optional<SpilledRows> spilled;
+    std::size_t inserted_bytes = 0;
     DataChunk rows;
     idx_t count = 0;
     duckdb::ColumnDataCollection returned;
@@ -235,15 +239,19 @@ class RowWriter {
                 if (state.stored && !json.IsNull())
                     value = state.stored->merged(duckdb::StringValue::Get(json), value);
             }
+            state.inserted_bytes += SpilledInserts::kRowBytes + keys[row]->size() + value.size();
             state.inserted.push_back(
                 {*std::move(keys[row]), contract::kNoRecord, std::move(value)});
         }
+        if (state.inserted_bytes >= SpilledInserts::load_bytes_min(context) && can_spill(context))
+            spill(context, state);
     }
 
     /// Adds the buffered changes to the write set. Call this after the last chunk.
     void finish(ClientContext& context, WriteState& state) const {
         check_right(context, table_);
         if (state.stored && layout_.action == Action::kUpdate) keep_stored_values(state);
+        if (stage_load(context, state)) return state.collector.finish();
         RowChanges changes = std::exchange<RowChanges>(state, {});
         if (HeldWrites* const held = HeldWrites::of(context)) {
             for (const auto* const rows : {&changes.removed, &changes.updated})
@@ -258,6 +266,53 @@ class RowWriter {
     }
 
   private:
+    bool can_spill(ClientContext& context) const {
+        return layout_.action == Action::kInsert && !layout_.merged && !HeldWrites::of(context);
+    }
+
+    static void spill(ClientContext& context, WriteState& state) {
+        if (!state.spilled) state.spilled.emplace(context);
+        for (const RowChange& row : state.inserted) state.spilled->add(row.key, *row.value);
+        state.inserted.clear();
+    }
+
+    /// Adds the rows of a load to the transaction's spilled rows if possible. Otherwise returns
+    /// false, and leaves them in `state.inserted`.
+    bool stage_load(ClientContext& context, WriteState& state) const {
+        auto& transaction = LogTransaction::of(context, table_.ParentCatalog());
+        const contract::TopicPtr& topic = table_.topic();
+        SpilledInserts& spilled = transaction.spilled();
+        const bool is_partial = spilled.is_partial;
+        if (!state.spilled && !(is_partial && !state.inserted.empty() && can_spill(context)))
+            return false;
+        spill(context, state);
+        SpilledRows rows = *std::exchange(state.spilled, std::nullopt);
+        if (!spilled.has(*topic) && !transaction.changes(topic).all().empty()) {
+            for (std::size_t at = 0; at < rows.bytes();) {
+                RowChange& row = state.inserted.emplace_back();
+                at = rows.read(at, row.key, &row.value.emplace());
+            }
+            return false;
+        }
+        const std::size_t bytes_max = SpilledInserts::load_bytes_min(context);
+        for (std::size_t at = 0; at < rows.bytes();) {
+            if (context.IsInterrupted()) throw duckdb::InterruptException();
+            std::vector<std::string> keys;
+            for (std::size_t bytes = 0; at < rows.bytes() && bytes < bytes_max;) {
+                at = rows.read(at, keys.emplace_back(), nullptr);
+                bytes += sizeof(std::string) + keys.back().size();
+            }
+            if (!has_row_ids_) check_absent(context, transaction, keys);
+            for (const std::string& key : keys)
+                transaction.locks().request_row(topic, {locking::kNoKeyExclusive}, key,
+                                                {.is_insert = true});
+        }
+        spilled.add(context, topic, transaction.staged().step(), std::move(rows));
+        if (is_partial) return true;
+        if (const auto key = spilled.check(context, *topic)) reject_duplicate_key(*topic, *key);
+        return true;
+    }
+
     void stage(ClientContext& context, RowChanges changes) const {
         auto& transaction = LogTransaction::of(context, table_.ParentCatalog());
         const contract::TopicPtr& topic = table_.topic();
@@ -383,11 +438,18 @@ class RowWriter {
                 reject_duplicate_key(*topic, row.key);
             if (own == nullptr) unknown.push_back(row.key);
         }
+        check_absent(context, transaction, unknown);
+    }
+
+    /// Rejects a key that has a row in the snapshot.
+    void check_absent(ClientContext& context, LogTransaction& transaction,
+                      const std::vector<std::string>& keys) const {
+        const contract::TopicPtr& topic = table_.topic();
         // The lock or the commit detects a duplicate key, so an autocommit statement searches for
         // the duplicate only when it is retried.
         const RunningStatement& statement = transaction.session().statement;
         if (context.transaction.IsAutoCommit() && !statement.is_rerun) return;
-        const auto found = find_row(context, table_, unknown);
+        const auto found = find_row(context, table_, keys);
         if (!found) return;
         if (statement.can_restart) {
             // Wait for a transaction that may be deleting the row.

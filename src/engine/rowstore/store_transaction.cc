@@ -6,11 +6,21 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "contract/staged_log.h"
+#include "duck/errors.h"
 
 namespace dlog::duck {
 
 using contract::TopicPtr;
+
+KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
+    const auto session = SessionState::of(context);
+    if (!session || session->bound_table == nullptr)
+        raise(sqlstate::kUndefinedFunction,
+              std::string("function ") + function + "() does not exist");
+    return *session->bound_table;
+}
 
 std::shared_ptr<RowStore> StoreTransaction::rows_of(duckdb::ClientContext& context,
                                                     const KeyedTable& table,

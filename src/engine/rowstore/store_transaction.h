@@ -13,6 +13,10 @@
 
 namespace dlog::duck {
 
+/// Returns `SessionState::bound_table`. Throws SQLSTATE 42883 if it is null, which means that a
+/// user's statement called an internal function.
+KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
+
 /// Every `LogTransaction` is of this class. Its members are used by one thread at a time: while a
 /// statement is bound, and when its writes finish.
 class StoreTransaction final : public LogTransaction {

@@ -12,10 +12,12 @@
 #include "contract/transaction_snapshot.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
+#include "duck/spilled_inserts.h"
 #include "tables/catalog.h"
 #include "tables/read_validation.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
+#include "tables/table_indexes.h"
 #include "tables/time_travel.h"
 
 namespace dlog::duck {
@@ -30,10 +32,6 @@ void name_author(std::vector<contract::NewRecord>& records, duckdb::ClientContex
     const std::string& user = SessionState::of(context)->user;
     for (contract::NewRecord& record : records)
         if (!record.value) record.headers.emplace_back("author", user);
-}
-
-bool lists_topic(const std::vector<TopicPtr>& topics, const contract::Topic& topic) {
-    return std::ranges::any_of(topics, [&](const TopicPtr& one) { return one->id == topic.id; });
 }
 
 bool reads_alike(const contract::Topic& one, const contract::Topic& other) {
@@ -130,14 +128,6 @@ void check_same_rows(contract::Log& log, const TopicPtr& topic, const PointInTim
 
 }  // namespace
 
-KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
-    const auto session = SessionState::of(context);
-    if (!session || session->bound_table == nullptr)
-        raise(sqlstate::kUndefinedFunction,
-              std::string("function ") + function + "() does not exist");
-    return *session->bound_table;
-}
-
 contract::Log& log_of(duckdb::ClientContext& context) {
     if (context.transaction.IsAutoCommit()) return *SessionState::of(context)->log;
     return LogTransaction::of(context).log();
@@ -214,6 +204,7 @@ struct LogTransaction::State {
     std::map<Partition, contract::OffsetRange> lone_ranges;
     /// The write sets, keyed by topic id.
     std::map<std::string, std::pair<TopicPtr, Changes>> changes;
+    SpilledInserts spilled;
     std::mutex changes_mutex;
     bool has_committed = false;
 };
@@ -301,7 +292,8 @@ void LogTransaction::will_read(const TopicPtr& topic) {
     value_or_raise(ddl::check_not_external(*topic, "read the log of"));
     if (staged().has_snapshot(*topic)) return;
     const std::lock_guard lock(state_->mutex);
-    if (!lists_topic(state_->unread, *topic)) state_->unread.push_back(topic);
+    auto& unread = state_->unread;
+    if (std::ranges::count(unread, topic->id, &contract::Topic::id) == 0) unread.push_back(topic);
 }
 
 void LogTransaction::will_travel(const PointInTime& at) {
@@ -481,8 +473,17 @@ Changes& LogTransaction::changes(const TopicPtr& topic) {
     const std::lock_guard lock(state_->changes_mutex);
     auto& [known, changes] = state_->changes[topic->id];
     if (!known || !contract::is_past(*topic)) known = topic;
+    spilled().restore(*topic, [&](contract::Step step, std::string key, std::string value) {
+        if (changes.find(key) != nullptr) reject_duplicate_key(*topic, key);
+        changes.set_step(step);
+        changes.add({{.key = std::move(key), .value = std::move(value)}});
+    });
     changes.set_step(state_->log.step());
     return changes;
+}
+
+SpilledInserts& LogTransaction::spilled() const {
+    return state_->spilled;
 }
 
 void LogTransaction::change_rows(const TopicPtr& topic, std::vector<RowChange> rows,
@@ -508,6 +509,7 @@ std::uint64_t LogTransaction::set_savepoint() {
 void LogTransaction::roll_back_to(std::uint64_t step) {
     value_or_raise(staged().roll_back_to(step));
     for (auto& [id, changed] : state_->changes) changed.second.roll_back_to(step);
+    state_->spilled.roll_back_to(step);
     state_->checks.roll_back_to(step);
     state_->unread.clear();
 }
@@ -516,6 +518,7 @@ void LogTransaction::release_savepoints() {
     staged().release_savepoints();
     const std::lock_guard lock(state_->changes_mutex);
     for (auto& [id, changed] : state_->changes) changed.second.set_step(0);
+    state_->spilled.release_savepoints();
 }
 
 void LogTransaction::check_feature_level() {
@@ -525,7 +528,8 @@ void LogTransaction::check_feature_level() {
     };
     std::vector<TopicPtr> written = state_->checks.rewritten_tables();
     for (const auto& [id, changed] : state_->changes)
-        if (std::ranges::any_of(changed.second.all(), has_record)) written.push_back(changed.first);
+        if (spilled().has(*changed.first) || std::ranges::any_of(changed.second.all(), has_record))
+            written.push_back(changed.first);
     value_or_raise(state_->log.check_feature_level(written));
 }
 
@@ -533,10 +537,9 @@ void LogTransaction::commit() {
     if (!state_ || std::exchange(state_->has_committed, true)) return;
     const auto client = context.lock();
     locks().acquire(*this);
-    const bool has_changes =
-        state_->log.has_changes() || std::ranges::any_of(state_->changes, [](const auto& changed) {
-            return !changed.second.second.all().empty();
-        });
+    const auto has_rows = [](const auto& changed) { return !changed.second.second.all().empty(); };
+    const bool has_changes = state_->log.has_changes() || !spilled().is_empty() ||
+                             std::ranges::any_of(state_->changes, has_rows);
     if (has_changes) {
         write_changes(*client);
     } else if (const TransactionControl* const block = SessionState::of(*client)->block;
@@ -565,7 +568,7 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
                                   const std::string& key) -> std::optional<std::int64_t> {
         const auto changed = state_->changes.find(topic.id);
         const RowChange* const change =
-            changed == state_->changes.end() ? nullptr : changed->second.second.find(key);
+            changed == state_->changes.end() ? nullptr : changes(changed->second.first).find(key);
         if (change == nullptr || (!change->value && change->expected == contract::kNoRecord))
             return std::nullopt;
         return change->expected;
@@ -582,7 +585,7 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
             if (topic->model == "facts") name_author(records, client);
             if (!records.empty()) return records;
         }
-        if (locked.empty()) return std::vector<contract::NewRecord>();
+        if (locked.empty()) return spilled().take();
         auto records = std::move(locked.back());
         locked.pop_back();
         return records;

@@ -60,6 +60,7 @@ class KeyedTable;
 class ReadValidation;
 class RowStore;
 class RowStores;
+class SpilledInserts;
 struct PointInTime;
 
 using TemporarySequences = std::map<std::string, std::pair<schema::Sequence, ddl::SequenceValue>>;
@@ -143,10 +144,6 @@ struct SessionState : ClientState {
     }
 };
 
-/// Returns `SessionState::bound_table`. Throws SQLSTATE 42883 if it is null, which means that a
-/// user's statement called an internal function.
-KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
-
 /// Returns the log as the session's next statement sees it, including the uncommitted changes of an
 /// open transaction block.
 contract::Log& log_of(duckdb::ClientContext& context);
@@ -227,8 +224,9 @@ class LogTransaction : public duckdb::Transaction {
     duckdb::CatalogEntry* view(const contract::Topic& topic,
                                const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make);
 
-    /// Returns the transaction's write set for a keyed table.
+    /// Returns the transaction's write set for a keyed table, after moving its spilled rows there.
     Changes& changes(const contract::TopicPtr& topic);
+    SpilledInserts& spilled() const;
     /// Adds rows to the write set, and requests their locks. For `is_insert`, see `SeenRow`.
     void change_rows(const contract::TopicPtr& topic, std::vector<RowChange> rows,
                      bool is_insert = false);
