@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "duck/context_link.h"
 #include "duck/errors.h"
+#include "duck/freed_memory.h"
 #include "rowstore/overlays.h"
 #include "rowstore/store_indexes.h"
 #include "rowstore/store_merge.h"
@@ -432,7 +433,10 @@ void RowStore::merge(const Reader& reader) {
     DLOG_ASSERT(is_open_, database_name_);
     check_gaps(reader, 0);
     const StoreState view = state_;
+    const bool is_bulk = is_tail_full();
     lock.unlock();
+    // During a long replay, the allocators would keep the freed tails and blocks of each thread.
+    if (is_bulk) release_free_memory();
     try {
         merge_up_to(reader, view);
     } catch (const std::exception&) {
