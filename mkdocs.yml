@@ -206,5 +206,6 @@ nav:
           - decisions/0065-schemas.md
           - decisions/0066-row-ids-and-writes-in-with.md
           - decisions/0067-direct-plans.md
+          - decisions/0068-keyed-scans-and-loads.md
           - decisions/0069-member-indexes-and-path-cache.md
   - FAQ: faq.md
