@@ -48,34 +48,44 @@ Result<Value> reduce_histograms(const Operation& operation, const Group& group, 
         .total(all, operation.expr.text == "avg");
 }
 
+/// Replaces `values` by those that the group has at a step.
+void collect_values(const Group& group, std::size_t step, std::vector<double>& values) {
+    values.clear();
+    for (const Row* row : group.rows) {
+        if (!is_absent(row->values[step])) values.push_back(row->values[step]);
+    }
+}
+
+Result<Row> reduce_group(const Operation& operation, const Group& group, Statistic statistic) {
+    const bool has_parameter = operation.operands.size() == 2;
+    const bool adds = operation.expr.text == "sum" || operation.expr.text == "avg";
+    DLOG_TRY_ASSIGN(Row result, operation.context.new_row(group.labels, operation.grid.count));
+    std::vector<double> values;
+    for (std::size_t step = 0; step < operation.grid.count; ++step) {
+        DLOG_TRY(operation.context.work(group.rows.size()));
+        collect_values(group, step, values);
+        if (values.empty()) continue;
+        if (adds && std::ranges::any_of(values, is_histogram)) {
+            DLOG_TRY_ASSIGN(Value total, reduce_histograms(operation, group, step));
+            DLOG_TRY(operation.context.set(result, step, std::move(total)));
+            continue;
+        }
+        result.values[step] = statistic(values, has_parameter ? operation.scalar(0)[step] : 0);
+    }
+    return result;
+}
+
 Result<Rows> reduce(const Operation& operation) {
     const Statistic statistic = find_statistic(operation.expr.text);
     DLOG_ASSERT(statistic != nullptr, operation.expr.text);
-    const bool has_parameter = operation.operands.size() == 2;
-    if (has_parameter) {
+    if (operation.operands.size() == 2) {
         for (const double share : operation.scalar(0))
             operation.context.check_quantile(operation.expr.operands[0], share);
     }
     DLOG_TRY_ASSIGN(const std::vector<Group> groups, groups_of(operation));
-    const bool adds = operation.expr.text == "sum" || operation.expr.text == "avg";
     Rows rows;
-    std::vector<double> values;
     for (const Group& group : groups) {
-        DLOG_TRY_ASSIGN(Row result, operation.context.new_row(group.labels, operation.grid.count));
-        for (std::size_t step = 0; step < operation.grid.count; ++step) {
-            DLOG_TRY(operation.context.work(group.rows.size()));
-            values.clear();
-            for (const Row* row : group.rows) {
-                if (!is_absent(row->values[step])) values.push_back(row->values[step]);
-            }
-            if (values.empty()) continue;
-            if (adds && std::ranges::any_of(values, is_histogram)) {
-                DLOG_TRY_ASSIGN(Value total, reduce_histograms(operation, group, step));
-                DLOG_TRY(operation.context.set(result, step, std::move(total)));
-                continue;
-            }
-            result.values[step] = statistic(values, has_parameter ? operation.scalar(0)[step] : 0);
-        }
+        DLOG_TRY_ASSIGN(Row result, reduce_group(operation, group, statistic));
         rows.push_back(std::move(result));
     }
     return rows;
@@ -119,6 +129,17 @@ Result<Rows> keep_best(const Operation& operation) {
     return rows;
 }
 
+/// Returns the labels of `row`, and its value at a step as the label `name`.
+Result<Labels> labels_with_value(Context& context, const Row& row, std::size_t step,
+                                 const std::string& name) {
+    DLOG_TRY(context.work(row.labels.key().size() + name.size()));
+    const double value = row.values[step];
+    const std::string text =
+        is_histogram(value) ? histogram_text(*row.histograms[step]) : plain_text(value);
+    DLOG_TRY(context.work(text.size()));
+    return row.labels.with(name, text);
+}
+
 Result<Rows> count_values(const Operation& operation) {
     const std::string& name = operation.expr.operands[0].text;
     if (!is_label_name(name)) return execution_error("invalid label name " + quote(name));
@@ -134,11 +155,8 @@ Result<Rows> count_values(const Operation& operation) {
             if (is_absent(value)) continue;
             if (const auto bits = std::bit_cast<std::uint64_t>(value); bits != last_bits) {
                 last_bits = bits;
-                DLOG_TRY(operation.context.work(row.labels.key().size() + name.size()));
-                const std::string text =
-                    is_histogram(value) ? histogram_text(*row.histograms[step]) : plain_text(value);
-                DLOG_TRY(operation.context.work(text.size()));
-                const Labels labels = row.labels.with(name, text);
+                DLOG_TRY_ASSIGN(const Labels labels,
+                                labels_with_value(operation.context, row, step, name));
                 DLOG_TRY_ASSIGN(result, results.find(group_labels(labels, grouping)));
             }
             double& count = results.values(result)[step];
