@@ -44,29 +44,34 @@ bool keeps_name(const Expr& expr) {
     return (is_comparison(expr.op) && !expr.returns_bool) || is_trim(expr.op);
 }
 
+/// Combines each value of `row` with the scalar of its step.
+Result<void> combine_with_scalar(const Operation& operation, Row& row, bool is_scalar_right) {
+    const Expr& expr = operation.expr;
+    const std::vector<double>& scalar = operation.scalar(is_scalar_right ? 1 : 0);
+    DLOG_TRY(operation.context.work(scalar.size()));
+    for (std::size_t step = 0; step < scalar.size(); ++step) {
+        double& value = row.values[step];
+        if (is_absent(value)) continue;
+        if (is_histogram(value) || is_trim(expr.op)) {
+            Value left = row.at(step);
+            Value right = scalar[step];
+            if (!is_scalar_right) std::swap(left, right);
+            DLOG_TRY(operation.context.work(kHistogramWork));
+            DLOG_TRY(operation.context.set(
+                row, step, combine_histograms(operation.context, expr, left, right)));
+            continue;
+        }
+        value = is_scalar_right ? combine(expr, value, scalar[step], value)
+                                : combine(expr, scalar[step], value, value);
+    }
+    return {};
+}
+
 Result<Rows> with_scalar(const Operation& operation) {
     const Expr& expr = operation.expr;
     const bool is_scalar_right = expr.operands[1].type == Type::kScalar;
-    const std::vector<double>& scalar = operation.scalar(is_scalar_right ? 1 : 0);
     Rows rows = std::move(operation.operands[is_scalar_right ? 0 : 1]);
-    for (Row& row : rows) {
-        DLOG_TRY(operation.context.work(scalar.size()));
-        for (std::size_t step = 0; step < scalar.size(); ++step) {
-            double& value = row.values[step];
-            if (is_absent(value)) continue;
-            if (is_histogram(value) || is_trim(expr.op)) {
-                Value left = row.at(step);
-                Value right = scalar[step];
-                if (!is_scalar_right) std::swap(left, right);
-                DLOG_TRY(operation.context.work(kHistogramWork));
-                DLOG_TRY(operation.context.set(
-                    row, step, combine_histograms(operation.context, expr, left, right)));
-                continue;
-            }
-            value = is_scalar_right ? combine(expr, value, scalar[step], value)
-                                    : combine(expr, scalar[step], value, value);
-        }
-    }
+    for (Row& row : rows) DLOG_TRY(combine_with_scalar(operation, row, is_scalar_right));
     if (!keeps_name(expr)) DLOG_TRY(drop_names(rows));
     return rows;
 }
