@@ -81,6 +81,20 @@ Point point_at(const contract::Chunk& chunk, std::size_t row) {
     return {ms, std::isnan(value) ? std::nan("") : value};
 }
 
+/// Passes one row of the statement of `read_earlier_deltas` to `take`, unless it is invalid.
+Result<void> take_sum_at(const contract::Chunk& chunk, std::size_t row,
+                         const SampleTable::TakeSum& take) {
+    const auto labels = labels_of(api::text_at(chunk, 0, row), api::text_at(chunk, 1, row));
+    if (!labels) return {};
+    if (!chunk.columns[3].is_null_at(row)) {
+        const auto sum = api::number_at<double>(chunk, 3, row);
+        return take(*labels, std::isnan(sum) ? std::nan("") : sum, nullptr, 0);
+    }
+    const auto histogram = histograms::from_json(api::text_at(chunk, 2, row));
+    if (!histogram) return {};
+    return take(*labels, 0, &*histogram, api::number_at<double>(chunk, 4, row));
+}
+
 }  // namespace
 
 std::optional<Labels> labels_of(std::string_view name, std::string_view json) {
@@ -232,14 +246,7 @@ Result<void> SampleTable::read_earlier_deltas(const Selection& selection,
     const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
         for (std::size_t row = 0; row < chunk.row_count; ++row) {
             DLOG_TRY(check_cancelled());
-            const auto labels = labels_of(api::text_at(chunk, 0, row), api::text_at(chunk, 1, row));
-            if (!labels) continue;
-            if (!chunk.columns[3].is_null_at(row)) {
-                const auto sum = api::number_at<double>(chunk, 3, row);
-                DLOG_TRY(take(*labels, std::isnan(sum) ? std::nan("") : sum, nullptr, 0));
-            } else if (const auto histogram = histograms::from_json(api::text_at(chunk, 2, row))) {
-                DLOG_TRY(take(*labels, 0, &*histogram, api::number_at<double>(chunk, 4, row)));
-            }
+            DLOG_TRY(take_sum_at(chunk, row, take));
         }
         return {};
     };
