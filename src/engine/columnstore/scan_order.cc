@@ -31,6 +31,12 @@ bool is_ordered_window(const duckdb::unique_ptr<duckdb::Expression>& expression)
     return !expression->Cast<duckdb::BoundWindowExpression>().orders.empty();
 }
 
+/// SQL cannot say that a streamed result may have any order, so a constant column of this name
+/// does.
+bool waives_order(const duckdb::unique_ptr<duckdb::Expression>& expression) {
+    return expression->GetAlias() == "_any_order" && expression->IsFoldable();
+}
+
 bool is_small_limit(const duckdb::LogicalLimit& limit) {
     const auto is_small = [](const duckdb::BoundLimitNode& node) {
         return node.Type() == duckdb::LimitNodeType::CONSTANT_VALUE &&
@@ -59,7 +65,7 @@ ScanOrder order_of_child(const duckdb::LogicalOperator& plan, std::size_t child,
             return is_small_limit(plan.Cast<duckdb::LogicalLimit>()) ? ScanOrder::kFirstRows
                                                                      : ScanOrder::kLog;
         case LOGICAL_PROJECTION:
-            return wanted;
+            return std::ranges::any_of(plan.expressions, waives_order) ? ScanOrder::kAny : wanted;
         case LOGICAL_MATERIALIZED_CTE:
             return child == 0 ? ScanOrder::kLog : wanted;
         case LOGICAL_COMPARISON_JOIN: {
