@@ -19,6 +19,7 @@
 #include "base/sqlstate.h"
 #include "codec/crc32c.h"
 #include "columnar/disk_reserve.h"
+#include "columnstore/block_files.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,7 +28,7 @@ namespace {
 void count_file(const ColumnFile& file, std::int64_t sign, contract::ColumnUsage& usage) {
     usage.file_count += sign;
     usage.bytes += sign * file.bytes();
-    if (file.name().series == 0) return;
+    if (file.name().series == 0 || file.name().series == kSampleBlockSeries) return;
     usage.segment_count += sign;
     usage.segment_bytes += sign * file.bytes();
 }

@@ -7,6 +7,7 @@
 #include <duckdb/main/extension_helper.hpp>
 
 #include "base/sqlstate.h"
+#include "columnstore/block_files.h"
 #include "columnstore/column_copies.h"
 #include "columnstore/scan_order.h"
 #include "commands/copied_rows.h"
@@ -124,6 +125,7 @@ class DuckEngine : public contract::Engine {
         segments_ = duckdb::make_shared_ptr<SegmentStore>(columns_, options.memory_bytes, connect);
         column_maintainer_ =
             with_segment_maintenance(make_column_maintainer(options, columns_, connect), segments_);
+        column_maintainer_ = with_block_files(std::move(column_maintainer_), columns_);
     }
 
     std::unique_ptr<contract::Session> connect(std::shared_ptr<contract::Log> log,

@@ -6,6 +6,7 @@
 
 #include "base/sqlstate.h"
 #include "columnar/segment_jobs.h"
+#include "columnstore/block_files.h"
 #include "contract/staged_log.h"
 #include "duck/context_link.h"
 #include "duck/errors.h"
@@ -110,7 +111,8 @@ SegmentStore::SegmentStore(std::shared_ptr<ColumnStore> files, std::size_t memor
       budget_bytes_(std::clamp<std::int64_t>(static_cast<std::int64_t>(memory_bytes / 4), 8 << 20,
                                              std::int64_t{1} << 30)),
       connect_(std::move(connect)) {
-    for (const std::string& id : files_->index_series_ids()) series_.try_emplace(id);
+    for (const std::string& id : files_->index_series_ids())
+        if (!is_sample_block_series(id)) series_.try_emplace(id);
 }
 
 std::string SegmentStore::id_of(const SearchIndex& index) {
