@@ -187,7 +187,7 @@ def test_answers_are_the_same_with_and_without_the_view(api, query, hours, step)
     viewed, plain = api.data("query_range", **asked), api.data("query_range", nocache=1, **asked)
     assert viewed["result"] == plain["result"] != []
     assert viewed["stats"]["samples"]["fromView"] > 0 == plain["stats"]["samples"]["fromView"]
-    assert (viewed["stats"]["samples"]["fromSql"] > 0) == (hours == 4)
+    assert viewed["stats"]["samples"]["fromSql"] == 0
 
 
 def test_only_readers_of_the_topic_get_samples(node):

@@ -176,7 +176,7 @@ class Handler {
         if (path == "query") return instant_query();
         if (path == "query_range") return range_query();
         if (path == "series") return series();
-        if (path == "labels") return label_names();
+        if (path == "labels") return label_texts("");
         if (path == "metadata") return metadata();
         if (path == "query_exemplars") return exemplars();
         if (path == "status/buildinfo") {
@@ -331,7 +331,7 @@ class Handler {
     }
 
     void append_counts() {
-        const Samples::Counts& counts = samples_.counts();
+        const Samples::Counts counts = samples_.counts();
         body_ += R"(,"stats":{"samples":)" +
                  json_object({{"fromView", std::to_string(counts.from_view)},
                               {"fromSql", std::to_string(counts.from_sql)},
@@ -341,15 +341,15 @@ class Handler {
 
     // ---- Series and label endpoints
 
-    /// Calls `take` for the series that match any `match[]`, or for all series if none is given.
-    Result<void> each_matching(const TakeLabels& take) {
+    /// Calls `take` for each `match[]`, or with a selection of all series if none is given.
+    Result<void> each_selection(const std::function<Result<void>(const Selection&)>& take) {
         const std::vector<std::string_view> texts = request_.all_parameters("match[]");
         if (texts.size() > kSelectorsMax)
             return invalid("match[]", "at most " + std::to_string(kSelectorsMax) + " are allowed");
         if (texts.empty()) {
             const Filter all;
             DLOG_TRY_ASSIGN(const Selection wanted, selection(all));
-            return samples_.each_series(wanted, take);
+            return take(wanted);
         }
         for (const std::string_view text : texts) {
             DLOG_TRY(api::check_cancelled(source_));
@@ -360,7 +360,7 @@ class Handler {
             if (filter->passes(Labels()))
                 return invalid("match[]", "match[] must contain at least one non-empty matcher");
             DLOG_TRY_ASSIGN(const Selection wanted, selection(*filter));
-            DLOG_TRY(samples_.each_series(wanted, take));
+            DLOG_TRY(take(wanted));
         }
         return {};
     }
@@ -388,8 +388,11 @@ class Handler {
             return std::unexpected(api::bad_request("no match[] parameter provided"));
         DLOG_TRY_ASSIGN(const std::size_t most, limit());
         std::set<Labels> found;
-        DLOG_TRY(each_matching(
-            [&](const Labels& labels) { return keep(found, labels, labels.key().size(), most); }));
+        const auto take = [&](const Labels& labels) {
+            return keep(found, labels, labels.key().size(), most);
+        };
+        DLOG_TRY(each_selection(
+            [&](const Selection& wanted) { return samples_.each_series(wanted, take); }));
         append_list(found, most, [](const Labels& labels) {
             std::string json;
             labels.append_json(json);
@@ -398,30 +401,23 @@ class Handler {
         return {};
     }
 
-    Result<void> label_names() {
+    /// Lists the values of a label, or the label names if `name` is empty.
+    Result<void> label_texts(std::string_view name) {
         DLOG_TRY_ASSIGN(const std::size_t most, limit());
-        std::set<std::string> names;
-        DLOG_TRY(each_matching([&](const Labels& labels) -> Result<void> {
-            for (const Label& label : labels.all())
-                DLOG_TRY(keep(names, std::string(label.name), label.name.size(), most));
-            return {};
-        }));
-        append_list(names, most, json_string);
+        std::set<std::string> texts;
+        const auto take = [&](std::string_view text) {
+            return keep(texts, std::string(text), text.size(), most);
+        };
+        DLOG_TRY(each_selection(
+            [&](const Selection& wanted) { return samples_.each_label(wanted, name, take); }));
+        append_list(texts, most, json_string);
         return {};
     }
 
     Result<void> label_values(const std::string& name) {
         if (!is_label_name(name))
             return std::unexpected(api::bad_request("invalid label name: " + quote(name)));
-        DLOG_TRY_ASSIGN(const std::size_t most, limit());
-        std::set<std::string> values;
-        DLOG_TRY(each_matching([&](const Labels& labels) {
-            const std::string_view value = labels.get(name);
-            return value.empty() ? Result<void>()
-                                 : keep(values, std::string(value), value.size(), most);
-        }));
-        append_list(values, most, json_string);
-        return {};
+        return label_texts(name);
     }
 
     // ---- Metadata and exemplar endpoints

@@ -5,7 +5,7 @@
 
 #include "api/api.h"
 #include "contract/log.h"
-#include "promql/recent_view.h"
+#include "promql/sample_cache.h"
 
 namespace dlog::promql {
 
@@ -13,7 +13,7 @@ namespace dlog::promql {
 struct Resources {
     /// Accesses the log with the privileges of the requesting user.
     contract::Log& log;
-    /// The cache of recent samples. May be null.
+    /// The sample cache. May be null.
     SharedSampleCache* view = nullptr;
     /// The request's memory limit for samples.
     std::size_t bytes_max = 0;

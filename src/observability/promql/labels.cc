@@ -132,6 +132,19 @@ std::optional<Labels> Labels::from_json(std::string_view name, std::string_view 
     return Labels(labels);
 }
 
+bool Labels::assign_key(std::string_view key) {
+    bool is_value = false;
+    for (std::string_view rest = key; !rest.empty() || is_value; is_value = !is_value) {
+        std::uint32_t size = 0;
+        if (rest.size() < sizeof size) return false;
+        std::memcpy(&size, rest.data(), sizeof size);
+        if (size > rest.size() - sizeof size) return false;
+        rest.remove_prefix(sizeof size + size);
+    }
+    bytes_ = key;
+    return true;
+}
+
 std::vector<Label> Labels::all() const {
     std::vector<Label> labels;
     for (std::string_view rest = bytes_; !rest.empty();) labels.push_back(take_label(rest));

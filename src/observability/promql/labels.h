@@ -35,8 +35,10 @@ class Labels {
     [[nodiscard]] std::vector<Label> all() const;
     /// Empty if there is no such label.
     [[nodiscard]] std::string_view get(std::string_view name) const;
-    /// Two label sets have equal keys if and only if they are equal.
+    /// Two label sets have equal keys if and only if they are equal. Sample blocks store keys.
     [[nodiscard]] const std::string& key() const { return bytes_; }
+    /// Replaces the labels by those of a stored key. Returns false if its lengths are inconsistent.
+    [[nodiscard]] bool assign_key(std::string_view key);
 
     /// An empty value removes the label.
     [[nodiscard]] Labels with(std::string_view name, std::string_view value) const;

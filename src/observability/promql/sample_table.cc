@@ -17,6 +17,8 @@ namespace {
 // A user may have created the topic with other column types. The casts fix the in-memory types of
 // the results.
 constexpr std::string_view kSeriesColumns = "name::TEXT, labels::TEXT";
+/// This column tells the engine not to sort the rows of clustered files by offset.
+constexpr std::string_view kAnyOrder = "1 AS _any_order";
 
 /// Longer lists slow a statement down more than they speed it up.
 constexpr std::size_t kListedNamesMax = 500;
@@ -37,9 +39,10 @@ std::string time_condition(std::int64_t first_ms, std::int64_t last_ms) {
     return api::time_condition(us_of(first_ms), us_of(last_ms) + 999);
 }
 
-std::string offset_condition(std::int32_t partition, std::int64_t first, std::int64_t end) {
-    return "_partition = " + std::to_string(partition) +
-           " AND _offset >= " + std::to_string(first) + " AND _offset < " + std::to_string(end);
+std::string offset_condition(const Offsets& offsets) {
+    return " AND _partition = " + std::to_string(offsets.partition) +
+           " AND _offset >= " + std::to_string(offsets.first) + " AND _offset < " +
+           std::to_string(offsets.end);
 }
 
 /// Returns true if no JSON writer would escape any character of `value`.
@@ -102,9 +105,14 @@ std::optional<Labels> labels_of(std::string_view name, std::string_view json) {
     return Labels::from_json(name, json.empty() ? "{}" : json);
 }
 
+std::string SampleTable::range_condition(const Selection& selection) const {
+    return time_condition(selection.first_ms, selection.last_ms) +
+           (part_ ? offset_condition(*part_) : "");
+}
+
 Result<std::string> SampleTable::condition(const Selection& selection) {
     const Filter& filter = selection.filter;
-    std::string all = time_condition(selection.first_ms, selection.last_ms);
+    std::string all = range_condition(selection);
     if (const std::vector<std::string>* listed = filter.names()) {
         all += name_condition(*listed);
     } else if (std::ranges::count(filter.tests(), kNameLabel, &LabelTest::name) > 0) {
@@ -132,7 +140,7 @@ Result<std::set<std::string>> SampleTable::names(const Selection& selection) {
         if (found.size() > kSeriesMax) return std::unexpected(too_many_series());
         return {};
     };
-    const std::string times = time_condition(selection.first_ms, selection.last_ms);
+    const std::string times = range_condition(selection);
     DLOG_TRY(api::read_rows(source_, statement("DISTINCT name::TEXT", times), take));
     return found;
 }
@@ -140,7 +148,8 @@ Result<std::set<std::string>> SampleTable::names(const Selection& selection) {
 Result<void> SampleTable::read(const std::string& condition, const TakeSample& take) {
     const std::string columns = std::string(kSeriesColumns) + ", \"timestamp\"::TIMESTAMPTZ, " +
                                 number() + ", is_stale::BOOLEAN, " + column("histogram") +
-                                "::TEXT, " + column("delta_id") + "::BIGINT";
+                                "::TEXT, " + column("delta_id") + "::BIGINT, " +
+                                std::string(kAnyOrder);
     const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
         for (std::size_t row = 0; row < chunk.row_count; ++row) {
             SampleRow sample{api::text_at(chunk, 0, row), api::text_at(chunk, 1, row),
@@ -205,32 +214,8 @@ Result<void> SampleTable::each_series(const Selection& selection, const TakeLabe
     return api::read_rows(source_, sql, take_rows);
 }
 
-Result<void> SampleTable::read_offsets(std::int32_t partition, std::int64_t first, std::int64_t end,
-                                       std::int64_t first_ms, const TakeSample& take) {
-    return read(
-        offset_condition(partition, first, end) + " AND " + time_condition(first_ms, INT64_MAX),
-        take);
-}
-
-Result<void> SampleTable::read_hours(std::int32_t partition, std::int64_t first, std::int64_t end,
-                                     const TakeHour& take) {
-    // Integer division rounds toward zero, so count from a time before all others.
-    constexpr std::int64_t kHoursBefore = std::int64_t{1} << 32;
-    const std::string columns =
-        "DISTINCT " + std::string(kSeriesColumns) + ", (epoch_ms(\"timestamp\") + " +
-        std::to_string(kHoursBefore * kHourMs) + ") // " + std::to_string(kHourMs);
-    const std::string where =
-        offset_condition(partition, first, end) + " AND isfinite(\"timestamp\") AND " + is_sample();
-    const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
-        for (std::size_t row = 0; row < chunk.row_count; ++row) {
-            DLOG_TRY(check_cancelled());
-            const auto labels = labels_of(api::text_at(chunk, 0, row), api::text_at(chunk, 1, row));
-            const std::int64_t hour = api::number_at<std::int64_t>(chunk, 2, row) - kHoursBefore;
-            if (labels) DLOG_TRY(take(*labels, hour));
-        }
-        return {};
-    };
-    return api::read_rows(source_, statement(columns, where), take_rows);
+Result<void> SampleTable::read_offsets(const Offsets& offsets, const TakeSample& take) {
+    return read(time_condition(INT64_MIN, INT64_MAX) + offset_condition(offsets), take);
 }
 
 Result<void> SampleTable::read_earlier_deltas(const Selection& selection,

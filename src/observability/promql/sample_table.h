@@ -17,7 +17,15 @@
 namespace dlog::promql {
 
 inline constexpr std::string_view kSampleTopic = "dlog_metrics";
-inline constexpr std::int64_t kHourMs = 3'600'000;
+
+/// The offsets [`first`, `end`) of a partition.
+struct Offsets {
+    std::int32_t partition = 0;
+    std::int64_t first = 0;
+    std::int64_t end = 0;
+
+    [[nodiscard]] std::int64_t size() const { return end - first; }
+};
 
 /// A row of the table. A stale marker has the value `kAbsent`.
 struct SampleRow {
@@ -33,6 +41,10 @@ struct SampleRow {
 
     /// Sets `key` to a string that two rows share only if they belong to the same series.
     void write_key(std::string& key) const { key.assign(name).append(1, '\0').append(labels); }
+    [[nodiscard]] bool has_key(std::string_view key) const {
+        return key.size() == name.size() + 1 + labels.size() && key.starts_with(name) &&
+               key[name.size()] == '\0' && key.ends_with(labels);
+    }
 };
 
 using TakeSample = std::function<Result<void>(const SampleRow&)>;
@@ -42,24 +54,19 @@ using TakeLabels = std::function<Result<void>(const Labels&)>;
 /// histogram is invalid.
 class SampleTable {
   public:
-    /// `topic` says which optional columns exist. If it is null, none does.
-    explicit SampleTable(api::Source& source, contract::TopicPtr topic = nullptr)
-        : source_(source), topic_(std::move(topic)) {}
+    /// `topic` says which optional columns exist. If it is null, none does. `part` restricts
+    /// `select` and `each_series`.
+    explicit SampleTable(api::Source& source, contract::TopicPtr topic = nullptr,
+                         std::optional<Offsets> part = {})
+        : source_(source), topic_(std::move(topic)), part_(part) {}
 
     /// Returns the number of samples added.
     [[nodiscard]] Result<std::size_t> select(const Selection& selection, SeriesSet& into);
     /// Calls `take` at least once for each series that has a sample in the selection.
     [[nodiscard]] Result<void> each_series(const Selection& selection, const TakeLabels& take);
 
-    /// Reads the samples at or after `first_ms` from the offsets [`first`, `end`) of a partition.
-    [[nodiscard]] Result<void> read_offsets(std::int32_t partition, std::int64_t first,
-                                            std::int64_t end, std::int64_t first_ms,
-                                            const TakeSample& take);
-
-    using TakeHour = std::function<Result<void>(const Labels&, std::int64_t hour)>;
-    /// Lists the hours since 1970 in which each series has samples at those offsets.
-    [[nodiscard]] Result<void> read_hours(std::int32_t partition, std::int64_t first,
-                                          std::int64_t end, const TakeHour& take);
+    /// Reads all samples at these offsets, in any order.
+    [[nodiscard]] Result<void> read_offsets(const Offsets& offsets, const TakeSample& take);
 
     /// Receives a sum of floats, or else a histogram and the number of deltas that equal it.
     using TakeSum =
@@ -84,12 +91,15 @@ class SampleTable {
     }
     /// Returns a condition that excludes the rows that hold only exemplars.
     [[nodiscard]] std::string is_sample() const;
+    /// Returns a condition for the selection's time range in `part_`.
+    [[nodiscard]] std::string range_condition(const Selection& selection) const;
     /// Returns the metric names in the selection's time range that pass its `__name__` matchers.
     [[nodiscard]] Result<std::set<std::string>> names(const Selection& selection);
     [[nodiscard]] Result<void> read(const std::string& condition, const TakeSample& take);
 
     api::Source& source_;
     const contract::TopicPtr topic_;
+    const std::optional<Offsets> part_;
 };
 
 /// Returns the labels of a row, or nothing if the row is not a valid series.

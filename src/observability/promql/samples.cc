@@ -9,84 +9,93 @@
 
 namespace dlog::promql {
 
-Result<Selection> Samples::take_recent(const Selection& selection,
-                                       const RecentSamples::TakePoints& take) {
-    Selection rest = selection;
-    if (view_ == nullptr || selection.last_ms < now_.ms - kRecentMs) return rest;
-    bool is_usable = false;
-    const auto use = [&](SampleCache& view) -> Result<void> {
-        if (generation_ != view.generation()) {
-            const std::uint64_t read_before = view.read_count();
-            DLOG_TRY_ASSIGN(const bool is_complete, view.update(log_, source_, now_));
-            counts_.into_view += view.read_count() - read_before;
-            if (!is_complete) return {};
-            generation_ = view.generation();
-        }
-        is_usable = true;
-        rest.last_ms = std::min(selection.last_ms, view.samples().first_ms() - 1);
-        return view.samples().select(selection, source_, take);
+Result<void> Samples::update_cover(const Selection& selection) {
+    if (cache_ == nullptr || (cover_ && covered_ms_ <= selection.first_ms)) return {};
+    cover_.reset();
+    covered_ms_ = selection.first_ms;
+    const auto use = [&](SampleCache& cache) -> Result<void> {
+        DLOG_TRY_ASSIGN(cover_, cache.cover(request_, selection.first_ms, selection.last_ms));
+        return {};
     };
-    DLOG_TRY(view_->with_lock(source_, use));
-    if (!is_usable) view_ = nullptr;
-    return rest;
+    DLOG_TRY(cache_->with_lock(request_.source, use));
+    if (!cover_) cache_ = nullptr;
+    return {};
+}
+
+Result<void> Samples::each_source(const Selection& selection, const ReadBlock& read_block,
+                                  const ReadTable& read_table) {
+    DLOG_TRY(update_cover(selection));
+    if (cover_) {
+        for (const contract::BlockPtr& block : cover_->blocks) DLOG_TRY(read_block(block->bytes));
+        if (cover_->gaps.empty()) return {};
+    }
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    if (!cover_ || cover_->blocks.empty()) {
+        SampleTable table(request_.source, topic);
+        return read_table(table);
+    }
+    for (const Offsets& gap : cover_->gaps) {
+        SampleTable table(request_.source, topic, gap);
+        DLOG_TRY(read_table(table));
+    }
+    return {};
 }
 
 Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
-    const auto take = [&](const Labels& labels, std::span<const Point> points, HistogramPool pool,
-                          std::span<const Delta> deltas) -> Result<void> {
-        counts_.from_view += points.size() + deltas.size();
-        DLOG_TRY_ASSIGN(Series* const series, into.find(labels));
-        for (const Delta& delta : deltas) DLOG_TRY(into.add_delta(*series, delta, pool));
-        return into.add(*series, points, pool);
+    const auto read_block = [&](ByteView block) -> Result<void> {
+        DLOG_TRY_ASSIGN(const std::size_t count, blocks_.select(block, selection, into));
+        from_view_ += count;
+        return {};
     };
-    DLOG_TRY_ASSIGN(const Selection rest, take_recent(selection, take));
-    DLOG_TRY_ASSIGN(SampleTable rows, table());
-    if (rest.first_ms <= rest.last_ms) {
-        DLOG_TRY_ASSIGN(const std::size_t count, rows.select(rest, into));
-        counts_.from_sql += count;
-    }
+    const auto read_table = [&](SampleTable& table) -> Result<void> {
+        DLOG_TRY_ASSIGN(const std::size_t count, table.select(selection, into));
+        from_sql_ += count;
+        return {};
+    };
+    DLOG_TRY(each_source(selection, read_block, read_table));
     into.remove_derived_buckets();
     if (selection.keeps_deltas || into.delta_series().empty()) return {};
-    DLOG_TRY(accumulate_deltas(selection, rows, into));
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, log_.find(kSampleTopic));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    SampleTable table(request_.source, topic);
+    DLOG_TRY(accumulate_deltas(selection, table, into));
     if (topic == nullptr) return {};
-    DLOG_TRY_ASSIGN(const contract::TopicCuts cuts, log_.ranges({&topic, 1}));
+    DLOG_TRY_ASSIGN(const contract::TopicCuts cuts, request_.log.ranges({&topic, 1}));
     into.has_partial_totals =
         std::ranges::any_of(cuts.front(), [](const auto& range) { return range.first > 0; });
     return {};
 }
 
-Result<SampleTable> Samples::table() {
-    DLOG_TRY_ASSIGN(contract::TopicPtr topic, log_.find(kSampleTopic));
-    return SampleTable(source_, std::move(topic));
+Samples::ReadTable Samples::series_reader(const Selection& selection, const TakeLabels& take) {
+    return [this, &selection, &take](SampleTable& table) {
+        return table.each_series(selection, [&](const Labels& labels) {
+            ++from_sql_;
+            return take(labels);
+        });
+    };
 }
 
 Result<void> Samples::each_series(const Selection& selection, const TakeLabels& take) {
-    std::vector<Selection> rest{selection};
-    const auto use = [&](SeriesIndex& index) -> Result<void> {
-        DLOG_TRY_ASSIGN(const bool is_complete,
-                        index.update(log_, source_, selection.first_ms, now_));
-        if (!is_complete) return {};
-        DLOG_TRY_ASSIGN(rest, index.each_series(selection, source_, take));
-        return {};
-    };
-    if (view_ != nullptr && SeriesIndex::suits(selection, now_))
-        DLOG_TRY(view_->with_index(source_, use));
-    for (const Selection& part : rest) DLOG_TRY(scan_series(part, take));
-    return {};
+    return each_source(
+        selection, [&](ByteView block) { return blocks_.each_series(block, selection, take); },
+        series_reader(selection, take));
 }
 
-Result<void> Samples::scan_series(const Selection& selection, const TakeLabels& take) {
-    const auto take_labels = [&](const Labels& labels, auto&&... /*samples*/) {
-        return take(labels);
+Result<void> Samples::each_label(const Selection& selection, std::string_view name,
+                                 const TakeText& take) {
+    const TakeLabels take_series = [&](const Labels& labels) -> Result<void> {
+        if (!name.empty()) {
+            const std::string_view value = labels.get(name);
+            return value.empty() ? Result<void>() : take(value);
+        }
+        for (const Label& label : labels.all()) DLOG_TRY(take(label.name));
+        return {};
     };
-    DLOG_TRY_ASSIGN(const Selection rest, take_recent(selection, take_labels));
-    if (rest.first_ms > rest.last_ms) return {};
-    DLOG_TRY_ASSIGN(SampleTable rows, table());
-    return rows.each_series(rest, [&](const Labels& labels) {
-        ++counts_.from_sql;
-        return take(labels);
-    });
+    if (!selection.filter.tests().empty()) return each_series(selection, take_series);
+    const auto read_block = [&](ByteView block) -> Result<void> {
+        DLOG_TRY_ASSIGN(const bool is_complete, blocks_.each_label(block, selection, name, take));
+        return is_complete ? Result<void>() : blocks_.each_series(block, selection, take_series);
+    };
+    return each_source(selection, read_block, series_reader(selection, take_series));
 }
 
 }  // namespace dlog::promql

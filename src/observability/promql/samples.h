@@ -1,14 +1,17 @@
-/// Reads the samples for one request: recent ones from the cache, and older ones by SQL.
+/// Reads the samples for one request: from the cache, and by SQL where the cache lacks them.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string_view>
 
 #include "api/api.h"
 #include "base/time.h"
 #include "contract/log.h"
-#include "promql/recent_view.h"
+#include "promql/blocks.h"
+#include "promql/sample_cache.h"
 #include "promql/sample_table.h"
 #include "promql/storage.h"
 
@@ -24,32 +27,39 @@ class Samples final : public Storage {
         std::size_t into_view = 0;
     };
 
-    /// `source` and `log` belong to the requesting user. If `view` is null, all reads use SQL.
-    Samples(api::Source& source, contract::Log& log, SharedSampleCache* view, Timestamp now)
-        : source_(source), log_(log), view_(view), now_(now) {}
+    /// `source` and `log` belong to the requesting user. If `cache` is null, all reads use SQL.
+    Samples(api::Source& source, contract::Log& log, SharedSampleCache* cache, Timestamp now)
+        : request_{log, source, now}, cache_(cache), blocks_(source) {}
 
     Result<void> select(const Selection& selection, SeriesSet& into) override;
-    bool is_cancelled() const override { return source_.is_cancelled(); }
+    bool is_cancelled() const override { return request_.source.is_cancelled(); }
     /// Calls `take` at least once for each series that has a sample in the selection.
     [[nodiscard]] Result<void> each_series(const Selection& selection, const TakeLabels& take);
+    /// Calls `take` at least once for each value of the label `name` in those series, or for each
+    /// of their label names if `name` is empty.
+    [[nodiscard]] Result<void> each_label(const Selection& selection, std::string_view name,
+                                          const TakeText& take);
 
-    [[nodiscard]] const Counts& counts() const { return counts_; }
+    [[nodiscard]] Counts counts() const { return {from_view_, from_sql_, request_.packed_samples}; }
 
   private:
-    /// Passes the cached part of the selection to `take`, and returns the remaining part.
-    [[nodiscard]] Result<Selection> take_recent(const Selection& selection,
-                                                const RecentSamples::TakePoints& take);
-    /// Like `each_series`, without the series index.
-    [[nodiscard]] Result<void> scan_series(const Selection& selection, const TakeLabels& take);
-    [[nodiscard]] Result<SampleTable> table();
+    using ReadBlock = std::function<Result<void>(ByteView)>;
+    using ReadTable = std::function<Result<void>(SampleTable&)>;
 
-    api::Source& source_;
-    contract::Log& log_;
-    SharedSampleCache* view_;
-    const Timestamp now_;
-    /// The cache's generation when this request updated it.
-    std::optional<std::uint64_t> generation_;
-    Counts counts_;
+    /// Passes each source of the selection's samples to one of the functions.
+    [[nodiscard]] Result<void> each_source(const Selection& selection, const ReadBlock& read_block,
+                                           const ReadTable& read_table);
+    [[nodiscard]] Result<void> update_cover(const Selection& selection);
+    [[nodiscard]] ReadTable series_reader(const Selection& selection, const TakeLabels& take);
+
+    SampleCache::Request request_;
+    SharedSampleCache* cache_;
+    BlockReader blocks_;
+    /// Serves all selections that begin at `covered_ms_` or later.
+    std::optional<Cover> cover_;
+    std::int64_t covered_ms_ = 0;
+    std::size_t from_view_ = 0;
+    std::size_t from_sql_ = 0;
 };
 
 }  // namespace dlog::promql

@@ -21,6 +21,8 @@
 #include "backend/apis.h"
 #include "base/bytes.h"
 #include "base/heap.h"
+#include "contract/block_store.h"
+#include "contract/column_maintainer.h"
 #include "contract/engine.h"
 #include "duck/freed_memory.h"
 #include "fulltext/query.h"
@@ -245,7 +247,8 @@ int main(int count, char** arguments) {
         clients.emplace_back(stream);
         logs.emplace_back(stream + 1, shm::slots_in(memory, core));
     }
-    backend::Apis apis(options->engine.memory_bytes);
+    backend::Apis apis(options->engine.memory_bytes,
+                       dynamic_cast<contract::BlockStore*>(engine->column_maintainer()));
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMax);
     const auto find_log = maintenance_logs(logs, remote::NodePages(memory));

@@ -13,9 +13,9 @@ namespace dlog::backend {
 /// privileges, so cached data is returned only if the requesting user may read its source topic.
 class Apis {
   public:
-    /// Recent samples may use 1/8 of the engine's memory, the series index 1/32, and a query 1/4.
-    explicit Apis(std::size_t memory_bytes)
-        : memory_bytes_(memory_bytes), metrics_(memory_bytes / 8) {}
+    /// The sample cache may use 1/8 of the engine's memory, and a query 1/4. `files` may be null.
+    Apis(std::size_t memory_bytes, contract::BlockStore* files)
+        : memory_bytes_(memory_bytes), metrics_(memory_bytes / 8, files) {}
 
     /// Routes the request by its path. `log` and `source` belong to the requesting user.
     [[nodiscard]] api::Response answer(contract::Log& log, const api::Request& request,

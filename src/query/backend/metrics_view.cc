@@ -5,34 +5,20 @@
 #include "base/result.h"
 
 namespace dlog::backend {
-namespace {
-
-contract::Result<void> use_locked(std::timed_mutex& mutex, const api::Source& source,
-                                  const std::function<contract::Result<void>()>& use) {
-    // The session that holds the cache lock may be throttled by its user's quota. After waiting
-    // five seconds for the lock, read the samples with SQL instead.
-    constexpr std::chrono::milliseconds kTry(20);
-    constexpr int kTriesMax = 250;
-    std::unique_lock lock(mutex, std::try_to_lock);
-    for (int tries = 0; !lock.owns_lock() && !lock.try_lock_for(kTry); ++tries) {
-        DLOG_TRY(api::check_cancelled(source));
-        if (tries == kTriesMax) return {};
-    }
-    return use();
-}
-
-}  // namespace
 
 contract::Result<void> MetricsView::with_lock(
     const api::Source& source,
     const std::function<contract::Result<void>(promql::SampleCache&)>& use) {
-    return use_locked(mutex_, source, [&] { return use(view_); });
-}
-
-contract::Result<void> MetricsView::with_index(
-    const api::Source& source,
-    const std::function<contract::Result<void>(promql::SeriesIndex&)>& use) {
-    return use_locked(index_mutex_, source, [&] { return use(index_); });
+    // The session that holds the cache lock may be throttled by its user's quota. After waiting
+    // five seconds for the lock, read the samples with SQL instead.
+    constexpr std::chrono::milliseconds kTry(20);
+    constexpr int kTriesMax = 250;
+    std::unique_lock lock(mutex_, std::try_to_lock);
+    for (int tries = 0; !lock.owns_lock() && !lock.try_lock_for(kTry); ++tries) {
+        DLOG_TRY(api::check_cancelled(source));
+        if (tries == kTriesMax) return {};
+    }
+    return use(cache_);
 }
 
 }  // namespace dlog::backend
