@@ -122,6 +122,7 @@ nav:
           - formats/registry.md
           - formats/column-files.md
           - formats/search-segments.md
+          - formats/sample-blocks.md
           - formats/table-file.md
           - formats/dataset.md
           - formats/tiered-storage.md
@@ -205,4 +206,5 @@ nav:
           - decisions/0064-search-segments.md
           - decisions/0065-schemas.md
           - decisions/0066-row-ids-and-writes-in-with.md
+          - decisions/0070-sample-blocks.md
   - FAQ: faq.md
