@@ -27,6 +27,10 @@ using contract::BlockPtr;
 constexpr std::int64_t kMergeGrowth = 3;
 /// The buffer of a new block is encoded without a check for cancellation.
 constexpr std::size_t kPackBytesMax = std::size_t{32} << 20;
+/// A lookup in the time index reads a record batch, which costs more than a small query. Its result
+/// is therefore reused for queries that begin up to this much later.
+constexpr std::int64_t kStartReuseMs = 2 * 60'000;
+constexpr std::size_t kStartsMax = 16;
 
 struct MemoryBlock final : contract::Block {
     std::vector<std::uint8_t> storage;
@@ -135,17 +139,14 @@ Result<std::optional<Cover>> SampleCache::cover(Request& request, std::int64_t f
     DLOG_TRY_ASSIGN(const contract::TopicCuts all, request.log.ranges({&topic, 1}));
     const std::vector<contract::OffsetRange>& cuts = all.front();
     set_topic(topic, cuts.size());
-    std::vector<std::int64_t> firsts(cuts.size());
-    if (first_ms > 0) {
-        DLOG_TRY_ASSIGN(firsts, request.log.first_at(topic, first_ms));
-    }
-    DLOG_ASSERT(firsts.size() == cuts.size(), firsts.size(), cuts.size());
+    DLOG_TRY_ASSIGN(const auto start, find_start(request.log, cuts, first_ms));
 
     std::vector<Partition> partitions;
     std::int64_t missing = request.packed_offsets;
     for (std::size_t i = 0; i < cuts.size(); ++i) {
         // Rounding saves a new block for each query that looks back a little further.
-        const std::int64_t from = std::max(cuts[i].first, firsts[i] - firsts[i] % sizes_.file_min);
+        const std::int64_t from =
+            std::max(cuts[i].first, start[i].end - start[i].end % sizes_.file_min);
         partitions.push_back({static_cast<std::int32_t>(i), cuts[i], from});
         DLOG_TRY(find_blocks(request, partitions.back()));
         for (const Offsets& gap : partitions.back().gaps(cuts[i].end)) missing += gap.size();
@@ -178,10 +179,33 @@ std::size_t SampleCache::bytes() const {
 void SampleCache::set_topic(const contract::TopicPtr& topic, std::size_t partition_count) {
     if (topic == nullptr || topic_ == nullptr || topic_->id != topic->id ||
         topic_->fields != topic->fields || topic_->subjects.digest != topic->subjects.digest ||
-        topic_->cleanup_generation != topic->cleanup_generation)
+        topic_->cleanup_generation != topic->cleanup_generation) {
         in_memory_.clear();
+        starts_.clear();
+    }
     topic_ = topic;
     in_memory_.resize(partition_count);
+}
+
+Result<std::vector<contract::ReadMark>> SampleCache::find_start(
+    contract::Log& log, const std::vector<contract::OffsetRange>& cuts, std::int64_t ms) {
+    std::vector<contract::ReadMark> marks(cuts.size());
+    if (ms <= 0) return marks;
+    const auto holds = [](const contract::ReadMark& mark, const contract::OffsetRange& cut) {
+        return mark.epoch == cut.epoch && mark.end <= cut.end;
+    };
+    for (const Start& start : starts_) {
+        if (start.ms <= ms && ms - start.ms < kStartReuseMs &&
+            std::ranges::equal(start.marks, cuts, holds))
+            return start.marks;
+    }
+    DLOG_TRY_ASSIGN(const std::vector<std::int64_t> firsts, log.first_at(topic_, ms));
+    DLOG_ASSERT(firsts.size() == cuts.size(), firsts.size(), cuts.size());
+    for (std::size_t i = 0; i < cuts.size(); ++i)
+        marks[i] = {.end = std::min(firsts[i], cuts[i].end), .epoch = cuts[i].epoch};
+    if (starts_.size() == kStartsMax) starts_.erase(starts_.begin());
+    starts_.push_back({ms, marks});
+    return marks;
 }
 
 Result<void> SampleCache::find_blocks(Request& request, Partition& partition) {

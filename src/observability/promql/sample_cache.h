@@ -64,8 +64,16 @@ class SampleCache {
 
   private:
     struct Partition;
+    /// A result of `Log::first_at`. It holds while the partitions keep their leader epochs.
+    struct Start {
+        std::int64_t ms = 0;
+        std::vector<contract::ReadMark> marks;
+    };
 
     void set_topic(const contract::TopicPtr& topic, std::size_t partition_count);
+    /// Returns an offset of each partition before which all records are older than `ms`.
+    [[nodiscard]] Result<std::vector<contract::ReadMark>> find_start(
+        contract::Log& log, const std::vector<contract::OffsetRange>& cuts, std::int64_t ms);
     [[nodiscard]] Result<void> find_blocks(Request& request, Partition& partition);
     /// Packs the gaps before the offset `end`, newest first, and merges small blocks.
     [[nodiscard]] Result<void> fill(Request& request, Partition& partition, std::int64_t end);
@@ -92,6 +100,7 @@ class SampleCache {
     contract::TopicPtr topic_;
     /// By partition, in offset order.
     std::vector<std::vector<contract::BlockPtr>> in_memory_;
+    std::vector<Start> starts_;  ///< oldest first
     /// Lowered after a failure, so that requests with a short timeout still make progress.
     std::int64_t piece_max_;
     Timestamp paused_until_ = {};

@@ -224,6 +224,15 @@ TEST_CASE("the cache shows nothing that the log has lost") {
     CHECK(test.counts.from_sql == 0);
 }
 
+TEST_CASE("a remembered start offset is not used after the log was truncated") {
+    Fixture test;
+    test.write_minutes(40);
+    REQUIRE(test.values(kNow) == Values{40});
+    test.log.lose_end(kSampleTopic, 0, 1);
+    for (int i = 0; i < 50; ++i) test.write(kNow + i, i);
+    CHECK(test.values(kNow).size() == 50);
+}
+
 TEST_CASE("retention invalidates only the block that it cuts, and a restart no file") {
     Fixture test;
     test.write_minutes(256);
