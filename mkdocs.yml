@@ -122,6 +122,7 @@ nav:
           - formats/registry.md
           - formats/column-files.md
           - formats/search-segments.md
+          - formats/sample-blocks.md
           - formats/table-file.md
           - formats/dataset.md
           - formats/tiered-storage.md
@@ -208,4 +209,5 @@ nav:
           - decisions/0067-direct-plans.md
           - decisions/0068-keyed-scans-and-loads.md
           - decisions/0069-member-indexes-and-path-cache.md
+          - decisions/0070-sample-blocks.md
   - FAQ: faq.md
