@@ -49,9 +49,9 @@ def measure(clustering: str, rows: int) -> None:
             return "Records: 0" in plan and (not clustering or all(map(is_sorted, files())))
 
         def cpu_ms(query: str) -> float:
-            before = sum(map(exact_cpu_s, [node.pid, *node.engines]))
+            before = exact_cpu_s(node.pid)
             sql.execute(query).fetchall()
-            return 1000 * (sum(map(exact_cpu_s, [node.pid, *node.engines])) - before)
+            return 1000 * (exact_cpu_s(node.pid) - before)
 
         eventually(is_ready, "the column files")
         size = sum(path.stat().st_size for path in files())

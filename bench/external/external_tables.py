@@ -48,7 +48,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as lake, Node(settings={"external-dir": lake}) as node, connect(node) as sql:
 
         def node_cpu_s() -> float:
-            return sum(map(exact_cpu_s, [node.pid, *node.engines]))
+            return exact_cpu_s(node.pid)
 
         print(f"{'format':8} {'query':10} {'DLog':>8} {'DuckDB':>8} {'ratio':>6}")
         for form in ["parquet", "csv"]:
