@@ -5,7 +5,6 @@ import collections
 import contextlib
 import json
 import pathlib
-import re
 import statistics
 import subprocess
 import sys
@@ -18,8 +17,9 @@ import psycopg
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 
-from node import BINARY, Node, child_cpu_s, children_of, cpu_s  # noqa: E402
+from node import BINARY, Node, child_cpu_s, cpu_s  # noqa: E402
 from postgresql import PostgreSql  # noqa: E402
+from resource_usage import peak_mb  # noqa: E402
 
 FLIGHTS = ROOT / ".cache/npm/node_modules/vega-datasets/data/flights-3m.parquet"
 COLUMNS = "date TIMESTAMP, delay BIGINT, distance BIGINT, origin TEXT, destination TEXT"
@@ -35,14 +35,6 @@ for line in sys.stdin:
     rows = connection.execute(line).fetchall()
     print(json.dumps([rows, time.process_time() - cpu]), flush=True)
 """
-
-
-def peak_mb(pid: int) -> float:
-    """The sum of the highest resident sizes of a process and its children, even if they were not simultaneous."""
-    with contextlib.suppress(OSError, TypeError):  # The process has just ended.
-        own = re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]
-        return int(own) / 1000 + sum(map(peak_mb, children_of(pid)))
-    return 0
 
 
 def disk_mb(*directories: pathlib.Path) -> float:

@@ -11,7 +11,6 @@ import json
 import pathlib
 import re
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
@@ -36,17 +35,8 @@ class Bench:
         self.results: list[dict] = []
         self.raw = (options.out / f"kafka-{time.strftime('%Y%m%d-%H%M%S')}.jsonl").open("w")
 
-    def drive(self, broker: Broker, mode: str, topic: str, case: Case, **more) -> dict:
-        words = {**broker.place(case), "topic": topic, "pid": broker.server.pid, **case.driver, **more}
-        command = [str(self.options.programs / "kafka" / "kafka_driver"), mode]
-        for name, value in words.items():
-            command += [f"--{name.replace('_', '-')}", str(value)]
-        ran = subprocess.run(command, capture_output=True, text=True, timeout=300)
-        if not ran.stdout.strip():
-            raise RuntimeError(f"{mode} on {broker.kind}: {ran.stderr.strip()[-500:]}")
-        result = json.loads(ran.stdout.strip().split("\n")[-1])
-        result["complete"] = ran.returncode == 0
-        return result
+    def drive(self, broker: Broker, mode: str, topic: str, case: Case) -> dict:
+        return broker.drive(self.options.programs, mode, topic, case)
 
     def record(self, case: str, broker: Broker, round_number: int, result: dict) -> None:
         entry = {"case": case, "broker": broker.kind, "round": round_number, **result}

@@ -1,6 +1,6 @@
 """The two brokers of the comparison, with one face: topics, memory, CPU, warm-up."""
 
-import os
+import json
 import pathlib
 import shutil
 import subprocess
@@ -12,6 +12,7 @@ from apache_kafka import Kafka
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 from encryption import Encryption
 from node import Node, cpu_s, free_port
+from resource_usage import evict_from_page_cache
 from wire import Batch, Connection
 
 # What each durability mode means on each side, as topic settings.
@@ -51,6 +52,19 @@ class Broker:
         if not case.is_encrypted:
             return {"bootstrap": self.server.bootstrap}
         return {"bootstrap": f"127.0.0.1:{self.encryption.port}", "authority": self.encryption.authority}
+
+    def drive(self, programs: pathlib.Path, mode: str, topic: str, case) -> dict:
+        """Runs the case's load on librdkafka (driver.cc), and returns its figures."""
+        words = {**self.place(case), "topic": topic, "pid": self.server.pid, **case.driver}
+        command = [str(programs / "kafka" / "kafka_driver"), mode]
+        for name, value in words.items():
+            command += [f"--{name.replace('_', '-')}", str(value)]
+        ran = subprocess.run(command, capture_output=True, text=True, timeout=300)
+        if not ran.stdout.strip():
+            raise RuntimeError(f"{mode} on {self.kind}: {ran.stderr.strip()[-500:]}")
+        result = json.loads(ran.stdout.strip().split("\n")[-1])
+        result["complete"] = ran.returncode == 0
+        return result
 
     def close(self) -> None:
         self.server.close()
@@ -94,10 +108,7 @@ class Broker:
 
     def forget_cached(self, topic: str) -> None:
         """Drops the topic's files from the page cache, so that they are read from the disk."""
-        for file in self.segments(topic):
-            subprocess.run(["sync", "-d", str(file)], check=True)
-            with file.open("rb") as opened:
-                os.posix_fadvise(opened.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        evict_from_page_cache(self.segments(topic))
 
     def first_record_ms(self, topic: str) -> float:
         """Restarts the broker: milliseconds from the start of its process to the first acknowledged record."""

@@ -1,8 +1,23 @@
-"""Kùzu or Oxigraph in a process of its own: peer.py kuzu|oxigraph FOLDER. It speaks as Peer.java does."""
+"""An embedded database in a process of its own: peer.py duckdb|kuzu|oxigraph FOLDER. It speaks as Peer.java does."""
 
 import csv
 import pathlib
 import sys
+
+
+def open_duckdb(folder: pathlib.Path):
+    import duckdb
+
+    connection = duckdb.connect(folder / "tables.duckdb")
+    connection.execute("SET enable_progress_bar = false")
+    results = csv.writer(sys.stdout)
+
+    def execute(statement: str) -> None:
+        rows = connection.execute(statement).fetchall()
+        results.writerow(column[0] for column in connection.description)
+        results.writerows(rows)
+
+    return execute
 
 
 def open_kuzu(folder: pathlib.Path):
@@ -35,7 +50,8 @@ def open_oxigraph(folder: pathlib.Path):
 
 
 def main() -> None:
-    answer = {"kuzu": open_kuzu, "oxigraph": open_oxigraph}[sys.argv[1]](pathlib.Path(sys.argv[2]))
+    openers = {"duckdb": open_duckdb, "kuzu": open_kuzu, "oxigraph": open_oxigraph}
+    answer = openers[sys.argv[1]](pathlib.Path(sys.argv[2]))
     print(".", flush=True)
     for question in sys.stdin:
         answer(question.rstrip("\n"))

@@ -83,10 +83,18 @@ class Peer:
 
     def __init__(self, folder: pathlib.Path):
         folder.mkdir()
+        self.folder = folder
+        self.start()
+
+    def start(self) -> None:
         self.process = subprocess.Popen(
-            [*self.command, folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [*self.command, self.folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         self.answer()
+
+    def stop(self) -> None:
+        """The peer closes its database at the end of its input."""
+        self.process.communicate()
 
     def answer(self) -> list[list[str]]:
         lines = []

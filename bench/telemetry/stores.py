@@ -8,7 +8,8 @@ import time
 import urllib.parse
 
 import grpc
-from node import Node, children_of, free_port
+from node import Node, children_of, free_port, process_cpu_s
+from resource_usage import bytes_in
 from waiting import eventually
 from sql_clients import connect
 from telemetry_peers import Peer, debian, prometheus_3, start_jaeger_store, start_prometheus
@@ -17,17 +18,6 @@ REMOTE_WRITE = {
     "Content-Type": "application/x-protobuf", "Content-Encoding": "snappy",
     "X-Prometheus-Remote-Write-Version": "0.1.0",
 }
-
-
-def cpu_of(pid: int) -> float:
-    """Seconds of all threads, those that have ended too. The clock's id is that of clock_getcpuclockid(3)."""
-    return time.clock_gettime(~pid << 3 | 2)
-
-
-def bytes_in(folder: pathlib.Path, pattern: str = "*") -> int:
-    """Without the holes of sparse files."""
-    found = [file.stat() for file in folder.rglob(pattern) if file.is_file()]
-    return sum(min(file.st_size, file.st_blocks * 512) for file in found)
 
 
 class Store:
@@ -66,7 +56,7 @@ class Store:
         return sum(int(json.loads(answer)["data"]["result"][0]["value"][1]) for answer in answers)
 
     def cpu_s(self) -> dict[str, float]:
-        return {"": cpu_of(self.server.pid)}
+        return {"": process_cpu_s(self.server.pid)}
 
     def settle(self) -> None:
         """Waits until it does no more work in the background."""
@@ -95,7 +85,7 @@ class DLog(Store):
         self.http_port = self.server.http_port
 
     def cpu_s(self) -> dict[str, float]:
-        return {"node": cpu_of(self.server.pid), "engine": sum(map(cpu_of, children_of(self.server.pid)))}
+        return {"node": process_cpu_s(self.server.pid), "engine": sum(map(process_cpu_s, children_of(self.server.pid)))}
 
     def rows_in(self, ending: str) -> int:
         """The names of column files have their offsets (docs/formats/column-files.md)."""
@@ -134,9 +124,9 @@ class Jaeger(Store):
 class Prometheus(Store):
     name = "Prometheus"
 
-    def __init__(self, folder: pathlib.Path):
+    def __init__(self, folder: pathlib.Path, program: list[str] | None = None):
         self.http_port = free_port()
-        command = [*prometheus_3(), "--web.enable-remote-write-receiver", "--web.enable-admin-api"]
+        command = [*(program or prometheus_3()), "--web.enable-remote-write-receiver", "--web.enable-admin-api"]
         self.server = start_prometheus(folder, command, self.http_port, {})
 
     def disk(self) -> dict[str, int]:

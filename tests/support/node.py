@@ -114,10 +114,22 @@ def cpu_s(pid: int) -> float:
     return used
 
 
+def process_cpu_s(pid: int) -> float:
+    """CPU time of all threads of one process, including ended ones. The clock id is that of clock_getcpuclockid(3)."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 def exact_cpu_s(pid: int) -> float:
-    """Of the living threads of a process and its children, to the nanosecond. `cpu_s` counts ticks of 10 ms."""
-    threads = pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")
-    return sum(int(file.read_text().split()[0]) for file in threads) * 1e-9 + sum(map(exact_cpu_s, children_of(pid)))
+    """CPU time of a process and all of its descendants, so do not add a node's engines to it.
+
+    Running processes count to the nanosecond, and ended ones in the ticks of 10 ms that `cpu_s` uses for all.
+    """
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    used = process_cpu_s(pid) + sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
+    for child in children_of(pid):
+        with contextlib.suppress(OSError):  # The process has just ended.
+            used += exact_cpu_s(child)
+    return used
 
 
 def child_cpu_s() -> float:

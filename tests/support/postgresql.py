@@ -70,3 +70,5 @@ class PostgreSql:
     def close(self) -> None:
         self.process.terminate()
         self.process.wait()
+
+    stop = close

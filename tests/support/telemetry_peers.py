@@ -72,11 +72,16 @@ class Peer:
 
     def __init__(self, folder: pathlib.Path, command: list[str], ready_url: str):
         folder.mkdir(parents=True, exist_ok=True)
-        self.folder, self.ready_url = folder, ready_url
-        with (folder / "peer.log").open("ab") as log:
-            self.process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.folder, self.command, self.ready_url = folder, command, ready_url
+        self.start()
+
+    def start(self) -> None:
+        """Also restarts the server after `stop`."""
+        with (self.folder / "peer.log").open("ab") as log:
+            streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
+            self.process = subprocess.Popen(self.command, cwd=self.folder, **streams)
         try:
-            eventually(self.is_ready, f"{command[0]} answers {ready_url}")
+            eventually(self.is_ready, f"{self.command[0]} answers {self.ready_url}")
         except BaseException:
             self.close()
             raise

@@ -1,23 +1,18 @@
 """TPC-H at scale factor 0.1: its 22 queries over topics give what DuckDB gives over tables of its own."""
 
 import math
-import pathlib
 
-import duckdb
 import psycopg
 import pytest
+import tpch_data
 from node import Node
-
-COPY_BYTES = 1 << 20
+from sql_clients import copy_csv
 
 
 @pytest.fixture(scope="module")
 def tables():
     """DuckDB with the data that its extension generates."""
-    connection = duckdb.connect()
-    folder = pathlib.Path(pytest.importorskip("duckdb_extension_tpch").__file__).parent
-    connection.load_extension(str(next(folder.rglob("tpch.duckdb_extension"))))
-    connection.execute("CALL dbgen(sf=0.1)")
+    connection = tpch_data.generate(0.1)
     yield connection
     connection.close()
 
@@ -26,24 +21,15 @@ def tables():
 def topics(tables, tmp_path_factory):
     """The same tables as topics, by way of COPY."""
     folder = tmp_path_factory.mktemp("tpch")
-    columns = "string_agg(column_name || ' ' || data_type, ', ' ORDER BY column_index)"
-    found = tables.execute(f"SELECT table_name, {columns} FROM duckdb_columns() WHERE NOT internal GROUP BY ALL")
     with Node(folder) as node:
         address = f"host=127.0.0.1 port={node.postgres_port} user=ann dbname=dlog"
         with psycopg.connect(address, autocommit=True) as connection:
-            for name, definition in found.fetchall():
+            for name, definition in tpch_data.definitions(tables).items():
                 connection.execute(f"CREATE TABLE {name} ({definition}) WITH (partitions = 2)")
-                copy_table(tables, connection, name, folder / f"{name}.csv")
+                file = tpch_data.export(tables, name, folder)
+                copy_csv(connection, name, file)
+                file.unlink()
             yield connection
-
-
-def copy_table(tables, connection, name: str, file: pathlib.Path) -> None:
-    tables.execute(f"COPY {name} TO '{file}' (FORMAT csv, HEADER false)")
-    with connection.cursor() as cursor, file.open("rb") as rows:
-        with cursor.copy(f"COPY {name} FROM STDIN WITH (FORMAT csv)") as copy:
-            while piece := rows.read(COPY_BYTES):
-                copy.write(piece)
-    file.unlink()
 
 
 def test_all_rows_are_there(tables, topics):
