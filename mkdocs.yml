@@ -99,6 +99,7 @@ nav:
       - operations.md
       - kafka-compatibility.md
       - functions.md
+      - benchmarks.md
       - limitations.md
       - status.md
       - plan.md

@@ -6,8 +6,8 @@
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv, .cache/ml or .cache/applications),
 # *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into
 # .cache/unpacked). The console lists its own, in console/package-lock.json (into .cache/console), and gitea.txt,
-# kubernetes.txt, minio.txt, pgvector.txt and psqlodbc.txt have packages of conda-forge (into .cache/NAME). A stamp in
-# .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
+# kubernetes.txt, minio.txt, mongodb.txt, pgvector.txt and psqlodbc.txt have packages of conda-forge (into .cache/NAME).
+# A stamp in .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
 # milliseconds.
 # Every level also runs usearch.sh (into .cache/usearch).
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
@@ -210,6 +210,7 @@ esac
 [ "$level" != full ] || install_jars copy spark sql-frameworks debezium tck
 [[ ! $level =~ full$|bench ]] || install_npm
 [ "$level" != bench ] || install_jars copy models tiered-storage
+[ "$level" != bench ] || pip_install bench-requirements.txt
 if [ "$level" = ml ]; then
     step "installing the wheels of ml-requirements.txt" install_frameworks ||
         die "pip could not install the wheels of tools/setup/ml-requirements.txt, which need 8 GB"
@@ -225,7 +226,7 @@ fi
 case $level in
 kubernetes) conda_lists=(kubernetes) ;;
 full) conda_lists=(gitea minio pgvector psqlodbc) ;;
-bench) conda_lists=(pgvector) ;;
+bench) conda_lists=(mongodb pgvector) ;;
 *) conda_lists=() ;;
 esac
 for list in "${conda_lists[@]}"; do
