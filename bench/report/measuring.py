@@ -202,8 +202,8 @@ class Comparison:
                 prepare: Callable[[Side, int], object] | None = None) -> None:
         """Measures an operation cold, and then warm in rounds in which the sides take turns.
 
-        `ours(side, seed)` and `theirs(side, seed)` must return equal results for equal seeds. `prepare(side, seed)`
-        runs before each warm round, and is not measured.
+        `ours(side, seed)` and `theirs(side, seed)` must return equal results for equal seeds. `prepare(side, n)`
+        runs before the warm-up (n = 1) and before each warm round, and is not measured.
         """
         if self.is_quick:
             rounds = Rounds(1, min(rounds.seconds, 0.1), min(rounds.operations, 20), min(rounds.warm_up_s, 0.1))

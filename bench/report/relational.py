@@ -3,12 +3,13 @@
 import functools
 import pathlib
 import random
+import re
 
 import duckdb
 import tables
 import tpch_data
 from external import external_tables
-from measuring import Comparison, Rounds, Side, node_side
+from measuring import Comparison, Rounds, Side, idle_cpu_s, node_side
 from models import stores
 from node import Node, children_of
 from postgresql import PostgreSql
@@ -20,8 +21,6 @@ SCAN = "SELECT sum(id + visits) FROM users"
 JOIN = "SELECT u.id, u.name, u.visits FROM picks p JOIN users u ON u.id = p.user_id ORDER BY u.id"
 
 WIDE_COLUMNS = "id BIGINT PRIMARY KEY, account BIGINT, cents BIGINT, note TEXT"
-WIDE_ROWS = f"""SELECT i, hash(i) % 1000, hash(i, 1) % 100000, {' || '.join(f"md5(i || '.{n}')" for n in range(15))}
-                FROM range({{}}, {{}}) AS r(i)"""
 WIDE_ROWS_PER_FILE = 20_000
 
 
@@ -65,6 +64,25 @@ def by_key(statement: str, rows: int, parameter=lambda key: key):
     return execute
 
 
+def is_at_rest(ours: Side) -> bool:
+    """Whether all rows are merged into the row store's table, which a scan then reads without a table function."""
+    return not re.search("DLOG_(TAIL|ROWS)", str(ours.client.execute(f"EXPLAIN {SCAN}").fetchall()))
+
+
+def bring_to_rest(run: Comparison, rows: int) -> None:
+    """A row store merges its recent rows only when there are enough of them, so both sides get more until it has."""
+    for first in range(rows, rows + max(rows, 200_000), 5000):
+        run.sides[0].client.execute(SCAN)
+        idle_cpu_s(run.sides[0].pid, 1)
+        if is_at_rest(run.sides[0]):
+            finish_load(run.sides[1])
+            run.record("rows in the scans", first)
+            return
+        for side, fill in zip(run.sides, tables.FILL.values(), strict=True):
+            side.client.execute(fill.format(first, first + 5000))
+    raise RuntimeError("the row store has not merged its recent rows")
+
+
 def keys(run: Comparison, rows: int) -> None:
     store = tables.Dlog(run.directory)
     ours = run.add(node_side(store.node))
@@ -85,9 +103,9 @@ def keys(run: Comparison, rows: int) -> None:
     run.measure("page of 20 rows by key", by_key(tables.STATEMENTS["page"], rows))
     run.measure("row by a secondary index", by_key(tables.STATEMENTS["by index"], rows, "user {}".format))
     run.measure("20 rows joined by key", fetch(JOIN))
+    bring_to_rest(run, rows)
     run.measure("scan at rest", fetch(SCAN), rounds=single_scans, prepare=by_key(tables.STATEMENTS["get"], rows))
-    # A large buffer would mean that the table was not at rest, which makes the next ratio look better.
-    run.record("DLog's buffer of recent records at rest, MB", store.node.metric("dlog_sql_tail_bytes") / 1e6)
+    assert is_at_rest(ours), "the table had unmerged rows during the scans at rest"
     for side in run.sides:
         update(side, 0)
     run.measure("scan after one UPDATE", fetch(SCAN), rounds=single_scans, prepare=update)
@@ -119,11 +137,12 @@ def tpch(run: Comparison, scale: float) -> None:
 
 
 def write_wide_rows(directory: pathlib.Path, size_bytes: int) -> list[pathlib.Path]:
-    files = []
+    files, rng = [], random.Random(0)
     while sum(file.stat().st_size for file in files) < size_bytes:
         first = len(files) * WIDE_ROWS_PER_FILE
         files.append(directory / f"{first}.csv")
-        duckdb.execute(f"COPY ({WIDE_ROWS.format(first, first + WIDE_ROWS_PER_FILE)}) TO '{files[-1]}' (HEADER false)")
+        files[-1].write_text("".join(f"{key},{rng.getrandbits(10)},{rng.getrandbits(17)},{rng.randbytes(240).hex()}\n"
+                                     for key in range(first, first + WIDE_ROWS_PER_FILE)))
     return files
 
 

@@ -130,7 +130,7 @@ def main() -> int:
     if options.list:
         for name, workload in WORKLOADS.items():
             sizes = " and ".join(map(workload.unit.format, workload.sizes)).replace("`", "")
-            print(f"{name:10} {workload.minutes} min  {workload.title}, beside {workload.peer}: {sizes}")
+            print(f"{name:10} {workload.minutes:2} min  {workload.title}, beside {workload.peer}: {sizes}")
         return 0
     output = options.output or (BUILD / "bench/report" if options.quick else ROOT / "docs")
     (output / "benchmarks").mkdir(parents=True, exist_ok=True)

@@ -9,9 +9,9 @@ from measuring import Comparison, Rounds, Side
 from node import BUILD
 from waiting import eventually
 
-TOPICS = {"cache-1": (1, "cache"), "cache-16": (16, "cache"), "sync-1": (1, "sync")}
-# Until its JVM has compiled the request path, Kafka uses up to five times more CPU.
-ROUNDS = Rounds(seconds=0, warm_up_s=12)
+PROGRAMS = BUILD / "release/bench"
+TOPICS = {"cache-1": (1, "cache"), "cache-16": (16, "cache"), "sync-1": (1, "sync"), "warm-up": (1, "cache")}
+ROUNDS = Rounds(seconds=0, warm_up_s=6)
 
 
 def log(run: Comparison, record_bytes: int) -> None:
@@ -33,16 +33,23 @@ def log(run: Comparison, record_bytes: int) -> None:
         partitions, durability = TOPICS[topic]
         driver = {"size": record_bytes, "partitions": partitions, "acks": "all", "records": records}
         case = cases.Case(topic, "produce", partitions, durability, driver)
-        result = brokers[side].drive(BUILD / "release/bench", mode, topic, case)
+        result = brokers[side].drive(PROGRAMS, mode, topic, case)
         assert result["complete"], result
         # The producer first sends one more record to each partition, and a consumer may read these too.
         return [min(result["records"], records), result["bytes"] / result["records"]]
 
-    run.load(*(lambda side=side: [drive("produce", topic, side) for topic in TOPICS] for side in run.sides))
+    def warm_jvm(side: Side, round_number: int) -> None:
+        """Kafka uses up to five times more CPU until it has served enough requests for its JVM to compile them."""
+        if round_number == 1 and brokers[side].kind == "kafka":
+            driver = {"rate": 3000, "seconds": 1 if run.is_quick else 20, "linger_ms": 0}
+            brokers[side].drive(PROGRAMS, "roundtrip", "warm-up", cases.Case("", "roundtrip", 1, "cache", driver))
+
+    run.load(*(lambda side=side: [drive("produce", topic, side) for topic in ("cache-1", "cache-16")]
+               for side in run.sides))
     for case, mode, topic in (
         ("consume, 1 partition", "consume", "cache-1"),
         ("consume, 16 partitions", "consume", "cache-16"),
         ("produce without fsync, 16 partitions", "produce", "cache-16"),
         ("produce with fsync, 1 partition", "produce", "sync-1"),
     ):
-        run.measure(case, functools.partial(drive, mode, topic), rounds=ROUNDS)
+        run.measure(case, functools.partial(drive, mode, topic), rounds=ROUNDS, prepare=warm_jvm)

@@ -44,6 +44,7 @@ WORKLOADS = {
         "Rows by primary key", "PostgreSQL", "relational", "{:,} rows", (100_000, 1_000_000), 20_000, 3,
         "One client runs prepared statements on the table of `./dev bench tables`. Both servers sync each commit. "
         "The join reads a table of 20 keys. A scan sums two columns, and the UPDATE before it is not counted. "
+        "For the scans, both tables get more rows until DLog has merged all recent ones, and is thus at rest. "
         "PostgreSQL's disk space excludes its write-ahead log.",
         (Target("get by key", 1.5), Target("update by key", 2), Target("page of 20 rows by key", 4),
          Target("20 rows joined by key", 7), Target("scan after one UPDATE", 1.8, "scan at rest")),
@@ -79,18 +80,18 @@ WORKLOADS = {
     ),
     "memory": Workload(
         "A table five times larger than memory", "PostgreSQL", "relational", "`sql.memory.bytes` of {} MiB",
-        (128, 256), 16, 4,
+        (128, 256), 16, 6,
         "A keyed table is loaded with `COPY` from CSV that is five times as large as `sql.memory.bytes`, in rows of "
         "about 500 bytes and transactions of 20,000 rows. The engines' peak is the sum of their highest resident "
         "sizes, including program code. PostgreSQL's disk space excludes its write-ahead log.",
         (Target(ENGINE_MEMORY, 1, MEMORY_LIMIT),),
     ),
     "log": Workload(
-        "Produce and consume", "Apache Kafka", "streaming", "records of {:,} bytes", (100, 1024), 100, 6,
+        "Produce and consume", "Apache Kafka", "streaming", "records of {:,} bytes", (100, 1024), 100, 10,
         "One operation moves 100 MB with librdkafka and `acks=all`, as in `./dev bench kafka`, on one broker. "
         "By default DLog syncs before it acknowledges and Kafka does not, so each mode changes one topic setting on "
-        "one side: `write.caching=true` or `flush.messages=1`. Kafka has a heap of 1 GiB. Record counts and bytes "
-        "are compared, and not contents.",
+        "one side: `write.caching=true` or `flush.messages=1`. Kafka has a heap of 1 GiB, and 60,000 round trips "
+        "warm its JVM up. The load goes to a new JVM. Record counts and sizes are compared, and not contents.",
     ),
     "facts": Workload(
         "RDF triples", "Oxigraph", "data_models", "{:,} triples", (70_000, 700_000), 7_000, 2,
