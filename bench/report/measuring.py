@@ -17,7 +17,6 @@ from resource_usage import bytes_in, evict_from_page_cache, proportional_mb
 from workloads import DISK, LOAD_CPU, LOAD_MEMORY, START_CPU
 
 DROP_CACHES = pathlib.Path("/proc/sys/vm/drop_caches")
-IDLE_CORES = 0.04
 IDLE_WAIT_S_MAX = 600
 # Some caches are only built for a statement that has run three times.
 WARM_UP_OPERATIONS_MIN = 5
@@ -36,6 +35,7 @@ class Side:
     connect: Callable[[], object] | None = None
     await_ready: Callable[[], object] = lambda: None
     disk_bytes: Callable[[], int] | None = None
+    idle_cores: float = 0.04
 
     @functools.cached_property
     def client(self):
@@ -67,13 +67,13 @@ def has_running_thread(pid: int) -> bool:
     return any(map(has_running_thread, children_of(pid)))
 
 
-def idle_cpu_s(pid: int, quiet_s: float) -> float:
+def idle_cpu_s(side: Side, quiet_s: float) -> float:
     """Waits until the server is idle for `quiet_s`, and returns its CPU time at the start of that period."""
-    deadline, used = time.monotonic() + IDLE_WAIT_S_MAX, exact_cpu_s(pid)
+    deadline, used = time.monotonic() + IDLE_WAIT_S_MAX, exact_cpu_s(side.pid)
     while time.monotonic() < deadline:
         time.sleep(quiet_s)
-        before, used = used, exact_cpu_s(pid)
-        if used - before < IDLE_CORES * quiet_s and not has_running_thread(pid):
+        before, used = used, exact_cpu_s(side.pid)
+        if used - before < side.idle_cores * quiet_s and not has_running_thread(side.pid):
             return before
     raise TimeoutError(f"the server is still busy after {IDLE_WAIT_S_MAX} s")
 
@@ -158,7 +158,7 @@ class Comparison:
                 cpu_s, began = exact_cpu_s(side.pid), time.monotonic()
                 results = operate()
                 elapsed_s = time.monotonic() - began
-                cpu_s = idle_cpu_s(side.pid, quiet_s) - cpu_s
+                cpu_s = idle_cpu_s(side, quiet_s) - cpu_s
         except Exception as error:
             if side is self.sides[0]:
                 raise Failure(f"{type(error).__name__}: {error}") from error
@@ -196,7 +196,7 @@ class Comparison:
                 self.drops_page_cache = False
         side.server.start()
         side.await_ready()
-        return idle_cpu_s(side.pid, 0.25)
+        return idle_cpu_s(side, 0.25)
 
     def measure(self, case: str, ours: Callable, theirs: Callable | None = None, rounds: Rounds = Rounds(),
                 prepare: Callable[[Side, int], object] | None = None) -> None:
@@ -222,7 +222,7 @@ class Comparison:
 
         starts, cold = [], []
         for side in self.sides:
-            starts.append(self.restart(side))
+            starts.append(self.totals[START_CPU][len(starts)] if self.is_quick and self.cases else self.restart(side))
             cold.append(run_round(side, 0, 1, 0))
         count = rounds.operations
         warm_up = [run_round(side, 1, max(count, WARM_UP_OPERATIONS_MIN), rounds.warm_up_s) for side in self.sides]

@@ -73,7 +73,7 @@ def bring_to_rest(run: Comparison, rows: int) -> None:
     """A row store merges its recent rows only when there are enough of them, so both sides get more until it has."""
     for first in range(rows, rows + max(rows, 200_000), 5000):
         run.sides[0].client.execute(SCAN)
-        idle_cpu_s(run.sides[0].pid, 1)
+        idle_cpu_s(run.sides[0], 1)
         if is_at_rest(run.sides[0]):
             finish_load(run.sides[1])
             run.record("rows in the scans", first)

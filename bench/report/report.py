@@ -31,7 +31,7 @@ from workloads import WORKLOADS  # noqa: E402
 EXAMPLES = """examples:
   ./dev bench report                    measures all workloads
   ./dev bench report keys tpch          measures two, and keeps the results of the others
-  ./dev bench report --quick graph      checks that one runs, and leaves docs/ unchanged
+  ./dev bench report --quick graph      checks that one runs, and writes to build/bench/report
   ./dev bench report memory --sizes 512 1024
   ./dev bench report --render           only renders the page again"""
 # The directory of bench/ that each module imports from. Several have a stores.py, so each workload runs in its own
@@ -113,7 +113,7 @@ def parse_options() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME", help="the workloads to measure (default: all)")
     parser.add_argument("--list", action="store_true", help="list the workloads, with their sizes and durations")
-    parser.add_argument("--quick", action="store_true", help="one tiny size and one round, into build/bench/report")
+    parser.add_argument("--quick", action="store_true", help="a tiny size, one restart, one round: only a check")
     parser.add_argument("--sizes", type=json.loads, nargs=2, metavar=("SMALL", "LARGE"), help="for one workload")
     parser.add_argument("--render", action="store_true", help="measure nothing, and render the existing results")
     parser.add_argument("--output", type=pathlib.Path, metavar="DIR", help="write to this directory instead of docs/")

@@ -19,7 +19,8 @@ def log(run: Comparison, record_bytes: int) -> None:
     brokers: dict[Side, Broker] = {}
     for kind in ("dlog", "kafka"):
         broker = Broker(kind, run.directory / kind)
-        side = run.add(Side(broker.server, broker.folder / "data"))
+        # Kafka uses about 4 % of a core when it has nothing to do.
+        side = run.add(Side(broker.server, broker.folder / "data", idle_cores=0.15))
         brokers[side] = broker
         for topic, settings in TOPICS.items():
             broker.create(topic, *settings)
