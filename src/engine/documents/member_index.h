@@ -36,7 +36,8 @@ struct MemberSearch {
     std::vector<std::string> values;
     /// The columns to read, as positions in `KeyedRows::types`.
     std::vector<duckdb::idx_t> columns;
-    /// The search fails rather than read more rows. By default, it fails if a scan is faster.
+    /// The search fails rather than read more rows from one part of a row store, such as its tail.
+    /// By default, it fails if a scan is faster.
     std::optional<std::size_t> rows_max = {};
     std::optional<PointInTime> at = {};
 };

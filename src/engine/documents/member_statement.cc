@@ -52,7 +52,7 @@ struct MemberQuery {
     std::optional<std::string> literal;
     /// The width of the narrowest integer type that the value is cast to.
     int value_bits = 64;
-    std::size_t limit = kMemberRowsMax;
+    std::size_t limit = SIZE_MAX;
 };
 
 bool read_member_outputs(SqlReader& reader, MemberQuery& query) {
@@ -242,8 +242,9 @@ class MemberStatement : public contract::Statement {
         auto result = duckdb::make_uniq<DataChunk>();
         result->Initialize(duckdb::Allocator::DefaultAllocator(), planned_->column_types(),
                            capacity);
+        std::size_t match_count = 0;
         const auto add = [&](DataChunk& rows, idx_t row) {
-            if (result->size() < capacity) add_row(rows, row, *result);
+            if (++match_count <= capacity) add_row(rows, row, *result);
         };
         const MemberSearch search{.table = *table,
                                   .path = query_.member,
@@ -251,6 +252,8 @@ class MemberStatement : public contract::Statement {
                                   .columns = places_,
                                   .rows_max = kMemberRowsMax};
         if (find_members(context, search, add) != MembersFound::kExact) return nullptr;
+        // `rows_max` applies to each part of a row store, so their sum can exceed it.
+        if (std::min(match_count, query_.limit) > capacity) return nullptr;
         pad_columns(*result, padded_lengths(columns()));
         return std::make_unique<MemberRows>(context, std::move(result));
     }
