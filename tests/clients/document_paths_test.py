@@ -361,6 +361,21 @@ def test_an_open_kafka_transaction_stays_invisible(node, sql):
     assert [found() for _ in range(4)] == [["('a',)", "('b',)"]] * 4
 
 
+def test_a_key_in_the_wrong_partition_is_another_row(node, sql):
+    create(sql, "stray", 0, options="WITH (partitions = 2)")
+    add_indexes(sql, "stray")
+    producer = Producer({"bootstrap.servers": node.bootstrap})
+    for partition in (0, 1):
+        producer.produce("stray", key="7", value='{"doc": {"n": 1}}', partition=partition)
+    producer.flush(PATIENCE_S)
+    lookup = f"SELECT id FROM TABLE WHERE {NUMBER} = 1"
+    assert compare(sql, lookup, "stray") == ["(7,)", "(None,)"]
+    for deleted, kept in [("id IS NULL", "(7,)"), ("id IS NOT NULL", "(None,)")]:
+        with sql.transaction(force_rollback=True):
+            sql.execute(f"DELETE FROM stray WHERE {NUMBER} = 1 AND {deleted}")
+            assert compare(sql, lookup, "stray") == [kept]
+
+
 @pytest.mark.full
 def test_indexes_and_columns_follow_a_merge(node, sql):
     create(sql, "merged", 100)
@@ -379,6 +394,19 @@ def test_indexes_and_columns_follow_a_merge(node, sql):
 
 
 @pytest.mark.full
+def test_matches_in_merged_and_in_recent_rows_are_all_returned(sql):
+    create(sql, "split", 0)
+    add_indexes(sql, "split")
+    rows = f"SELECT range, json_build_object('n', range // 100) FROM range({MERGED_ROWS})"
+    sql.execute(f"INSERT INTO split (id, doc) {rows}")
+    statement = f"SELECT id FROM split WHERE {NUMBER} = 0"
+    assert len(sql.execute(statement).fetchall()) == 100
+    sql.execute("""INSERT INTO split (id, doc) SELECT -range, '{"n": 0}' FROM range(1, 101)""")
+    for limit, count in [("", 200), ("LIMIT 150", 150), ("LIMIT 5", 5)]:
+        assert len(sql.execute(f"{statement} {limit}").fetchall()) == count
+
+
+@pytest.mark.full
 def test_values_beyond_a_quarter_of_the_memory_are_not_cached(tmp_path):
     with Node(tmp_path, {"sql-memory-bytes": str(128 << 20)}) as node, connect(node) as sql:
         sql.execute("CREATE TABLE large (id INT PRIMARY KEY, doc json)")
@@ -387,3 +415,11 @@ def test_values_beyond_a_quarter_of_the_memory_are_not_cached(tmp_path):
             sql.execute(f"INSERT INTO large SELECT range, '{document}' FROM range({first}, {first + 1000})")
         wait_until_cached(sql, "SELECT max(doc->>'short') FROM TABLE", "large")
         assert not any(is_cached(sql, "SELECT max(doc->>'long') FROM large") for _ in range(4))
+        # Each of these columns fits, but the limit applies to all scans of a statement together.
+        sql.execute("CREATE TABLE half (id INT PRIMARY KEY, doc json)")
+        sql.execute(f"INSERT INTO half SELECT range, '{document}' FROM range(2500)")
+        paths = ["doc->>'long'", "doc #>> '{long}'", "json_extract_path_text(doc, 'long')"]
+        scans = [f"SELECT max({path}) FROM half" for path in paths]
+        for scan in scans:
+            wait_until_cached(sql, scan, "half")
+        assert 0 < plan_of(sql, " UNION ALL ".join(scans)).count("dlog_cached_path") < len(scans)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <duckdb/common/serializer/deserializer.hpp>
@@ -133,6 +134,15 @@ BoundPtr call_cached_path(duckdb::ClientContext& context,
     return duckdb::make_uniq<duckdb::BoundFunctionExpression>(
         type, cached_path_function(type), std::move(arguments),
         duckdb::make_uniq<CachedPathData>(columns, planned.last_number));
+}
+
+std::size_t planned_path_bytes(duckdb::ClientContext& context) {
+    std::set<std::shared_ptr<const CachedPath>> distinct;
+    for (const auto& [number, planned] : PlannedPaths::of(context).by_number)
+        if (const auto columns = planned.lock()) distinct.insert(columns->begin(), columns->end());
+    std::size_t bytes = 0;
+    for (const auto& column : distinct) bytes += column->bytes();
+    return bytes;
 }
 
 void add_cached_path_function(duckdb::DatabaseInstance& database) {

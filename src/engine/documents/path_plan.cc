@@ -27,9 +27,15 @@ using duckdb::BoundColumnRefExpression;
 using duckdb::Expression;
 using duckdb::LogicalOperator;
 
-/// The columns of one scan may take this fraction of the memory limit. DuckDB cannot free them
-/// while the statement runs.
+/// The columns of a session's plans may take this fraction of the memory limit. DuckDB cannot free
+/// them while a plan exists.
 constexpr std::size_t kPathMemoryPart = 4;
+
+std::size_t path_bytes_left(duckdb::ClientContext& context) {
+    const std::size_t limit =
+        duckdb::BufferManager::GetBufferManager(context).GetMaxMemory() / kPathMemoryPart;
+    return limit - std::min(limit, planned_path_bytes(context));
+}
 
 /// Whether a column that is added to the operator's input is also in its output.
 bool passes_added_columns(const LogicalOperator& plan) {
@@ -92,8 +98,7 @@ class PathRewriter {
         : context_(context),
           scan_(scan),
           data_(scan.bind_data->Cast<KeyedScanData>()),
-          bytes_left_(duckdb::BufferManager::GetBufferManager(context).GetMaxMemory() /
-                      kPathMemoryPart) {}
+          bytes_left_(path_bytes_left(context)) {}
 
     void rewrite(LogicalOperator& plan, bool is_scanned) {
         duckdb::LogicalOperatorVisitor::EnumerateExpressions(
