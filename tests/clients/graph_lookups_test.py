@@ -173,6 +173,10 @@ def test_a_query_beyond_the_limits_runs_as_sql(sql):
     assert rows(sql, f"SELECT * FROM nodes, nodes AS old AT (TIMESTAMP => '{before}'::TIMESTAMPTZ)") == [(399, 400)]
     with pytest.raises(psycopg.errors.DatatypeMismatch):
         sql.execute(f"SELECT * FROM {cypher('wide', 'MATCH (a {i: $i}) RETURN a.i[0]', 1)}")
+    far_date = "MATCH (a {i: $i}) RETURN date('+12345-01-01')"
+    for query in [far_date, AS_SQL + far_date]:
+        with pytest.raises(psycopg.errors.InvalidDatetimeFormat):
+            sql.execute(f"SELECT * FROM {cypher('wide', query, 1)}")
     with sql.transaction(force_rollback=True):
         sql.execute("INSERT INTO wide (id, type, \"from\", \"to\") SELECT -1 - range, 'NEXT', 1, 3 FROM range(10001)")
         assert rows(sql, f"SELECT count(*) FROM {cypher('wide', NEXT, 1)}") == [(10002,)]

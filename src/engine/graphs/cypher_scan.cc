@@ -108,7 +108,12 @@ duckdb::unique_ptr<duckdb::ColumnDataCollection> look_up_graph_rows(
     std::size_t bytes = 0;
     for (const auto& row : table->rows) {
         for (std::size_t i = 0; i < types.size(); ++i) {
-            const duckdb::Value value = cypher_column_value(context, row[i], types[i]);
+            duckdb::Value value;
+            try {
+                value = cypher_column_value(context, row[i], types[i]);
+            } catch (const duckdb::InvalidInputException&) {
+                return nullptr;  // SQL cannot represent this date, and reports its own error
+            }
             const bool is_text = !value.IsNull() && types[i].id() == duckdb::LogicalTypeId::VARCHAR;
             bytes +=
                 sizeof(duckdb::string_t) + (is_text ? duckdb::StringValue::Get(value).size() : 0);
