@@ -63,6 +63,8 @@ struct FunctionBody : duckdb::DependencyItem {
     ExpressionTrees casts;
     ExpressionTrees defaults;
     std::vector<std::size_t> uses;
+    /// For each input: how often the expansion would evaluate a volatile argument.
+    std::vector<std::size_t> evaluations;
     /// For each result column: its cast, with its name as the alias.
     ExpressionTrees outputs;
     std::size_t node_count = 0;
@@ -120,7 +122,8 @@ bool is_volatile_call(const duckdb::Expression& part) {
 }
 
 /// `dlog_argument(value, function, is_moved)` is `value`, if evaluating it any number of times is
-/// right. `is_moved` says that it is evaluated in another SELECT than the call.
+/// right. `is_moved` says that it is evaluated in another SELECT than the call. If `is_moved` is
+/// NULL, the value is evaluated once and in place, so that only its size is checked.
 BoundPtr bind_argument(duckdb::FunctionBindExpressionInput& input) {
     const auto constant = [&](std::size_t place) {
         if (!input.children[place]->IsFoldable()) reject("dlog_argument() is an internal function");
@@ -131,12 +134,13 @@ BoundPtr bind_argument(duckdb::FunctionBindExpressionInput& input) {
                "Compute the value in a subquery in FROM, and pass its column.");
     };
     LoadedFunctions& state = LoadedFunctions::of(input.context);
+    const duckdb::Value moved = constant(2);
     const auto check_volatility = [&](const BoundPtr& part) {
         // Each copy of an argument passes here, so this counts the growth of nested calls.
         state.charge(1);
-        if (is_volatile_call(*part)) reject_argument("a volatile expression");
+        if (!moved.IsNull() && is_volatile_call(*part)) reject_argument("a volatile expression");
     };
-    const bool is_moved = constant(2) == duckdb::Value::BOOLEAN(true);
+    const bool is_moved = !moved.IsNull() && moved == duckdb::Value::BOOLEAN(true);
     duckdb::ExpressionIterator::EnumerateExpression(input.children[0], [&](BoundPtr& part) {
         check_volatility(part);
         if (part->GetExpressionClass() == ExpressionClass::BOUND_SUBQUERY)
@@ -213,9 +217,12 @@ ExpressionTree checked_argument(const FunctionBody& body, std::size_t place,
         cast, call_of(kImplicitFunction, copy_of(given), applied(cast, expression_of("NULL")),
                       duckdb::make_uniq<ConstantExpression>(duckdb::Value(body.name))));
     if (body.is_inlined && body.uses[place] < 2) return value;
+    const duckdb::Value is_moved = body.is_inlined && body.evaluations[place] < 2
+                                       ? duckdb::Value(duckdb::LogicalType::BOOLEAN)
+                                       : duckdb::Value::BOOLEAN(!body.is_inlined);
     return call_of(kArgumentFunction, std::move(value),
                    duckdb::make_uniq<ConstantExpression>(duckdb::Value(body.name)),
-                   duckdb::make_uniq<ConstantExpression>(duckdb::Value::BOOLEAN(!body.is_inlined)));
+                   duckdb::make_uniq<ConstantExpression>(is_moved));
 }
 
 /// Returns the condition under which the function runs, or null if it needs none.
@@ -356,6 +363,35 @@ void add_outputs(duckdb::ClientContext& context, FunctionBody& body) {
     }
 }
 
+/// Adds the copies that the binder makes, as for nullif(), to the counts of each parameter. Returns
+/// the number of nodes that it adds.
+std::size_t count_copies(duckdb::QueryNode& query, std::vector<std::size_t>& counts) {
+    std::size_t node_count = 0;
+    ExpansionMeter meter;
+    meter.at_node = [&](const ParsedExpression& part, std::size_t instances) {
+        node_count += instances - 1;
+        if (const std::size_t place = parameter_place(part); place < counts.size())
+            counts[place] += instances - 1;
+    };
+    meter.add(query);
+    return node_count;
+}
+
+/// BETWEEN does not copy a volatile operand, so it then counts as an ordinary call.
+void count_evaluations(FunctionBody& body) {
+    const auto query = statement_of(body.query->node->Copy());
+    StatementWalk walk;
+    walk.at_expression = [](ExpressionTree& part) {
+        if (part->GetExpressionClass() != ExpressionClass::BETWEEN) return;
+        auto& between = part->Cast<duckdb::BetweenExpression>();
+        part = call_of("between", std::move(between.input), std::move(between.lower),
+                       std::move(between.upper));
+    };
+    walk.visit(*query);
+    body.evaluations = body.uses;
+    count_copies(*query->node, body.evaluations);
+}
+
 FunctionBodyPtr parse_function(duckdb::ClientContext& context, const std::string& name,
                                const routines::Routine& routine) {
     const auto body = duckdb::make_shared_ptr<FunctionBody>();
@@ -379,14 +415,8 @@ FunctionBodyPtr parse_function(duckdb::ClientContext& context, const std::string
         ++body->uses[parameter_place(*part)];
     };
     walk.visit(*body->query);
-    // Built-in macros, such as nullif(), make further copies while the body is bound.
-    ExpansionMeter meter;
-    meter.at_node = [&](const ParsedExpression& part, std::size_t instances) {
-        body->node_count += instances - 1;
-        if (const std::size_t place = parameter_place(part); place < body->uses.size())
-            body->uses[place] += instances - 1;
-    };
-    meter.add(*body->query->node);
+    count_evaluations(*body);
+    body->node_count += count_copies(*body->query->node, body->uses);
     return body;
 }
 
