@@ -64,6 +64,7 @@ def test_nested_constructs_that_repeat_an_operand_are_rejected(sql, pattern):
 @pytest.mark.parametrize("pattern", ["nullif(@, 1)", "CASE @ WHEN 1 THEN 1 WHEN 2 THEN 2 END"])
 def test_the_limit_applies_to_every_kind_of_statement(sql, pattern):
     value, constant = nested(pattern), nested(pattern, inner="3")
+    sql.execute("CREATE TEMP TABLE scratch (n INT)")
     for statement in [
         f"SELECT * FROM t WHERE n = {constant}",
         f"INSERT INTO t VALUES ({constant})",
@@ -76,6 +77,11 @@ def test_the_limit_applies_to_every_kind_of_statement(sql, pattern):
         f"CREATE TABLE u (n INT DEFAULT {constant})",
         f"CREATE FUNCTION f(n INT) RETURNS INT LANGUAGE sql AS 'SELECT {value}'",
         f"CREATE TEMP MACRO m(n) AS {value}",
+        f"CREATE TEMP TABLE u (n INT CHECK ({value} > 0))",
+        f"CREATE TEMP TABLE u (n INT DEFAULT {constant})",
+        f"ALTER TABLE scratch ALTER n SET DEFAULT {constant}",
+        f"ALTER TABLE scratch ALTER n TYPE BIGINT USING {value}",
+        f"CREATE INDEX i ON scratch (({value}))",
     ]:
         assert sqlstate(sql, statement) == "54001", statement[:40]
 
@@ -103,6 +109,17 @@ def test_functions_and_temporary_macros_count_the_copies_in_their_bodies(sql):
     assert sql.execute("SELECT few(n), many(n), four_times(twice(n)) FROM t").fetchall() == [(5, 5, 40)]
     for call in [nested("few(@)", 8), nested("many(@)", 4, "3"), nested("four_times(@)", 15)]:
         assert sqlstate(sql, f"SELECT {call} FROM t") == "54001", call
+    assert sqlstate(sql, f"CREATE TEMP TABLE u (n INT CHECK ({nested('twice(@)')} > 0))") == "54001"
+
+
+def test_a_function_accepts_a_volatile_argument_that_it_evaluates_once(sql):
+    sql.execute("CREATE SEQUENCE calls")
+    sql.execute("CREATE FUNCTION is_one(n BIGINT) RETURNS BOOLEAN LANGUAGE sql AS 'SELECT n BETWEEN 1 AND 1'")
+    sql.execute("CREATE FUNCTION nonzero(n BIGINT) RETURNS BIGINT LANGUAGE sql AS 'SELECT nullif(n, 0)'")
+    assert sql.execute("SELECT is_one(nextval('calls'))").fetchall() == [(True,)]
+    assert sql.execute("SELECT nextval('calls')").fetchall() == [(2,)]
+    assert sqlstate(sql, "SELECT nonzero(nextval('calls'))") == "0A000"
+    assert sqlstate(sql, f"SELECT {nested('is_one(@)::BIGINT')} FROM t") == "54001"
 
 
 def test_nested_session_windows_are_rejected(sql):
@@ -111,11 +128,15 @@ def test_nested_session_windows_are_rejected(sql):
 
 
 def test_moderate_nesting_and_long_statements_are_accepted(sql):
+    def mapping(operand: str, count: int) -> str:
+        return f"CASE {operand} " + " ".join(f"WHEN {i} THEN {i}" for i in range(count)) + " END"
+
     for value in [
         nested("nullif(@, 1)", 8),
         nested("nullif(5, @ + 1)", 20),
         nested("CASE @ WHEN 4 THEN 4 WHEN 5 THEN 5 END", 6),
-        "CASE abs(n) " + " ".join(f"WHEN {i} THEN {i}" for i in range(500)) + " END",
+        mapping("abs(n)", 500),
+        mapping(mapping("t.n", 100), 50),
     ]:
         assert sql.execute(f"SELECT {value} FROM t").fetchall() == [(5,)]
 

@@ -8,9 +8,13 @@
 
 #include <duckdb/catalog/catalog_entry/scalar_macro_catalog_entry.hpp>
 #include <duckdb/function/scalar_macro_function.hpp>
+#include <duckdb/parser/constraints/check_constraint.hpp>
 #include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/parsed_data/alter_table_info.hpp>
+#include <duckdb/parser/parsed_data/create_index_info.hpp>
 #include <duckdb/parser/parsed_data/create_macro_info.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/statement/alter_statement.hpp>
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
@@ -28,7 +32,7 @@ using duckdb::ParsedExpression;
 /// A statement may grow by a constant factor, and by so many nodes or tokens beyond that.
 constexpr std::size_t kExpansionFactorMax = 16;
 constexpr std::size_t kExtraNodesMax = 20'000;
-constexpr std::size_t kExtraTokensMax = 20'000;
+constexpr std::size_t kExtraTokensMax = 100'000;
 constexpr std::size_t kMacroDepthMax = 64;
 
 [[noreturn]] void reject_expansion() {
@@ -174,6 +178,55 @@ std::size_t operand_copies(const ParsedExpression& parent, const ParsedExpressio
     return 1 + static_cast<std::size_t>(std::count_if(rows.begin() + 1, rows.end(), has_literal));
 }
 
+void measure_column(ExpansionMeter& meter, const duckdb::ColumnDefinition& column) {
+    if (column.Generated())
+        meter.add(*column.GeneratedExpression().Copy());
+    else if (column.HasDefaultValue())
+        meter.add(*column.DefaultValue().Copy());
+}
+
+void measure_created(ExpansionMeter& meter, duckdb::CreateInfo& info) {
+    if (info.type == duckdb::CatalogType::TABLE_ENTRY) {
+        const auto& table = info.Cast<duckdb::CreateTableInfo>();
+        for (const auto& column : table.columns.Logical()) measure_column(meter, column);
+        for (const auto& constraint : table.constraints)
+            if (constraint->type == duckdb::ConstraintType::CHECK)
+                meter.add(*constraint->Cast<duckdb::CheckConstraint>().expression);
+    } else if (info.type == duckdb::CatalogType::INDEX_ENTRY) {
+        for (const auto& key : info.Cast<duckdb::CreateIndexInfo>().expressions) meter.add(*key);
+    } else if (info.type == duckdb::CatalogType::MACRO_ENTRY) {
+        // DuckDB binds the body of a new macro to check it.
+        for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros)
+            if (macro->type == duckdb::MacroType::SCALAR_MACRO)
+                meter.add(*macro->Cast<duckdb::ScalarMacroFunction>().expression);
+    }
+}
+
+void measure_altered(ExpansionMeter& meter, duckdb::AlterTableInfo& info) {
+    using enum duckdb::AlterTableType;
+    if (info.alter_table_type == ADD_COLUMN)
+        measure_column(meter, info.Cast<duckdb::AddColumnInfo>().new_column);
+    if (info.alter_table_type == SET_DEFAULT)
+        if (const auto& value = info.Cast<duckdb::SetDefaultInfo>().expression) meter.add(*value);
+    if (info.alter_table_type == ALTER_COLUMN_TYPE)
+        if (const auto& value = info.Cast<duckdb::ChangeColumnTypeInfo>().expression)
+            meter.add(*value);
+}
+
+/// Measures the expressions in the definition of a temporary table, index or macro, which
+/// `StatementWalk` does not visit.
+void measure_definitions(ExpansionMeter& meter, duckdb::SQLStatement& statement) {
+    using enum duckdb::StatementType;
+    if (statement.type == EXPLAIN_STATEMENT)
+        measure_definitions(meter, *statement.Cast<duckdb::ExplainStatement>().stmt);
+    if (statement.type == CREATE_STATEMENT)
+        measure_created(meter, *statement.Cast<duckdb::CreateStatement>().info);
+    if (statement.type != ALTER_STATEMENT) return;
+    duckdb::AlterInfo& altered = *statement.Cast<duckdb::AlterStatement>().info;
+    if (altered.type == duckdb::AlterType::ALTER_TABLE)
+        measure_altered(meter, altered.Cast<duckdb::AlterTableInfo>());
+}
+
 }  // namespace
 
 void check_parser_copies(std::string_view sql) {
@@ -277,19 +330,18 @@ void check_temporary_macros(duckdb::ClientContext& context, duckdb::SQLStatement
                                             : nullptr;
     const bool is_macro = created != nullptr && created->type == duckdb::CatalogType::MACRO_ENTRY;
     if (is_macro) context.registered_state->GetOrCreate<duckdb::ClientContextState>(kHasMacros);
-    if (!context.registered_state->Get<duckdb::ClientContextState>(kHasMacros)) return;
+    if (!context.registered_state->Get<duckdb::ClientContextState>(kHasMacros)) {
+        ExpansionMeter meter;
+        return measure_definitions(meter, statement);
+    }
     context.RunFunctionInTransaction([&] {
         StatementWalk walk;
         walk.at_expression = [&](const ExpressionTree& part) {
             ExpansionMeter(&context).add(*part);
         };
         walk.visit(statement);
-        if (!is_macro) return;
-        // DuckDB binds the body of a new macro to check it.
-        for (const auto& macro : created->Cast<duckdb::CreateMacroInfo>().macros)
-            if (macro->type == duckdb::MacroType::SCALAR_MACRO)
-                ExpansionMeter(&context).add(
-                    *macro->Cast<duckdb::ScalarMacroFunction>().expression);
+        ExpansionMeter meter(&context);
+        measure_definitions(meter, statement);
     });
 }
 
