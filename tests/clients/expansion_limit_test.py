@@ -70,6 +70,8 @@ def test_the_limit_applies_to_every_kind_of_statement(sql, pattern):
         f"INSERT INTO t VALUES ({constant})",
         f"UPDATE t SET n = {value}",
         f"WITH gone AS (DELETE FROM t WHERE {value} = 1 RETURNING n) SELECT * FROM gone",
+        f"PIVOT t ON ({value}) IN (1) USING count(*)",
+        f"UNPIVOT t ON ({value})",
         f"CALL range({constant})",
         f"CREATE VIEW v AS SELECT {value} AS x FROM t",
         f"CREATE MATERIALIZED VIEW v AS SELECT {value} AS x FROM t",

@@ -249,7 +249,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     resolve_names(context, *parser.statements[0]);
     if (author == Author::kUser) sql.translate(*parser.statements[0]);
     if (!is_transaction) {
-        check_temporary_macros(context, *parser.statements[0]);
+        check_temporary_objects(context, *parser.statements[0]);
         // Some PRAGMAs become a SELECT.
         context.PreprocessStatements(parser.statements);
         check_kind(only());

@@ -32,7 +32,7 @@ using duckdb::ParsedExpression;
 /// A statement may grow by a constant factor, and by so many nodes or tokens beyond that.
 constexpr std::size_t kExpansionFactorMax = 16;
 constexpr std::size_t kExtraNodesMax = 20'000;
-constexpr std::size_t kExtraTokensMax = 100'000;
+constexpr std::size_t kExtraTokensMax = 50'000;
 constexpr std::size_t kMacroDepthMax = 64;
 
 [[noreturn]] void reject_expansion() {
@@ -323,7 +323,7 @@ ExpansionMeter::Macro ExpansionMeter::find_macro(const std::string& name) {
     return temporary_macros_[name] = std::move(macro);
 }
 
-void check_temporary_macros(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
+void check_temporary_objects(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
     constexpr const char* kHasMacros = "dlog_has_macros";
     duckdb::CreateInfo* const created = statement.type == duckdb::StatementType::CREATE_STATEMENT
                                             ? statement.Cast<duckdb::CreateStatement>().info.get()

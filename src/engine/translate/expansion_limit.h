@@ -51,8 +51,8 @@ class ExpansionMeter {
     std::size_t macro_depth_ = 0;
 };
 
-/// Applies `ExpansionMeter` to a statement that may call the session's temporary macros. The
-/// translation of a statement checks it only for the built-in ones.
-void check_temporary_macros(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
+/// Applies `ExpansionMeter` to what the translation of a statement does not check: calls of the
+/// session's temporary macros, and the expressions that define a temporary table or index.
+void check_temporary_objects(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
 }  // namespace dlog::duck

@@ -286,6 +286,11 @@ class Translator {
                 return;
             case TableReferenceType::PIVOT:
                 visit(table->Cast<duckdb::PivotRef>().source);
+                for (const auto& pivot : table->Cast<duckdb::PivotRef>().pivots) {
+                    for (const auto& value : pivot.pivot_expressions) expansion_.add(*value);
+                    for (const auto& entry : pivot.entries)
+                        if (entry.expr) expansion_.add(*entry.expr);
+                }
                 return visit(table->Cast<duckdb::PivotRef>().aggregates);
             case TableReferenceType::SHOW_REF:
                 if (const auto& query = table->Cast<duckdb::ShowRef>().query) visit(*query);
