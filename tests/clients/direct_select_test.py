@@ -9,6 +9,7 @@ import psycopg
 import pytest
 from node import Node
 from sql_clients import connect
+from sql_privileges_test import Guarded
 
 # More orders than a tail holds, so that some are merged.
 ORDERS, USERS = 32_000, 300
@@ -215,3 +216,73 @@ def test_the_planner_reports_errors_and_reads_large_results(sql):
         rows(sql, "SELECT id FROM orders ORDER BY id LIMIT $1", -1)
     assert len(rows(sql, "SELECT id FROM orders WHERE id >= $1 ORDER BY id LIMIT $2", 1000, 3000)) == 3000
     assert len(rows(sql, "SELECT id FROM orders WHERE id >= $1 ORDER BY id LIMIT $2", ORDERS - 5, None)) == 5
+
+
+@pytest.mark.parametrize("condition, setting", [
+    ("day = '01/02/2024'", "DateStyle = 'ISO, DMY'"),
+    ("span = '-1 2:00:00'", "IntervalStyle = sql_standard"),
+])
+def test_a_cached_plan_reads_its_literals_in_the_current_style(sql, condition, setting):
+    sql.execute("CREATE TABLE IF NOT EXISTS styles (id INT PRIMARY KEY, day DATE, span INTERVAL)")
+    sql.execute("INSERT INTO styles VALUES (1, '2024-01-02', '-1 day +2 hours'), "
+                "(2, '2024-02-01', '-1 day -2 hours') ON CONFLICT DO NOTHING")
+    page = f"SELECT id FROM styles WHERE {condition} ORDER BY id LIMIT 5"
+    assert is_direct(sql, page)
+    assert sql.execute(page, prepare=False).fetchall() == [(1,)]
+    sql.execute(f"SET {setting}")
+    assert sql.execute(page, prepare=False).fetchall() == [(2,)]
+
+
+def test_a_plan_that_is_large_once_bound_is_not_cached(sql):
+    def doubled(times: int) -> str:
+        outputs = "".join(f", n{i} + n{i} AS n{i + 1}" for i in range(times))
+        return f"SELECT id AS n0{outputs} FROM picks ORDER BY id LIMIT 1"
+
+    assert is_direct(sql, doubled(3))
+    assert not is_direct(sql, doubled(11))
+
+
+def test_long_join_values_are_not_copied_into_a_condition(sql):
+    sql.execute("CREATE TABLE texts (id INT PRIMARY KEY, body TEXT); CREATE INDEX ON texts (body)")
+    sql.execute("INSERT INTO texts SELECT range, repeat('x', 400000) || range FROM range(4)")
+    join = "SELECT b.id FROM texts a JOIN texts b ON b.body = a.body WHERE a.id IN ({}) ORDER BY 1"
+    for ids, index_scans in [([0, 1], 2), ([0, 1, 2], 1)]:
+        query = join.format(str(ids)[1:-1])
+        assert rows(sql, "EXPLAIN " + query)[0][1].count("INDEX_SCAN") == index_scans
+        assert rows(sql, query) == [(each,) for each in ids]
+
+
+def test_pages_take_part_in_serializable_validation_and_lock_rows(node, sql):
+    sql.execute("CREATE TABLE shifts (id INT PRIMARY KEY); INSERT INTO shifts VALUES (1), (2)")
+    page = "SELECT id FROM shifts ORDER BY id LIMIT 5"
+    with connect(node, cursor_factory=psycopg.RawCursor) as other:
+        for session in (sql, other):
+            assert is_direct(session, page)
+            session.execute("BEGIN ISOLATION LEVEL SERIALIZABLE")
+            assert rows(session, page) == [(1,), (2,)]
+        other.execute("INSERT INTO shifts VALUES (3); COMMIT")
+        with pytest.raises(psycopg.errors.SerializationFailure):
+            sql.execute("INSERT INTO shifts VALUES (4); COMMIT")
+        sql.execute("ROLLBACK; BEGIN")
+        assert len(rows(sql, page + " FOR UPDATE")) == 3
+        assert rows(other, page + " FOR UPDATE SKIP LOCKED") == []
+        sql.execute("ROLLBACK")
+
+
+def test_a_cached_plan_does_not_outlive_a_privilege(tmp_path):
+    guarded = Guarded(tmp_path)
+    with guarded.node, guarded.connect("root") as root:
+        for table in ("open", "secret"):
+            root.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY); INSERT INTO {table} VALUES (1)")
+        root.execute("GRANT SELECT ON open TO cy")
+        page = "SELECT id FROM secret ORDER BY id LIMIT 5"
+        join = "SELECT s.id FROM open o JOIN secret s USING (id) WHERE o.id IN (%s, 3)"
+        # The last join finds no row of `open`, so it needs none of `secret`.
+        for statement in [(page,), (join, 1), (join, 2)]:
+            root.execute("GRANT SELECT ON secret TO cy")
+            with guarded.connect("cy") as cy:
+                assert is_direct(cy, *statement)
+                root.execute("REVOKE SELECT ON secret FROM cy")
+                # The node also ends the session, which may happen first.
+                with pytest.raises((psycopg.errors.InsufficientPrivilege, psycopg.OperationalError)):
+                    rows(cy, *statement)

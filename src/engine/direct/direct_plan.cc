@@ -33,6 +33,10 @@ using duckdb::LogicalType;
 using OperatorPtr = duckdb::unique_ptr<LogicalOperator>;
 using ColumnBindings = duckdb::vector<duckdb::ColumnBinding>;
 
+/// Limits the memory of a cached plan. A short statement can be large once bound, because each use
+/// of an alias copies its expression.
+constexpr std::size_t kDirectExpressionsMax = 5000;
+
 /// Replaces each parameter by `COALESCE($n::type, NULL)`, because DuckDB would change the type of
 /// a bare parameter instead of casting it. Each occurrence gets a number of its own, which is its
 /// position in the result. The result has the positions of their values.
@@ -57,11 +61,14 @@ std::vector<std::size_t> fix_parameter_types(duckdb::SQLStatement& statement,
     return positions;
 }
 
-/// Comparisons of nested values depend on rewrites that follow DuckDB's optimizer.
-bool runs_unoptimized(const Expression& expression) {
+/// Comparisons of nested values depend on rewrites that follow DuckDB's optimizer. A `timetz`
+/// literal without an offset gets the zone's offset at the time of binding.
+bool is_direct_expression(const Expression& expression) {
+    if (expression.GetExpressionClass() == ExpressionClass::BOUND_CONSTANT)
+        return expression.return_type != LogicalType::TIME_TZ;
     bool is_plain = expression.IsConsistent();
     duckdb::ExpressionIterator::EnumerateChildren(expression, [&](const Expression& child) {
-        is_plain = is_plain && !child.return_type.IsNested() && runs_unoptimized(child);
+        is_plain = is_plain && !child.return_type.IsNested();
     });
     return is_plain;
 }
@@ -341,8 +348,9 @@ std::unique_ptr<DirectPlan> bind_or_throw(duckdb::ClientContext& context,
     apply_char_padding(context, planner.plan);
     correct_expressions(*planner.binder, *planner.plan);
     bool is_plain = true;
+    std::size_t count = 0;
     for_each_expression(*planner.plan, [&](const BoundPtr& part) {
-        is_plain = is_plain && runs_unoptimized(*part);
+        is_plain = is_plain && ++count <= kDirectExpressionsMax && is_direct_expression(*part);
     });
     auto plan = std::make_unique<DirectPlan>();
     if (!is_plain || !DirectPlanReader(*plan).read(std::move(planner.plan))) return nullptr;

@@ -17,6 +17,7 @@
 #include "operators/keyed_scan.h"
 #include "tables/time_travel.h"
 #include "translate/type_modifiers.h"
+#include "types/session_client.h"
 
 namespace dlog::duck {
 namespace {
@@ -126,6 +127,8 @@ struct CachedPlan {
     std::vector<duckdb::LogicalType> parameter_types;
     std::vector<contract::TopicPtr> topics;
     std::vector<std::string> settings;
+    /// These decide how a literal such as '01/02/2024' or '-1 2:00' is read.
+    std::pair<pgtypes::DateOrder, pgtypes::IntervalStyle> input_styles;
     /// Null if the statement has no direct plan.
     std::unique_ptr<DirectPlan> plan;
     bool is_reused = false;
@@ -146,10 +149,13 @@ class DirectPlans : public duckdb::ClientContextState {
             context.TryGetCurrentSetting(name, value);
             now.settings.push_back(value.ToString());
         }
+        const pgtypes::Style style = style_of(context);
+        now.input_styles = {style.order, style.intervals};
         const auto known = plans_.find(select.text);
         // The log replaces a `Topic` object after each change of definitions or privileges.
         if (known != plans_.end() && known->second.topics == now.topics &&
             known->second.settings == now.settings &&
+            known->second.input_styles == now.input_styles &&
             known->second.parameter_types == select.parameter_types &&
             known->second.parsed->Cast<duckdb::SelectStatement>().Equals(select.parsed)) {
             known->second.is_reused = true;

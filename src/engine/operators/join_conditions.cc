@@ -25,6 +25,17 @@ using duckdb::Value;
 
 /// An index scan with more rows than this does not select the rows of another table.
 constexpr duckdb::idx_t kJoinValuesMax = 2000;
+/// The lists of values do not count against the memory limit, so their number and size are limited.
+constexpr std::size_t kJoinListsMax = 32;
+constexpr std::size_t kJoinListBytesMax = 1 << 20;
+
+std::size_t string_bytes_in(std::span<const Value> values) {
+    std::size_t bytes = 0;
+    for (const Value& value : values)
+        if (!value.IsNull() && value.type().InternalType() == duckdb::PhysicalType::VARCHAR)
+            bytes += duckdb::StringValue::Get(value).size();
+    return bytes;
+}
 
 /// Skips a cast between integer types, which either keeps a value or fails.
 const duckdb::BoundColumnRefExpression* joined_column(const Expression& side) {
@@ -99,6 +110,8 @@ bool has_indexed_scan(duckdb::ClientContext& context, LogicalOperator& plan,
 void add_join_values(duckdb::ClientContext& context, const duckdb::LogicalGet& scan,
                      const Expression& side, std::vector<Value> values,
                      ScanConditions& conditions) {
+    if (conditions.choices.size() >= kJoinListsMax || string_bytes_in(values) > kJoinListBytesMax)
+        return;
     auto list = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
         duckdb::ExpressionType::COMPARE_IN, duckdb::LogicalType::BOOLEAN);
     list->children.push_back(side.Copy());
