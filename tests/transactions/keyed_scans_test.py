@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 from node import Node
 from sql_clients import connect
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, eventually
 
 COLUMNS = "id BIGINT PRIMARY KEY, n INT, word TEXT, price DECIMAL(12,2), day DATE, ratio DOUBLE PRECISION, tags INT[]"
 ROW_COUNT = 50_000
@@ -137,3 +137,14 @@ def test_replaced_rows_are_masked_by_position_and_raise_no_error(node):
         assert checked_keys(sql, query) > 0
         producer.commit_transaction(PATIENCE_S)
         assert sql.execute(query).fetchone() == (99_996,)
+
+
+def test_the_strings_of_decoded_rows_count_against_the_memory_limit():
+    count, size = 200, 5000
+    with Node() as node, connect(node) as sql:
+        sql.execute("CREATE TABLE t (id INT PRIMARY KEY, a TEXT, b TEXT[], c STRUCT(d TEXT)) WITH (partitions = 1)")
+        words = f"SELECT i, repeat('w', {size}) AS w FROM range({count}) AS r(i)"
+        sql.execute(f"INSERT INTO t SELECT i, w, [w, NULL], {{'d': w}} FROM ({words})")
+        sql.execute("INSERT INTO t (id) VALUES (-1)")
+        assert sql.execute("SELECT sum(length(a || b[1] || (c).d)) FROM t").fetchone() == (3 * count * size,)
+        eventually(lambda: node.metric("dlog_sql_index_bytes") >= 3 * count * size, "the strings are counted")

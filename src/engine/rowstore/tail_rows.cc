@@ -23,6 +23,38 @@ std::uint64_t next_tail_number() {
     return ++last;
 }
 
+/// Returns the size of the strings that a flat vector stores outside its cells.
+std::size_t string_heap_bytes(const duckdb::Vector& values, idx_t count) {
+    std::size_t bytes = 0;
+    switch (values.GetType().InternalType()) {
+        case duckdb::PhysicalType::VARCHAR:
+            for (idx_t row = 0; row < count; ++row)
+                if (const std::size_t size = bytes_at(values, row).size();
+                    size > duckdb::string_t::INLINE_LENGTH)
+                    bytes += size;
+            return bytes;
+        case duckdb::PhysicalType::LIST:
+            return string_heap_bytes(duckdb::ListVector::GetEntry(values),
+                                     duckdb::ListVector::GetListSize(values));
+        case duckdb::PhysicalType::ARRAY:
+            return string_heap_bytes(duckdb::ArrayVector::GetEntry(values),
+                                     count * duckdb::ArrayType::GetSize(values.GetType()));
+        case duckdb::PhysicalType::STRUCT:
+            for (const auto& field : duckdb::StructVector::GetEntries(values))
+                bytes += string_heap_bytes(*field, count);
+            return bytes;
+        default:
+            return 0;
+    }
+}
+
+/// `GetAllocationSize` counts only the cells.
+std::size_t piece_bytes(const DataChunk& rows) {
+    std::size_t bytes = rows.GetAllocationSize();
+    for (const duckdb::Vector& column : rows.data) bytes += string_heap_bytes(column, rows.size());
+    return bytes;
+}
+
 void add_to_chains(std::string_view value, HashChains& chains) {
     value.data() == nullptr ? chains.skip() : chains.add(hash_of(value));
 }
@@ -106,8 +138,7 @@ std::shared_ptr<const DataChunk> TailRows::piece(duckdb::ClientContext& context,
                     static_cast<idx_t>(end - first));
     if (known) all->Append(*known);
     decode(context, tail_->between(known_end, end), [&](DataChunk& rows) { all->Append(rows); });
-    cache.Put(name_of(first),
-              duckdb::make_shared_ptr<StoreCacheEntry>(all, all->GetAllocationSize()));
+    cache.Put(name_of(first), duckdb::make_shared_ptr<StoreCacheEntry>(all, piece_bytes(*all)));
     return all;
 }
 
