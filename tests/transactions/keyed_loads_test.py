@@ -69,6 +69,13 @@ def test_a_duplicate_key_fails_the_load_itself(sql, load):
     assert summary(sql) == (2 * COUNT + 1, 2 * COUNT + 1, 2 * COUNT - 1)
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("key", ["7", "CASE i WHEN 599999 THEN 7 ELSE i END"])
+def test_a_search_in_several_passes_finds_a_duplicate_key(sql, key):
+    with pytest.raises(errors.UniqueViolation, match=r"\(id\)=\(7\)"):
+        sql.execute(f"INSERT INTO t SELECT {key}, '' FROM range(600000) AS r(i)")
+
+
 @pytest.mark.parametrize("level", ["READ COMMITTED", pytest.param("SERIALIZABLE", marks=pytest.mark.full)])
 @pytest.mark.parametrize("load", [copy, pytest.param(insert, marks=pytest.mark.full)])
 def test_a_transaction_reads_changes_and_rolls_back_its_loads(sql, load, level):

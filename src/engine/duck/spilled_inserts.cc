@@ -28,7 +28,16 @@ std::size_t buffer_bytes_max(duckdb::ClientContext& context) {
     return duckdb::BufferManager::GetBufferManager(*context.db).GetMaxMemory();
 }
 
-/// Returns the hashes whose remainder is `pass`, in ascending order.
+/// Sorts the hashes, and keeps at most two of each value, which is enough to show a duplicate.
+void sort_and_limit_repeats(std::vector<std::size_t>& hashes) {
+    std::ranges::sort(hashes);
+    std::size_t count = 0;
+    for (const std::size_t hash : hashes)
+        if (count < 2 || hashes[count - 2] != hash) hashes[count++] = hash;
+    hashes.resize(count);
+}
+
+/// Returns the hashes whose remainder is `pass`, in ascending order, each at most twice.
 std::vector<std::size_t> sorted_hashes(duckdb::ClientContext& context, SpillStream& all,
                                        std::size_t pass, std::size_t pass_count) {
     std::vector<std::size_t> chosen;
@@ -40,11 +49,18 @@ std::vector<std::size_t> sorted_hashes(duckdb::ClientContext& context, SpillStre
         const auto some =
             std::span(buffer).first(std::min(sizeof(buffer), all.size() - at) / sizeof(buffer[0]));
         all.read(at, chars_of(some));
-        for (const std::size_t hash : some)
-            if (hash % pass_count == pass) chosen.push_back(hash);
+        for (const std::size_t hash : some) {
+            if (hash % pass_count != pass) continue;
+            // All rows with the same key belong to one pass, however many they are.
+            if (chosen.size() == chosen.capacity()) {
+                sort_and_limit_repeats(chosen);
+                chosen.reserve(2 * chosen.size());
+            }
+            chosen.push_back(hash);
+        }
     }
     all.unpin();
-    std::ranges::sort(chosen);
+    sort_and_limit_repeats(chosen);
     return chosen;
 }
 
