@@ -27,7 +27,7 @@ def graph(run: Comparison, relationships: int) -> None:
 
             def ours(side: Side, seed: int) -> list:
                 text = models.fill_in(query, users, seed)
-                return sorted(side.client.execute(f"{start} cypher('social', $${text}$$)"))
+                return sorted(side.client.execute(f"{start} cypher('social', $${text}$$)", prepare=False))
 
             def theirs(_: Side, seed: int) -> list:
                 return sorted(peer.ask(models.fill_in(models.KUZU_QUESTIONS.get(name, query), users, seed)))

@@ -1,9 +1,11 @@
 """JSON documents beside MongoDB."""
 
 import csv
+import functools
 import json
 import pathlib
 import random
+import string
 import subprocess
 
 import pymongo
@@ -14,11 +16,13 @@ from sql_clients import copy_csv
 from waiting import eventually
 
 MONGOD = ROOT / ".cache/mongodb/bin/mongod"
-# Each scan in SQL, and as an aggregation pipeline.
+CITIES, SKUS = 50, 500
+# Each scan in SQL, and as an aggregation pipeline. The filters get another value each time, because DLog caches
+# the value of a repeated expression for each document, which would be the filter's result.
 SCANS = {
     "filter on a nested member": (
-        "SELECT count(*) FROM orders WHERE doc->'customer'->>'city' = 'city 7'",
-        [{"$match": {"customer.city": "city 7"}}, {"$count": "orders"}],
+        "SELECT count(*) FROM orders WHERE doc->'customer'->>'city' = '$city_name'",
+        [{"$match": {"customer.city": "$city_name"}}, {"$count": "orders"}],
     ),
     "group by a nested member": (
         "SELECT doc->'customer'->>'city', count(*), sum((doc->>'cents')::bigint) FROM orders GROUP BY 1 ORDER BY 1",
@@ -26,8 +30,8 @@ SCANS = {
          {"$sort": {"_id": 1}}],
     ),
     "filter within an array": (
-        """SELECT count(*) FROM orders WHERE doc @> '{"items": [{"sku": "sku 7"}]}'""",
-        [{"$match": {"items.sku": "sku 7"}}, {"$count": "orders"}],
+        """SELECT count(*) FROM orders WHERE doc @> '{"items": [{"sku": "$sku_name"}]}'""",
+        [{"$match": {"items.sku": "$sku_name"}}, {"$count": "orders"}],
     ),
     "sum over arrays": (
         "SELECT sum((item->>'quantity')::bigint) FROM orders, jsonb_array_elements(doc->'items') AS item",
@@ -62,9 +66,10 @@ class MongoDb:
 
 def order(number: int) -> dict:
     rng = random.Random(number)
-    items = [{"sku": f"sku {rng.randrange(500)}", "quantity": rng.randrange(1, 6), "cents": rng.randrange(100, 20_000)}
+    items = [{"sku": f"sku {rng.randrange(SKUS)}", "quantity": rng.randrange(1, 6), "cents": rng.randrange(100, 20_000)}
              for _ in range(rng.randrange(1, 6))]
-    customer = {"name": f"user {number}", "email": f"user{number}@example.org", "city": f"city {rng.randrange(50)}"}
+    city = f"city {rng.randrange(CITIES)}"
+    customer = {"name": f"user {number}", "email": f"user{number}@example.org", "city": city}
     return {
         "state": rng.choice(["new", "paid", "shipped", "returned"]),
         "customer": customer,
@@ -72,6 +77,21 @@ def order(number: int) -> dict:
         "cents": sum(item["quantity"] * item["cents"] for item in items),
         "note": rng.randbytes(24).hex(),
     }
+
+
+def fill_in(text: str, seed: int) -> str:
+    rng = random.Random(seed)
+    values = {"city_name": f"city {rng.randrange(CITIES)}", "sku_name": f"sku {rng.randrange(SKUS)}"}
+    return string.Template(text).safe_substitute(values)
+
+
+def scan_ours(query: str, side: Side, seed: int) -> list:
+    return side.client.execute(fill_in(query, seed), prepare=False).fetchall()
+
+
+def scan_theirs(pipeline: list, side: Side, seed: int) -> list:
+    stages = json.loads(fill_in(json.dumps(pipeline), seed))
+    return [list(row.values()) for row in side.client.shop.orders.aggregate(stages)]
 
 
 def documents(run: Comparison, count: int) -> None:
@@ -108,5 +128,4 @@ def documents(run: Comparison, count: int) -> None:
     run.load(load_ours, load_theirs)
     run.measure("document by an indexed member", find_ours, find_theirs)
     for case, (query, pipeline) in SCANS.items():
-        run.measure(case, lambda side, _: side.client.execute(query, prepare=True).fetchall(),
-                    lambda side, _: [list(row.values()) for row in side.client.shop.orders.aggregate(pipeline)])
+        run.measure(case, functools.partial(scan_ours, query), functools.partial(scan_theirs, pipeline))

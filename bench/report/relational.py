@@ -3,7 +3,6 @@
 import functools
 import pathlib
 import random
-import re
 
 import duckdb
 import tables
@@ -49,8 +48,9 @@ def finish_load(postgresql: Side) -> None:
     postgresql.client.execute("CHECKPOINT")
 
 
-def fetch(query: str):
-    return lambda side, _: side.client.execute(query, prepare=True).fetchall()
+def fetch(query: str, prepare: bool = True):
+    """Do not prepare beside an embedded peer, which plans each execution. psycopg's default prepares the sixth."""
+    return lambda side, _: side.client.execute(query, prepare=prepare).fetchall()
 
 
 def by_key(statement: str, rows: int, parameter=lambda key: key):
@@ -65,8 +65,8 @@ def by_key(statement: str, rows: int, parameter=lambda key: key):
 
 
 def is_at_rest(ours: Side) -> bool:
-    """Whether all rows are merged into the row store's table, which a scan then reads without a table function."""
-    return not re.search("DLOG_(TAIL|ROWS)", str(ours.client.execute(f"EXPLAIN {SCAN}").fetchall()))
+    """Whether the row store has no tail. A scan of one partition then needs no `dlog_rows`."""
+    return "DLOG_ROWS" not in str(ours.client.execute(f"EXPLAIN {SCAN}").fetchall())
 
 
 def bring_to_rest(run: Comparison, rows: int) -> None:
@@ -108,6 +108,7 @@ def keys(run: Comparison, rows: int) -> None:
     assert is_at_rest(ours), "the table had unmerged rows during the scans at rest"
     for side in run.sides:
         update(side, 0)
+    assert not is_at_rest(ours), "the plan does not show the tail that an UPDATE leaves"
     run.measure("scan after one UPDATE", fetch(SCAN), rounds=single_scans, prepare=update)
     run.measure("update by key", update, rounds=Rounds(seconds=0, operations=1000, warm_up_s=0))
     run.check("the table after the updates", *(fetch(SCAN)(side, 0) for side in run.sides))
@@ -132,7 +133,8 @@ def tpch(run: Comparison, scale: float) -> None:
             peer.ask(f"CREATE TABLE {name} ({columns}); COPY {name} FROM '{files[name]}' (HEADER false); CHECKPOINT")
 
     run.load(load_ours, load_theirs)
-    run.measure("22 queries on keyed tables", lambda side, _: [side.client.execute(q).fetchall() for q in queries],
+    run.measure("22 queries on keyed tables",
+                lambda side, seed: [fetch(query, prepare=False)(side, seed) for query in queries],
                 lambda *_: list(map(peer.ask, queries)))
 
 
@@ -186,4 +188,4 @@ def external(run: Comparison, rows: int) -> None:
     ours.client.execute(f"CREATE EXTERNAL TABLE sales LOCATION 'file://{lake}/'")
     for case, query in external_tables.QUERIES.items():
         theirs = functools.partial(peer.ask, query.format(f"read_parquet('{lake}/*/*')"))
-        run.measure(case, fetch(query.format("sales")), lambda *_: theirs())
+        run.measure(case, fetch(query.format("sales"), prepare=False), lambda *_: theirs())

@@ -9,6 +9,7 @@ import samples
 from dlog_command import dlog
 from measuring import Comparison, Side
 from node import Node
+from resource_usage import bytes_in
 from stores import Prometheus, Store
 from telemetry import values_of
 from telemetry_peers import debian
@@ -59,7 +60,6 @@ def metrics(run: Comparison, hours: float) -> None:
         store.send_samples(requests[1:])
 
     run.load(load_ours, lambda: peer.send_samples(requests))
-    run.record(SAMPLE_DISK, *(size_mb * 1e6 / count for size_mb in run.totals[DISK]))
     end_s = fleet.now_ms // 1000 + OFFSET_S
     times = {"start": end_s - period_s, "end": end_s, "step": period_s // STEPS}
 
@@ -77,3 +77,5 @@ def metrics(run: Comparison, hours: float) -> None:
 
     run.measure("dashboard of one host", dashboard(HOST_PANELS))
     run.measure("dashboard of all hosts", dashboard(FLEET_PANELS))
+    # Queries add files to DLog's directory, and none to Prometheus'.
+    run.record(SAMPLE_DISK, bytes_in(ours.data) / count, run.totals[DISK][1] * 1e6 / count)

@@ -52,14 +52,17 @@ WORKLOADS = {
     "tpch": Workload(
         "TPC-H", "DuckDB", "relational", "scale factor {}", (0.03, 0.3), 0.01, 3,
         "One operation is all 22 queries. DLog's tables have primary keys, and are loaded with `COPY`. DuckDB reads "
-        "the same CSV files into a database file without keys. This is not an audited TPC-H result.",
+        "the same CSV files into a database file without keys. Neither side prepares the queries. This is not an "
+        "audited TPC-H result.",
         (Target("22 queries on keyed tables", 1.3),),
     ),
     "documents": Workload(
         "JSON documents", "MongoDB", "document_store", "{:,} documents", (20_000, 200_000), 5_000, 4,
         "The documents are orders with a nested customer and an array of items. Both servers have an index on the "
         "customer's email address, and sync each write (`j: true` in MongoDB). MongoDB's disk space excludes its "
-        "journal. The target for scans is five times MongoDB's speed.",
+        "journal. The filters search for a random value each time. Warm scans in DLog read a cache of the values of "
+        "repeated paths, for which MongoDB has no counterpart; cold scans parse each document. The target for scans is "
+        "five times MongoDB's speed.",
         (Target("document by an indexed member", 1), Target("filter on a nested member", 0.2),
          Target("group by a nested member", 0.2), Target("filter within an array", 0.2),
          Target("sum over arrays", 0.2)),
@@ -75,7 +78,8 @@ WORKLOADS = {
         "The samples are those of `./dev bench telemetry`: 64 synthetic hosts, every 15 seconds, by remote write. "
         "A dashboard covers the whole period in 360 steps. Prometheus does not sync each request, so DLog's topic "
         "has `write.caching=true`. Prometheus' disk space is that of its blocks, without the write-ahead log. Disk "
-        "per sample is measured right after the load, and not after a whole retention period of 15 days.",
+        "per sample is measured after the dashboards, and not after a whole retention period of 15 days. It includes "
+        "DLog's sample cache, which the first query builds. That work counts as cold CPU, and not as the load's.",
         (Target("dashboard of one host", 2), Target(SAMPLE_DISK, 1)),
     ),
     "memory": Workload(
