@@ -54,7 +54,7 @@ def test_sql_calls_the_version_that_is_deployed(tmp_path):
 def test_an_sql_function_cannot_capture_the_calls_of_a_deployed_one(tmp_path):
     with Node(settings={"cores": "1"}) as node, connect(node) as sql:
         deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE)
-        with pytest.raises(psycopg.errors.AmbiguousFunction):
+        with pytest.raises(psycopg.errors.DuplicateFunction):
             sql.execute("CREATE FUNCTION f(bigint) RETURNS bigint RETURN 0")
         sql.execute("CREATE FUNCTION g(bigint) RETURNS bigint RETURN 0")
         deploy(node, tmp_path, "g", scalar("local.get 0"), "--sql", SIGNATURE)
