@@ -20,8 +20,8 @@ from waiting import PATIENCE_S, eventually
 SIGNATURE = "(bigint) RETURNS bigint"
 
 
-def scalar(body: str) -> str:
-    return f'(module (func (export "f") (param i64) (result i64) {body}))'
+def scalar(body: str, name: str = "f") -> str:
+    return f'(module (func (export "{name}") (param i64) (result i64) {body}))'
 
 
 def deploy(node, directory: pathlib.Path, name: str, text: str, *options: str, code: int = 0) -> str:
@@ -57,7 +57,7 @@ def test_an_sql_function_cannot_capture_the_calls_of_a_deployed_one(tmp_path):
         with pytest.raises(psycopg.errors.DuplicateFunction):
             sql.execute("CREATE FUNCTION f(bigint) RETURNS bigint RETURN 0")
         sql.execute("CREATE FUNCTION g(bigint) RETURNS bigint RETURN 0")
-        deploy(node, tmp_path, "g", scalar("local.get 0"), "--sql", SIGNATURE)
+        deploy(node, tmp_path, "g", scalar("local.get 0", "g"), "--sql", SIGNATURE)
         with pytest.raises(psycopg.errors.AmbiguousFunction, match="g__fn and g.function"):
             sql.execute("SELECT g(20)")
         sql.execute("DROP FUNCTION g")
