@@ -20,8 +20,8 @@ from waiting import PATIENCE_S, eventually
 SIGNATURE = "(bigint) RETURNS bigint"
 
 
-def scalar(body: str) -> str:
-    return f'(module (func (export "f") (param i64) (result i64) {body}))'
+def scalar(body: str, name: str = "f") -> str:
+    return f'(module (func (export "{name}") (param i64) (result i64) {body}))'
 
 
 def deploy(node, directory: pathlib.Path, name: str, text: str, *options: str, code: int = 0) -> str:
@@ -54,10 +54,10 @@ def test_sql_calls_the_version_that_is_deployed(tmp_path):
 def test_an_sql_function_cannot_capture_the_calls_of_a_deployed_one(tmp_path):
     with Node(settings={"cores": "1"}) as node, connect(node) as sql:
         deploy(node, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE)
-        with pytest.raises(psycopg.errors.AmbiguousFunction):
+        with pytest.raises(psycopg.errors.DuplicateFunction):
             sql.execute("CREATE FUNCTION f(bigint) RETURNS bigint RETURN 0")
         sql.execute("CREATE FUNCTION g(bigint) RETURNS bigint RETURN 0")
-        deploy(node, tmp_path, "g", scalar("local.get 0"), "--sql", SIGNATURE)
+        deploy(node, tmp_path, "g", scalar("local.get 0", "g"), "--sql", SIGNATURE)
         with pytest.raises(psycopg.errors.AmbiguousFunction, match="g__fn and g.function"):
             sql.execute("SELECT g(20)")
         sql.execute("DROP FUNCTION g")
