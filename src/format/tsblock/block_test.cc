@@ -150,6 +150,18 @@ TEST_CASE("the directory finds all samples of a name and a time range") {
     }
 }
 
+TEST_CASE("a writer counts the key of a sparse series once for each window") {
+    Random random(4);
+    std::string value(20'000, ' ');
+    for (char& each : value) each = static_cast<char>(random.next());
+    BlockWriter writer;
+    for (std::int64_t i = 0; i < 100; ++i)
+        writer.add(writer.series("up", key_of(value), Kind::kFloat), Sample{i * kWindowMs});
+    const std::size_t estimate = writer.bytes();
+    // The value is in a series page and in a label page.
+    CHECK(writer.flush().value().size() < 3 * estimate);
+}
+
 TEST_CASE("a reader survives every flipped bit and truncation of a block") {
     Random random(3);
     const Rows rows{

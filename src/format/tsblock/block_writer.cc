@@ -20,6 +20,8 @@ constexpr std::size_t kWindowPageBytesMin = 4 << 10;
 /// The hash table node of a series, the smallest allocations of its columns, and its state in
 /// `Run`.
 constexpr std::size_t kBufferedSeriesBytes = 384;
+/// The state of a chunk in `Run`, and its entry without the name and the key.
+constexpr std::size_t kBufferedChunkBytes = 48;
 
 void put_times(Bytes& out, TimeRange times) {
     put_signed(out, times.first_ms);
@@ -33,6 +35,14 @@ std::size_t append_value(std::vector<T>& column, const T& value) {
     const std::size_t capacity = column.capacity();
     column.push_back(value);
     return (column.capacity() - capacity) * sizeof(T);
+}
+
+/// Whether a sample that follows `samples` begins another chunk. For unsorted samples, this is true
+/// at least as often as it will be after sorting, apart from rounding to full chunks.
+bool begins_next_chunk(const Columns& samples, std::int64_t ms) {
+    const std::vector<std::int64_t>& times = samples.times_ms;
+    return !times.empty() && (times.size() % chunk_samples_max(samples.kind) == 0 ||
+                              floor_divide(times.back(), kWindowMs) != floor_divide(ms, kWindowMs));
 }
 
 void sort_by_time(Columns& samples) {
@@ -126,8 +136,8 @@ class BlockWriter::Run {
     }
 
     codec::Result<void> add_chunk(const Cut& cut) {
-        const auto& [name, samples] = cut.series->second;
-        const std::string_view key(cut.series->first.data(), cut.series->first.size() - 1);
+        const auto& [name, key_bytes, samples] = cut.series->second;
+        const std::string_view key(cut.series->first.data(), key_bytes);
         const TimeRange times{samples.times_ms[cut.first],
                               samples.times_ms[cut.first + cut.count - 1]};
         const std::size_t position = series_page_.chunks.size();
@@ -187,30 +197,33 @@ class BlockWriter::Run {
     Labels labels_;  ///< of the current window
 };
 
-Columns& BlockWriter::series(std::string_view name, std::string_view key, Kind kind) {
+BlockWriter::Series& BlockWriter::series(std::string_view name, std::string_view key, Kind kind) {
     lookup_.assign(key).push_back(static_cast<char>(kind));
     const auto [found, is_new] = series_.try_emplace(lookup_);
     if (is_new) {
-        found->second = {std::string(name), {kind}};
+        found->second = {std::string(name), key.size(), {kind}};
         buffered_bytes_ += kBufferedSeriesBytes + name.size() + key.size();
     }
-    return found->second.samples;
+    return found->second;
 }
 
-void BlockWriter::add(Columns& series, const Sample& sample) {
-    buffered_bytes_ += append_value(series.times_ms, sample.ms);
-    if (has_floats(series.kind)) buffered_bytes_ += append_value(series.floats, sample.value);
-    if (has_histograms(series.kind)) {
+void BlockWriter::add(Series& series, const Sample& sample) {
+    Columns& to = series.samples;
+    // A flush repeats the key for each chunk, which is most of the size of a sparse series.
+    if (begins_next_chunk(to, sample.ms))
+        buffered_bytes_ += kBufferedChunkBytes + series.name.size() + series.key_bytes;
+    buffered_bytes_ += append_value(to.times_ms, sample.ms);
+    if (has_floats(to.kind)) buffered_bytes_ += append_value(to.floats, sample.value);
+    if (has_histograms(to.kind)) {
         buffered_bytes_ +=
-            append_value(series.histograms, sample.histogram) + sample.histogram->bytes();
+            append_value(to.histograms, sample.histogram) + sample.histogram->bytes();
     }
-    if (has_delta_ids(series.kind))
-        buffered_bytes_ += append_value(series.delta_ids, sample.delta_id);
+    if (has_delta_ids(to.kind)) buffered_bytes_ += append_value(to.delta_ids, sample.delta_id);
 }
 
-void BlockWriter::add(Columns& series, const Columns& samples) {
+void BlockWriter::add(Series& series, const Columns& samples) {
     const Kind kind = samples.kind;
-    DLOG_ASSERT(series.kind == kind, series.kind, kind);
+    DLOG_ASSERT(series.samples.kind == kind, series.samples.kind, kind);
     for (std::size_t i = 0; i < samples.times_ms.size(); ++i) {
         add(series, Sample{.ms = samples.times_ms[i],
                            .value = has_floats(kind) ? samples.floats[i] : 0,

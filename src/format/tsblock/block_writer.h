@@ -25,13 +25,19 @@ struct Sample {
 /// depend on the order of pages, so the flushed runs are never merged.
 class BlockWriter {
   public:
-    /// Returns the buffer for `add`, which is valid until the next `flush`. `key` is as in `Entry`.
-    [[nodiscard]] Columns& series(std::string_view name, std::string_view key, Kind kind);
-    void add(Columns& series, const Sample& sample);
-    /// Adds all of `samples`, which must have the kind of `series`.
-    void add(Columns& series, const Columns& samples);
+    struct Series {
+        std::string name;
+        std::size_t key_bytes = 0;
+        Columns samples;
+    };
 
-    /// Estimates the memory of the buffered samples and the directory.
+    /// Returns the buffer for `add`, which is valid until the next `flush`. `key` is as in `Entry`.
+    [[nodiscard]] Series& series(std::string_view name, std::string_view key, Kind kind);
+    void add(Series& series, const Sample& sample);
+    /// Adds all of `samples`, which must have the kind of `series`.
+    void add(Series& series, const Columns& samples);
+
+    /// Estimates the memory of the buffered samples, the keys of their chunks, and the directory.
     [[nodiscard]] std::size_t bytes() const { return buffered_bytes_ + directory_.capacity(); }
     /// Empties the buffers, and returns the next bytes of the block.
     [[nodiscard]] codec::Result<Bytes> flush();
@@ -39,10 +45,6 @@ class BlockWriter {
     [[nodiscard]] Bytes finish() &&;
 
   private:
-    struct Series {
-        std::string name;
-        Columns samples;
-    };
     class Run;
 
     /// By key, followed by one byte for the kind.

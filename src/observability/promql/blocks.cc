@@ -23,7 +23,7 @@ template <class Decoded>
 Result<Decoded> intact(Decoded decoded) {
     if (decoded) return decoded;
     return contract::fail(sqlstate::kDataCorrupted, "a block of the sample cache is corrupt",
-                          "Retry the query, or bypass the cache with nocache=1.");
+                          "Bypass the cache with nocache=1. A restart verifies its files again.");
 }
 
 Kind kind_of(const SampleRow& row) {
@@ -57,7 +57,7 @@ class Packer {
         if (last_ == nullptr || !row.has_key(last_->first)) last_ = find(row);
         Known& known = last_->second;
         if (known.labels) {
-            tsblock::Columns*& series = known.by_kind[std::to_underlying(kind_of(row))];
+            Buffer*& series = known.by_kind[std::to_underlying(kind_of(row))];
             if (series == nullptr)
                 series = &writer_.series(row.name, known.labels->key(), kind_of(row));
             writer_.add(*series,
@@ -78,9 +78,10 @@ class Packer {
     }
 
   private:
+    using Buffer = tsblock::BlockWriter::Series;
     struct Known {
         std::optional<Labels> labels;  ///< empty if the rows are not a valid series
-        std::array<tsblock::Columns*, tsblock::kKindCount> by_kind = {};
+        std::array<Buffer*, tsblock::kKindCount> by_kind = {};
     };
     using KnownSeries = std::unordered_map<std::string, Known>;
 
