@@ -16,6 +16,31 @@ namespace {
 /// Hash table overhead per series, excluding its labels and points.
 constexpr std::size_t kSeriesBytes = 160;
 
+/// Of several values with the same time, the one with the least rank is kept.
+auto duplicate_rank(double value) {
+    return std::tuple(is_absent(value), is_histogram(value), std::isnan(value),
+                      std::isnan(value) ? 0 : -value, std::signbit(value));
+}
+
+/// Compares all members, because the cache and SQL return samples in different orders.
+bool is_preferred_duplicate(const Histogram& a, const Histogram& b) {
+    const auto head = [](const Histogram& one) {
+        return std::tuple(duplicate_rank(one.count), duplicate_rank(one.sum),
+                          duplicate_rank(one.zero_count), one.is_gauge, one.layout.schema,
+                          one.layout.zero_threshold);
+    };
+    if (head(a) != head(b)) return head(a) < head(b);
+    if (a.layout.bounds != b.layout.bounds) return a.layout.bounds < b.layout.bounds;
+    const auto precedes = [](const histograms::Buckets& left, const histograms::Buckets& right) {
+        const auto rank = [](const histograms::Bucket& bucket) {
+            return std::pair(bucket.index, duplicate_rank(bucket.count));
+        };
+        return std::ranges::lexicographical_compare(left, right, {}, rank, rank);
+    };
+    return precedes(a.negative, b.negative) ||
+           (!precedes(b.negative, a.negative) && precedes(a.positive, b.positive));
+}
+
 }  // namespace
 
 const HistogramPtr& histogram_of(double value, HistogramPool pool) {
@@ -32,17 +57,11 @@ double box(std::vector<HistogramPtr>& pool, HistogramPtr histogram) {
 void sort_points(std::vector<Point>& points, HistogramPool pool) {
     if (std::ranges::adjacent_find(points, std::greater_equal(), &Point::ms) == points.end())
         return;
-    const auto rank = [](double value) {
-        return std::tuple(is_absent(value), is_histogram(value), std::isnan(value),
-                          std::isnan(value) ? 0 : -value);
-    };
     std::ranges::sort(points, [&](const Point& a, const Point& b) {
         if (a.ms != b.ms) return a.ms < b.ms;
-        if (!is_histogram(a.value) || !is_histogram(b.value)) return rank(a.value) < rank(b.value);
-        const Histogram& first = *histogram_of(a.value, pool);
-        const Histogram& second = *histogram_of(b.value, pool);
-        return std::pair(rank(first.count), rank(first.sum)) <
-               std::pair(rank(second.count), rank(second.sum));
+        if (!is_histogram(a.value) || !is_histogram(b.value))
+            return duplicate_rank(a.value) < duplicate_rank(b.value);
+        return is_preferred_duplicate(*histogram_of(a.value, pool), *histogram_of(b.value, pool));
     });
     const auto same_time = [](const Point& a, const Point& b) { return a.ms == b.ms; };
     points.erase(std::unique(points.begin(), points.end(), same_time), points.end());
