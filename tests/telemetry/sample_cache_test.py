@@ -2,11 +2,13 @@
 
 import json
 import random
+import shutil
 import time
 
 import pytest
+from confluent_kafka import Producer
 from node import Node
-from readers import Client, add_readers, dlog
+from readers import Client, add_readers, dlog, fill, time_text
 from sql_clients import connect
 from waiting import eventually
 
@@ -17,6 +19,7 @@ COLUMNS = (
 NOW = int(time.time()) // 60 * 60
 HOUR = 3600
 FILE_ROWS = 16_384
+AVERAGE = "avg_over_time(up[1d])"
 QUERIES = [
     "gauge", 'sum_over_time(gauge{host=~"h[1-3]"}[10m])', "timestamp(raw)", "max_over_time(raw[1h] offset 7s)",
     "native", "increase(native[30m])", "deltas", "increase(deltas[20m])", "increase(native_deltas[20m])", "mixed",
@@ -210,3 +213,126 @@ def test_a_result_in_any_order_is_not_sorted_by_offset():
 
         eventually(lambda: "Resorted files" in plan(""), "the file is clustered", interval_s=0.5)
         assert "Resorted files" not in plan(", 1 AS _any_order")
+
+
+def both(node: Node, query: str, user: str = "") -> list:
+    """The values of a query, which must be the same with and without the cache."""
+    client = Client(node.http_port, user)
+    cached, plain = (
+        client.get("/api/v1/query", {"query": query, "time": NOW, "nocache": n})["data"]["result"] for n in (0, 1)
+    )
+    assert cached == plain
+    return [series["value"][1] for series in cached]
+
+
+def insert_constant(sql, value: int, table: str = "dlog_metrics") -> None:
+    """Enough samples for a file. Their average is `value`."""
+    sql.execute(
+        f"""INSERT INTO {table} (timestamp, name, value)
+        SELECT to_timestamp({NOW} - range), 'up', {value} FROM range({FILE_ROWS})"""
+    )
+
+
+@pytest.mark.full
+def test_the_cache_follows_changes_of_the_table():
+    with Node() as node, connect(node) as sql:
+        create(sql)
+        insert_constant(sql, 1)
+        assert both(node, AVERAGE) == ["1"] and files(node)
+        sql.execute("ALTER TABLE dlog_metrics RENAME value TO old")
+        sql.execute("ALTER TABLE dlog_metrics ADD value DOUBLE")
+        assert both(node, AVERAGE) == []
+        sql.execute("ALTER TABLE dlog_metrics DROP value")
+        sql.execute("ALTER TABLE dlog_metrics RENAME old TO value")
+        assert both(node, AVERAGE) == ["1"]
+        sql.execute("TRUNCATE dlog_metrics")
+        insert_constant(sql, 0)
+        assert both(node, AVERAGE) == ["0"]
+        sql.execute("ALTER TABLE dlog_metrics RENAME TO earlier")
+        assert both(node, AVERAGE) == []
+        create(sql)
+        insert_constant(sql, 3)
+        assert both(node, AVERAGE) == ["3"]
+        sql.execute("DROP TABLE dlog_metrics")
+        sql.execute("ALTER TABLE earlier RENAME TO dlog_metrics")
+        assert both(node, AVERAGE) == ["0"]
+
+
+@pytest.mark.full
+def test_a_file_is_not_used_for_other_records_at_its_offsets(tmp_path):
+    with Node() as node:
+        with connect(node) as sql:
+            create(sql)
+            insert_regular(sql, 100, "other")
+        node.stop()
+        shutil.copytree(node.data / "topics", tmp_path / "topics")
+        meta = (node.data / "meta").read_bytes()
+        node.start()
+        with connect(node) as sql:
+            insert_constant(sql, 2)
+        assert both(node, AVERAGE) == ["2"] and files(node)
+        node.stop()
+        shutil.rmtree(node.data / "topics")
+        shutil.copytree(tmp_path / "topics", node.data / "topics")
+        (node.data / "meta").write_bytes(meta)
+        node.start()
+        row = json.dumps({"timestamp": time_text(NOW * 10**6), "name": "up", "value": 1})
+        dlog(node, "produce", "dlog_metrics", given=f"{row}\n" * (FILE_ROWS + 100))
+        assert both(node, AVERAGE) == ["1"]
+
+
+@pytest.mark.full
+def test_a_truncated_or_foreign_file_is_rebuilt():
+    with Node() as node, connect(node) as sql:
+        create(sql)
+        insert_constant(sql, 2)
+        assert both(node, AVERAGE) == ["2"]
+        foreign = files(node)[0].read_bytes()
+        sql.execute("TRUNCATE dlog_metrics")
+        insert_constant(sql, 1)
+        assert both(node, AVERAGE) == ["1"]
+        for contents in b"", foreign[:100], foreign:
+            [file] = files(node)
+            file.write_bytes(contents)
+            assert both(node, AVERAGE) == ["1"]
+            assert files(node)[0].read_bytes() != contents
+
+
+@pytest.mark.full
+def test_a_schema_with_the_name_of_a_user_does_not_reach_the_cache():
+    with Node() as node:
+        with connect(node) as sql:
+            create(sql)
+            insert_constant(sql, 1)
+            sql.execute(f"CREATE SCHEMA ann; CREATE TABLE ann.dlog_metrics ({COLUMNS})")
+            insert_constant(sql, 2, "ann.dlog_metrics")
+        add_readers(node, "*")
+        assert both(node, AVERAGE, "ann") == ["1"]
+
+
+@pytest.mark.full
+def test_the_cache_has_only_committed_samples():
+    with Node() as node, connect(node) as sql:
+        create(sql)
+        producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "metrics"})
+        producer.init_transactions()
+        moment = time_text(NOW * 10**6)
+        for end, expected in (producer.abort_transaction, "1"), (producer.commit_transaction, "9"):
+            producer.begin_transaction()
+            producer.produce("dlog_metrics", json.dumps({"timestamp": moment, "name": "up", "value": 9}))
+            producer.flush()
+            insert_constant(sql, 1)
+            assert both(node, "up") == ["1"]
+            end()
+            eventually(lambda: both(node, "up"), "the transaction has ended", equals=[expected])
+
+
+def test_the_order_of_rows_does_not_decide_between_samples_of_one_time():
+    rows = [
+        {"timestamp": NOW * 10**6, "name": "native", "labels": {"host": host}}
+        | {"histogram": {"count": 1, "sum": 1, "schema": 0, "positive": {index: 1}}}
+        for host, index in [("a", 1), ("a", 2), ("b", 2), ("b", 1)]
+    ]
+    with Node() as node:
+        fill(node, "dlog_metrics", COLUMNS, rows)
+        assert both(node, "histogram_quantile(1, native)") == ["2", "2"]
