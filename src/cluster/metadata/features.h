@@ -83,8 +83,11 @@ inline constexpr std::int16_t kSearchLevel = 20;
 /// Adds schemas, databases, types and functions in SQL, hidden row ids, and native histograms.
 inline constexpr std::int16_t kNamespacesLevel = 21;
 
+/// Adds packed samples of metrics.
+inline constexpr std::int16_t kPackedSamplesLevel = 22;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 21;
+inline constexpr std::int16_t kLatestFeatureLevel = 22;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.
