@@ -5,9 +5,11 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
+#include "builtins/containment.h"
 #include "builtins/jsonb.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
+#include "duck/vectors.h"
 #include "functions/builtin.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
@@ -303,6 +305,28 @@ Value record_field(Call& call) {
 
 // ---- Predicates and modification
 
+/// `whole` is the position of the containing argument.
+template <std::size_t whole>
+void contains_jsonb_part(duckdb::DataChunk& input, duckdb::ExpressionState& state,
+                         duckdb::Vector& result) {
+    const Texts wholes(input.data[whole], input.size());
+    const Texts parts(input.data[1 - whole], input.size());
+    std::optional<builtins::ContainedValue> constant;
+    if (input.data[1 - whole].GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR && parts.at(0))
+        constant.emplace(*parts.at(0));
+    const duckdb::ClientContext* const context = state.HasContext() ? &state.GetContext() : nullptr;
+    result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
+    bool* const results = duckdb::FlatVector::GetData<bool>(result);
+    fill(input, result, [&](std::size_t row) {
+        if (context != nullptr && context->IsInterrupted()) throw duckdb::InterruptException();
+        const auto document = wholes.at(row);
+        const auto part = parts.at(row);
+        if (!document || !part) return false;
+        results[row] = constant ? constant->is_in(*document) : builtins::contains(*document, *part);
+        return true;
+    });
+}
+
 template <bool wants_all>
 Value has_keys(Call& call) {
     for (const Step& key : call.texts(1))
@@ -382,10 +406,8 @@ constexpr Builtin kJsonBuiltins[] = {
     {"#>>", "json text[] -> text", at_path},
     {"array_extract", "jsonb text -> jsonb", at_steps, kOverload},
     {"array_extract", "jsonb int -> jsonb", at_steps, kOverload},
-    {"@>", "jsonb jsonb -> bool",
-     [](Call& call) { return Value::BOOLEAN(builtins::contains(call.text(0), call.text(1))); }},
-    {"<@", "jsonb jsonb -> bool",
-     [](Call& call) { return Value::BOOLEAN(builtins::contains(call.text(1), call.text(0))); }},
+    {"@>", "jsonb jsonb -> bool", nullptr, 0, nullptr, contains_jsonb_part<0>},
+    {"<@", "jsonb jsonb -> bool", nullptr, 0, nullptr, contains_jsonb_part<1>},
     {"?", "jsonb text -> bool",
      [](Call& call) { return Value::BOOLEAN(builtins::has_key(call.text(0), call.text(1))); }},
     {"?|", "jsonb text[] -> bool", has_keys<false>},

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/random.h"
+#include "builtins/containment.h"
 #include "builtins/jsonb.h"
 #include "builtins/number_template.h"
 #include "builtins/operator_syntax.h"

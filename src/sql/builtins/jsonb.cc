@@ -1,7 +1,7 @@
 #include "builtins/jsonb.h"
 
 #include <algorithm>
-#include <map>
+#include <forward_list>
 #include <set>
 #include <vector>
 
@@ -19,11 +19,8 @@ using enum JsonKind;
 /// Limits the digits that exponents add to one value, since a short 1e99999 expands hugely.
 constexpr std::size_t kAddedDigitsMax = std::size_t{1} << 20;
 
-struct ShorterFirst {
-    bool operator()(const std::string& one, const std::string& other) const {
-        return one.size() != other.size() ? one.size() < other.size() : one < other;
-    }
-};
+/// A number of this length has fewer digits than `numeric` allows.
+constexpr std::size_t kShortNumberBytes = 100;
 
 class Parser {
   public:
@@ -31,6 +28,7 @@ class Parser {
 
     Result<std::string> parse() {
         std::string jsonb;
+        jsonb.reserve(rest_.size() + rest_.size() / 4);
         DLOG_TRY(read_value(jsonb, 0));
         skip_whitespace();
         if (!rest_.empty()) return invalid();
@@ -38,6 +36,13 @@ class Parser {
     }
 
   private:
+    /// A member of an unfinished object, and its place in the output.
+    struct Member {
+        std::string_view key;
+        std::size_t start = 0;
+        std::size_t end = 0;
+    };
+
     [[nodiscard]] std::unexpected<contract::Error> invalid() const {
         auto error =
             fail(sqlstate::kInvalidTextRepresentation, "invalid input syntax for type json");
@@ -47,7 +52,8 @@ class Parser {
     }
 
     void skip_whitespace() {
-        rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
+        while (at(0) == ' ' || at(0) == '\n' || at(0) == '\t' || at(0) == '\r')
+            rest_.remove_prefix(1);
     }
     bool take(std::string_view word) {
         skip_whitespace();
@@ -68,8 +74,8 @@ class Parser {
         if (take("[")) return read_array(to, level + 1);
         if (take("{")) return read_object(to, level + 1);
         if (at(0) == '"') {
-            DLOG_TRY_ASSIGN(const std::string text, read_string());
-            append_string(to, text);
+            DLOG_TRY_ASSIGN(const std::string_view quoted, read_string());
+            append_normalized(to, quoted);
             return {};
         }
         for (const std::string_view word : {"true", "false", "null"}) {
@@ -92,23 +98,48 @@ class Parser {
     }
 
     Done read_object(std::string& to, std::size_t level) {
-        std::map<std::string, std::string, ShorterFirst> members;
-        while (!take("}")) {
-            if (!members.empty() && !take(",")) return invalid();
-            DLOG_TRY_ASSIGN(std::string key, read_string());
-            if (!take(":")) return invalid();
-            std::string& value = members[std::move(key)];
-            value.clear();
-            DLOG_TRY(read_value(value, level));
-        }
+        const std::size_t first = members_.size();
         to += '{';
-        for (const auto& [key, value] : members) {
-            if (&key != &members.begin()->first) to += ", ";
-            append_string(to, key);
-            to.append(": ").append(value);
+        while (!take("}")) {
+            if (members_.size() > first && !take(",")) return invalid();
+            if (members_.size() > first) to += ", ";
+            DLOG_TRY_ASSIGN(const std::string_view quoted, read_string());
+            if (!take(":")) return invalid();
+            const std::size_t start = to.size();
+            append_normalized(to, quoted);
+            to += ": ";
+            DLOG_TRY(read_value(to, level));
+            const std::string_view key = quoted.contains('\\')
+                                             ? escaped_keys_.emplace_front(string_in(quoted))
+                                             : quoted.substr(1, quoted.size() - 2);
+            members_.push_back({.key = key, .start = start, .end = to.size()});
         }
+        sort_members(std::span(members_).subspan(first), to);
+        members_.resize(first);
         to += '}';
         return {};
+    }
+
+    /// Sorts the members at the end of `to`, and keeps the last one with each key.
+    void sort_members(std::span<Member> members, std::string& to) {
+        const auto order = [](const Member& one) { return std::pair(one.key.size(), one.key); };
+        if (std::ranges::adjacent_find(members, std::greater_equal(), order) == members.end())
+            return;
+        const std::size_t start = members[0].start;
+        unsorted_.assign(to, start);
+        to.resize(start);
+        std::ranges::sort(members, {},
+                          [&](const Member& one) { return std::pair(order(one), one.start); });
+        for (std::size_t i = 0; i < members.size(); ++i) {
+            if (i + 1 < members.size() && members[i + 1].key == members[i].key) continue;
+            if (to.size() > start) to += ", ";
+            to.append(unsorted_, members[i].start - start, members[i].end - members[i].start);
+        }
+    }
+
+    static void append_normalized(std::string& to, std::string_view quoted) {
+        if (quoted.contains('\\')) return append_string(to, string_in(quoted));
+        to += quoted;
     }
 
     /// Returns the UTF-16 code unit of the \uXXXX escape at this position, or kNoCharacter.
@@ -129,7 +160,8 @@ class Parser {
         return join_surrogates(unit_at(place), unit_at(place + 6)) == kNoCharacter ? 0 : 12;
     }
 
-    Result<std::string> read_string() {
+    /// Returns the string as it is written, with its quotes.
+    Result<std::string_view> read_string() {
         skip_whitespace();
         if (at(0) != '"') return invalid();
         std::size_t end = 1;
@@ -140,7 +172,7 @@ class Parser {
         }
         const std::string_view quoted = rest_.substr(0, end + 1);
         rest_.remove_prefix(quoted.size());
-        return string_in(quoted);
+        return quoted;
     }
 
     Done read_number(std::string& to) {
@@ -159,6 +191,10 @@ class Parser {
         if (lower_ascii(at(end)) == 'e') {
             end += at(end + 1) == '+' || at(end + 1) == '-' ? 2 : 1;
             if (!skip_digits()) return invalid();
+        } else if (end <= kShortNumberBytes && !rest_.starts_with("-0")) {
+            to += rest_.substr(0, end);
+            rest_.remove_prefix(end);
+            return {};
         }
         const auto number = Decimal::parse(rest_.substr(0, end));
         const std::string text = number ? number->text() : "";
@@ -172,6 +208,9 @@ class Parser {
 
     std::string_view rest_;
     std::size_t added_digits_ = 0;
+    std::vector<Member> members_;
+    std::forward_list<std::string> escaped_keys_;
+    std::string unsorted_;
 };
 
 // ---- Order
@@ -212,42 +251,6 @@ void append_key(std::string& key, std::string_view jsonb) {
         if (kind == kObject) append_text_key(key, child->key);
         append_key(key, child->value);
     }
-}
-
-// ---- Containment
-
-/// Implements `@>` for values of the same JSON type. Only at the top level can an array contain a
-/// scalar, as in `[1] @> 1`.
-bool contains_alike(std::string_view whole, std::string_view part) {
-    const JsonKind kind = kind_of(part);
-    if (kind_of(whole) != kind) return false;
-    if (is_scalar(kind)) return whole == part || sort_key(whole) == sort_key(part);
-    if (kind == kObject) {
-        // Both objects have their keys in the same order.
-        JsonChildren members(whole);
-        for (JsonChildren wanted(part); const auto child = wanted.next();) {
-            auto member = members.next();
-            while (member && member->key != child->key) member = members.next();
-            if (!member || !contains_alike(member->value, child->value)) return false;
-        }
-        return true;
-    }
-    std::set<std::string> scalars;
-    std::vector<std::string_view> containers;
-    for (JsonChildren elements(whole); const auto element = elements.next();) {
-        if (is_scalar(kind_of(element->value)))
-            scalars.insert(sort_key(element->value));
-        else
-            containers.push_back(element->value);
-    }
-    for (JsonChildren wanted(part); const auto child = wanted.next();) {
-        const auto has_it = [&](std::string_view one) { return contains_alike(one, child->value); };
-        const bool is_there = is_scalar(kind_of(child->value))
-                                  ? scalars.contains(sort_key(child->value))
-                                  : std::ranges::any_of(containers, has_it);
-        if (!is_there) return false;
-    }
-    return true;
 }
 
 // ---- Changes
@@ -348,12 +351,6 @@ std::string sort_key(std::string_view jsonb) {
     // PostgreSQL 15 §8.14.4 sorts arrays after null, but an empty top-level array sorts first.
     if (jsonb != "[]") append_key(key, jsonb);
     return key;
-}
-
-bool contains(std::string_view whole, std::string_view part) {
-    if (kind_of(whole) == kArray && is_scalar(kind_of(part)))
-        return contains_alike(whole, '[' + std::string(part) + ']');
-    return contains_alike(whole, part);
 }
 
 bool has_key(std::string_view jsonb, std::string_view key) {

@@ -24,8 +24,6 @@ inline constexpr std::size_t kJsonbLevelsMax = 1000;
 /// Returns a key whose byte order is the `jsonb` order. 1.0 and 1 have the same key.
 [[nodiscard]] std::string sort_key(std::string_view jsonb);
 
-/// `whole @> part`
-[[nodiscard]] bool contains(std::string_view whole, std::string_view part);
 /// `jsonb ? key`
 [[nodiscard]] bool has_key(std::string_view jsonb, std::string_view key);
 /// `first || second`
