@@ -17,8 +17,7 @@ from waiting import eventually
 
 MONGOD = ROOT / ".cache/mongodb/bin/mongod"
 CITIES, SKUS = 50, 500
-# Each scan in SQL, and as an aggregation pipeline. The filters get another value each time, because DLog caches
-# the value of a repeated expression for each document, which would be the filter's result.
+# Each scan in SQL, and as an aggregation pipeline. The filters get another value each time, as in an application.
 SCANS = {
     "filter on a nested member": (
         "SELECT count(*) FROM orders WHERE doc->'customer'->>'city' = '$city_name'",

@@ -423,3 +423,25 @@ def test_values_beyond_a_quarter_of_the_memory_are_not_cached(tmp_path):
         for scan in scans:
             wait_until_cached(sql, scan, "half")
         assert 0 < plan_of(sql, " UNION ALL ".join(scans)).count("dlog_cached_path") < len(scans)
+
+
+@pytest.mark.full
+def test_the_open_cursors_of_all_sessions_share_the_limit(tmp_path):
+    with Node(tmp_path, {"sql-memory-bytes": str(128 << 20)}) as node, connect(node) as sql, connect(node) as other:
+        document = json.dumps({"long": "x" * 100})
+        sql.execute("CREATE TABLE pinned (id INT PRIMARY KEY, doc json)")
+        sql.execute(f"INSERT INTO pinned SELECT range, '{document}' FROM range(130000)")
+        # Either column fits, but not both.
+        first, second = (f"SELECT {path} FROM pinned" for path in ["doc->>'long'", "doc #>> '{long}'"])
+        for scan in (first, second):
+            wait_until_cached(sql, scan, "pinned")
+        other.execute(f"BEGIN; DECLARE open CURSOR FOR {first}; FETCH 1 FROM open")
+        assert is_cached(sql, first) and not is_cached(sql, second)
+        assert sql.execute(f"SELECT DISTINCT * FROM ({second}) s").fetchall() == [("x" * 100,)]
+        other.execute("CLOSE open")
+        assert is_cached(sql, second)
+        # Neither a finished statement nor a prepared one keeps its columns.
+        other.execute(f"PREPARE kept AS {first}")
+        other.execute("EXECUTE kept")
+        other.execute(first, prepare=True)
+        assert is_cached(sql, second)

@@ -7,6 +7,7 @@
 
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
 
+#include "documents/path_pins.h"
 #include "duck/plan_expressions.h"
 #include "rowstore/store_table.h"
 #include "rowstore/tail_rows.h"
@@ -64,12 +65,12 @@ class ChainExecutor {
 class CachedPath::Builder {
   public:
     Builder(duckdb::ClientContext& context, const PathExpression& path, CachedPath& column,
-            std::size_t bytes_max)
+            PathPins& pins)
         : context_(context),
           path_(path),
           of_document_(context, *path.expression),
           column_(column),
-          bytes_max_(bytes_max) {
+          pins_(pins) {
         if (path.of_element != nullptr) of_element_.emplace(context, *path.of_element);
     }
 
@@ -125,8 +126,9 @@ class CachedPath::Builder {
         segment->bytes = segment->values.GetAllocationSize() +
                          string_arena_bytes(segment->values.data[0]) + count * sizeof(std::int64_t);
         column_.bytes_ += segment->bytes;
-        if (column_.bytes_ > bytes_max_) throw std::length_error("the values are too large");
         column_.segments_.push_back(segment);
+        if (!pins_.add({&column_.segments_.back(), 1}))
+            throw std::length_error("the values are too large");
     }
 
     duckdb::ClientContext& context_;
@@ -134,18 +136,17 @@ class CachedPath::Builder {
     ChainExecutor of_document_;
     std::optional<ChainExecutor> of_element_;
     CachedPath& column_;
-    const std::size_t bytes_max_;
+    PathPins& pins_;
 };
 
 std::shared_ptr<const CachedPath> CachedPath::build(duckdb::ClientContext& context,
                                                     const StoreState& view,
                                                     const PathExpression& path,
-                                                    const CachedPath* known,
-                                                    std::size_t bytes_max) {
+                                                    const CachedPath* known, PathPins& pins) {
     try {
         const auto column = std::make_shared<CachedPath>(known != nullptr ? *known : CachedPath());
         column->name_ = path.name;
-        Builder builder(context, path, *column, bytes_max);
+        Builder builder(context, path, *column, pins);
         if (known == nullptr) builder.add_base(view);
         builder.add_tail(view);
         return column;

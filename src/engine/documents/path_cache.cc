@@ -87,16 +87,16 @@ struct StorePath {
 
 }  // namespace
 
-CachedPaths find_cached_paths(duckdb::ClientContext& context, std::span<const StoreAt> views,
-                              const PathExpression& path, bool is_scanned,
-                              std::size_t& bytes_left) {
+std::shared_ptr<const CachedPaths> find_cached_paths(duckdb::ClientContext& context,
+                                                     std::span<const StoreAt> views,
+                                                     const PathExpression& path, bool is_scanned) {
     std::vector<StorePath> stores;
     for (const StoreAt& store : views) {
         // A column has no values for `hist` or an overlay.
-        if (store.end < store.view->merged || store.overlay) return {};
+        if (store.end < store.view->merged || store.overlay) return nullptr;
         const auto slots = store.view->indexes->find_or_make<PathSlots>(
             context, {.name = "paths"}, [] { return std::make_shared<const PathSlots>(); });
-        if (!slots) return {};
+        if (!slots) return nullptr;
         stores.push_back({*store.view, slots, slots->note_use(path.name, is_scanned)});
         stores.back().load(context, path.name);
     }
@@ -104,24 +104,23 @@ CachedPaths find_cached_paths(duckdb::ClientContext& context, std::span<const St
         return store.use.scans >= 0 &&
                (store.column || (is_scanned && store.use.scans >= kScansBeforeBuild));
     };
-    if (!std::ranges::all_of(stores, is_ready)) return {};
+    if (!std::ranges::all_of(stores, is_ready)) return nullptr;
 
-    CachedPaths columns;
-    std::size_t bytes = 0;
+    const auto columns = std::make_shared<CachedPaths>(context);
+    for (const StorePath& store : stores)
+        if (store.column && !columns->pins.add(store.column->segments())) return nullptr;
     for (StorePath& store : stores) {
         if (!store.column || store.column->tail_count() < store.view.tail_count) {
             // Other statements do not wait for a new column, and do not build it too.
             if (!store.column) store.slots->set_scans(store.use.slot, -kScansAfterFailure);
-            store.column = CachedPath::build(context, store.view, path, store.column.get(),
-                                             bytes_left - bytes);
+            store.column =
+                CachedPath::build(context, store.view, path, store.column.get(), columns->pins);
             if (store.column) store.store(context);
             store.slots->set_scans(store.use.slot, store.column ? 0 : -kScansAfterFailure);
         }
-        if (!store.column || store.column->bytes() > bytes_left - bytes) return {};
-        bytes += store.column->bytes();
-        columns.push_back(std::move(store.column));
+        if (!store.column) return nullptr;
+        columns->by_partition.push_back(std::move(store.column));
     }
-    bytes_left -= bytes;
     return columns;
 }
 

@@ -5,6 +5,7 @@
 
 #include <duckdb/planner/expression/list.hpp>
 
+#include "documents/containment_path.h"
 #include "duck/plan_expressions.h"
 #include "tables/keyed_table.h"
 #include "types/jsonb_type.h"
@@ -22,7 +23,7 @@ constexpr std::size_t kPathNameBytesMax = 2048;
 /// The functions that take a document as their first argument, and return NULL for NULL.
 // clang-format off
 constexpr std::string_view kPathFunctions[] = {
-    "->", "->>", "#>", "#>>", "@>", "<@", "?", "?|", "?&",
+    "->", "->>", "#>", "#>>", "<@", "?", "?|", "?&", kProjectionFunction,
     "jsonpath", "jsonpath_exists", "xpath", "json_exists", "json_extract", "json_extract_string",
     "json_extract_path", "json_extract_path_text", "jsonb_extract_path", "jsonb_extract_path_text",
     "json_array_elements", "json_array_elements_text", "json_array_length", "json_typeof",

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <utility>
 
 #include <duckdb/common/serializer/deserializer.hpp>
@@ -56,7 +55,7 @@ struct PlannedPaths : duckdb::ClientContextState {
 void read_cached_path(duckdb::DataChunk& input, duckdb::ExpressionState& state,
                       duckdb::Vector& result) {
     const auto& call = state.expr.Cast<duckdb::BoundFunctionExpression>();
-    const CachedPaths& columns = *call.bind_info->Cast<CachedPathData>().columns;
+    const auto& columns = call.bind_info->Cast<CachedPathData>().columns->by_partition;
     input.Flatten();
     const auto* const offsets = FlatVector::GetData<std::int64_t>(input.data[0]);
     const auto* const partitions =
@@ -134,15 +133,6 @@ BoundPtr call_cached_path(duckdb::ClientContext& context,
     return duckdb::make_uniq<duckdb::BoundFunctionExpression>(
         type, cached_path_function(type), std::move(arguments),
         duckdb::make_uniq<CachedPathData>(columns, planned.last_number));
-}
-
-std::size_t planned_path_bytes(duckdb::ClientContext& context) {
-    std::set<std::shared_ptr<const CachedPath>> distinct;
-    for (const auto& [number, planned] : PlannedPaths::of(context).by_number)
-        if (const auto columns = planned.lock()) distinct.insert(columns->begin(), columns->end());
-    std::size_t bytes = 0;
-    for (const auto& column : distinct) bytes += column->bytes();
-    return bytes;
 }
 
 void add_cached_path_function(duckdb::DatabaseInstance& database) {

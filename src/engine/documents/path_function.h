@@ -1,10 +1,9 @@
 /// `dlog_cached_path(offset [, partition])`, which reads a path's value from its columns.
 #pragma once
 
-#include <cstddef>
 #include <memory>
 
-#include "documents/cached_path.h"
+#include "documents/path_pins.h"
 #include "duck/plan_expressions.h"
 
 namespace dlog::duck {
@@ -14,9 +13,6 @@ namespace dlog::duck {
 [[nodiscard]] BoundPtr call_cached_path(duckdb::ClientContext& context,
                                         const std::shared_ptr<const CachedPaths>& columns,
                                         const duckdb::LogicalType& type, BoundArguments arguments);
-
-/// Returns the size of the columns that the session's plans keep alive.
-[[nodiscard]] std::size_t planned_path_bytes(duckdb::ClientContext& context);
 
 /// Statements cannot call the function. It is registered because DuckDB looks it up to copy a plan.
 void add_cached_path_function(duckdb::DatabaseInstance& database);

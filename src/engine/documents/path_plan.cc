@@ -11,8 +11,8 @@
 #include <duckdb/planner/operator/logical_dependent_join.hpp>
 #include <duckdb/planner/operator/logical_filter.hpp>
 #include <duckdb/planner/operator/logical_unnest.hpp>
-#include <duckdb/storage/buffer_manager.hpp>
 
+#include "documents/containment_path.h"
 #include "documents/path_cache.h"
 #include "documents/path_function.h"
 #include "duck/plan_expressions.h"
@@ -26,16 +26,6 @@ namespace {
 using duckdb::BoundColumnRefExpression;
 using duckdb::Expression;
 using duckdb::LogicalOperator;
-
-/// The columns of a session's plans may take this fraction of the memory limit. DuckDB cannot free
-/// them while a plan exists.
-constexpr std::size_t kPathMemoryPart = 4;
-
-std::size_t path_bytes_left(duckdb::ClientContext& context) {
-    const std::size_t limit =
-        duckdb::BufferManager::GetBufferManager(context).GetMaxMemory() / kPathMemoryPart;
-    return limit - std::min(limit, planned_path_bytes(context));
-}
 
 /// Whether a column that is added to the operator's input is also in its output.
 bool passes_added_columns(const LogicalOperator& plan) {
@@ -95,10 +85,7 @@ const duckdb::LogicalGet* find_keyed_scan(const LogicalOperator& plan, duckdb::i
 class PathRewriter {
   public:
     PathRewriter(duckdb::ClientContext& context, duckdb::LogicalGet& scan)
-        : context_(context),
-          scan_(scan),
-          data_(scan.bind_data->Cast<KeyedScanData>()),
-          bytes_left_(path_bytes_left(context)) {}
+        : context_(context), scan_(scan), data_(scan.bind_data->Cast<KeyedScanData>()) {}
 
     void rewrite(LogicalOperator& plan, bool is_scanned) {
         duckdb::LogicalOperatorVisitor::EnumerateExpressions(
@@ -119,13 +106,9 @@ class PathRewriter {
         bool is_element_read =
             passes_added_columns(*readers.front()) ||
             std::ranges::count(readers, Operator::LOGICAL_DEPENDENT_JOIN, &LogicalOperator::type);
-        const std::function<void(BoundPtr&)> visit = [&](BoundPtr& expression) {
-            if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_COLUMN_REF)
-                is_element_read |= expression->Cast<BoundColumnRefExpression>().binding == element;
-            is_element_read |= expression->HasSubquery();
-            auto values =
-                cached(as_element_path(context_, *expression, element, *list), is_scanned);
-            if (!values) return duckdb::ExpressionIterator::EnumerateChildren(*expression, visit);
+        const auto replace = [&](BoundPtr& expression, const Expression& path) {
+            auto values = cached(as_element_path(context_, path, element, *list), is_scanned);
+            if (!values) return false;
             auto column = duckdb::make_uniq<duckdb::BoundUnnestExpression>(expression->return_type);
             column->child = std::move(values);
             expression = duckdb::make_uniq<BoundColumnRefExpression>(
@@ -133,6 +116,14 @@ class PathRewriter {
                 duckdb::ColumnBinding(unnest.unnest_index, unnest.expressions.size()));
             added.push_back(&expression->Cast<BoundColumnRefExpression>());
             unnest.expressions.push_back(std::move(column));
+            return true;
+        };
+        const std::function<void(BoundPtr&)> visit = [&](BoundPtr& expression) {
+            if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_COLUMN_REF)
+                is_element_read |= expression->Cast<BoundColumnRefExpression>().binding == element;
+            is_element_read |= expression->HasSubquery();
+            if (!replace_path(expression, replace))
+                duckdb::ExpressionIterator::EnumerateChildren(*expression, visit);
         };
         for (LogicalOperator* const reader : readers)
             duckdb::LogicalOperatorVisitor::EnumerateExpressions(
@@ -144,14 +135,27 @@ class PathRewriter {
     }
 
   private:
+    /// Calls `replace(target, path)`, which returns whether it has replaced the target by the
+    /// path's cached values. For `@>`, the target is the operand, and the operator stays.
+    template <class Replace>
+    bool replace_path(BoundPtr& expression, const Replace& replace) {
+        if (const auto containment = as_containment_path(context_, *expression))
+            return replace(*containment->operand, *containment->projection);
+        return replace(expression, *expression);
+    }
+
     /// Prefers the outermost path. If a cast fails on some record, its operand can still be cached.
     void rewrite(BoundPtr& expression, bool is_scanned) {
-        auto call = cached(as_path_expression(context_, *expression, scan_), is_scanned);
-        if (!call)
-            return duckdb::ExpressionIterator::EnumerateChildren(
+        const auto replace = [&](BoundPtr& target, const Expression& path) {
+            auto call = cached(as_path_expression(context_, path, scan_), is_scanned);
+            if (!call) return false;
+            call->SetAlias(target->GetAlias());
+            target = std::move(call);
+            return true;
+        };
+        if (!replace_path(expression, replace))
+            duckdb::ExpressionIterator::EnumerateChildren(
                 *expression, [&](BoundPtr& child) { rewrite(child, is_scanned); });
-        call->SetAlias(expression->GetAlias());
-        expression = std::move(call);
     }
 
     /// Returns null unless the path is cached.
@@ -160,7 +164,7 @@ class PathRewriter {
         if (!columns) return nullptr;
         BoundArguments arguments;
         arguments.push_back(system_column(Source::kOffset, duckdb::LogicalType::BIGINT));
-        if (columns->size() > 1)
+        if (columns->by_partition.size() > 1)
             arguments.push_back(system_column(Source::kPartition, duckdb::LogicalType::INTEGER));
         return call_cached_path(context_, columns, path->type(), std::move(arguments));
     }
@@ -169,9 +173,7 @@ class PathRewriter {
         const auto [known, is_new] = by_name_.try_emplace(path.name);
         if (!is_new) return known->second;
         if (views_.empty()) views_ = snapshot_stores(context_, data_.table, data_.at);
-        CachedPaths columns = find_cached_paths(context_, views_, path, is_scanned, bytes_left_);
-        if (!columns.empty())
-            known->second = std::make_shared<const CachedPaths>(std::move(columns));
+        known->second = find_cached_paths(context_, views_, path, is_scanned);
         return known->second;
     }
 
@@ -188,7 +190,6 @@ class PathRewriter {
     duckdb::ClientContext& context_;
     duckdb::LogicalGet& scan_;
     const KeyedScanData& data_;
-    std::size_t bytes_left_;
     std::vector<StoreAt> views_;  ///< empty until the first path
     /// Null for a path that is not cached.
     std::map<std::string, std::shared_ptr<const CachedPaths>> by_name_;
