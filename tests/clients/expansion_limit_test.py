@@ -147,3 +147,95 @@ def test_the_type_of_nested_alternatives_is_found_in_linear_time(sql):
     for inner, expected in [("n::TEXT", "5"), ("n::TEXT::CHAR(2)", "5 ")]:
         value = nested("CASE WHEN n = 1 THEN 'ab' ELSE @ END", 40, inner)
         assert sql.execute(f"SELECT {value} FROM t").fetchall() == [(expected,)]
+
+
+# ---- Chains in which each link uses the previous one twice
+
+JOINED = "SELECT a.n FROM @ a JOIN @ b ON a.n = b.n"
+UNITED = "SELECT n FROM @ UNION SELECT n FROM @"
+CHOSEN = "SELECT CASE WHEN n > 1 THEN n ELSE 0 END AS n FROM @"
+
+
+def with_chain(link: str, length: int = DEPTH, hint: str = "") -> str:
+    """The last CTE is named `last`."""
+    names = ["t", *(f"c{i}" for i in range(1, length)), "last"]
+    return "WITH " + ", ".join(f"{name} AS {hint} ({link.replace('@', used)})" for used, name in zip(names, names[1:]))
+
+
+def aliases(length: int = DEPTH) -> list[str]:
+    return ["n AS a0", *(f"coalesce(a{i}, a{i}) AS a{i + 1}" for i in range(length))]
+
+
+@pytest.mark.parametrize("statement", [
+    f"SELECT {', '.join(aliases())} FROM t",
+    f"SELECT {', '.join(reversed(aliases()))} FROM t WHERE a{DEPTH} = 1",
+    f"CREATE VIEW v AS SELECT {', '.join(aliases())} FROM t",
+    f"SELECT * FROM query('SELECT {', '.join(aliases())} FROM t')",
+    f"SELECT * FROM query('SELECT {nested('nullif(@, 1)')} FROM t')",
+    f"SELECT * FROM {nested('(SELECT *, s.* FROM @ s)', inner='t')}",
+    f"{with_chain('SELECT * FROM @ a, @ b')} SELECT 1 FROM last",
+    f"SELECT * FROM {nested('(SELECT n FROM @ GROUP BY n)', inner='t')}",
+    f"SELECT * FROM {nested('(SELECT max(n) OVER (PARTITION BY n) AS n FROM @)', inner='t')}",
+], ids=range(9))
+def test_chains_of_aliases_stars_and_aggregates_are_rejected(sql, statement):
+    assert sqlstate(sql, statement) == "54001"
+
+
+@pytest.mark.parametrize("statement", [
+    f"{with_chain(JOINED)} SELECT * FROM last LIMIT 1",
+    f"{with_chain(UNITED, hint='NOT MATERIALIZED')} SELECT * FROM last",
+    f"{with_chain(CHOSEN)} SELECT * FROM last WHERE n > 0",
+    f"{with_chain(CHOSEN, hint='MATERIALIZED')} SELECT * FROM last WHERE n > 0",
+    f"{with_chain(CHOSEN + ' GROUP BY 1')} SELECT * FROM last WHERE n > 0",
+    f"{with_chain(CHOSEN + ' UNION SELECT 5')} SELECT * FROM last WHERE n > 0",
+    f"SELECT * FROM {nested(f'({CHOSEN})', inner='t')} WHERE n > 0",
+    f"WITH c AS NOT MATERIALIZED {nested(f'({CHOSEN})', inner='t')} SELECT * FROM c JOIN c d USING (n) WHERE n > 0",
+], ids=range(8))
+def test_chains_that_the_optimizer_would_expand_return_their_rows(sql, statement):
+    assert sql.execute(statement).fetchall() == [(5,)]
+
+
+@pytest.mark.parametrize(("create", "call", "link"), [
+    ("TEMP VIEW NAME AS BODY", "", UNITED),
+    ("TEMP MACRO NAME() AS TABLE BODY", "()", UNITED),
+    ("TEMP MACRO NAME(x) AS TABLE BODY", "(x + x)", "SELECT x FROM @"),
+    pytest.param("VIEW NAME AS BODY", "", UNITED, marks=pytest.mark.full),
+    pytest.param("FUNCTION NAME() RETURNS TABLE (n INT) LANGUAGE sql AS 'BODY'", "()", UNITED, marks=pytest.mark.full),
+])
+def test_chains_of_views_macros_and_functions_are_rejected(sql, create, call, link):
+    prefix, body = "_".join(create.split()[:2]).strip("()").lower().replace("(", ""), "SELECT 5 AS n"
+    for i in range(DEPTH):
+        state = sqlstate(sql, "CREATE " + create.replace("NAME", f"{prefix}{i}").replace("BODY", body))
+        if state:
+            break
+        body = link.replace("@", f"{prefix}{i}{call}")
+    # Not every definition is checked when it is created.
+    assert (state or sqlstate(sql, f"SELECT * FROM {prefix}{i}{call.replace('x', '1')}")) == "54001"
+    assert i >= 8
+
+
+def test_realistic_chains_are_accepted(sql):
+    months = [f"m{i}" for i in range(24)]
+    shares = ", ".join(f"{month} / ({' + '.join(months)}) AS {month}" for month in months)
+    assert sqlstate(sql, f"SELECT {shares} FROM (SELECT {', '.join(f'n AS {m}' for m in months)} FROM t) s") is None
+    assert sqlstate(sql, f"SELECT {', '.join(aliases(8))} FROM t") is None
+    widening = with_chain("SELECT a.*, b.n AS m FROM @ a JOIN @ b USING (n)", 40)
+    assert sql.execute(f"{widening} SELECT n FROM last LIMIT 1").fetchall() == [(5,)]
+    sql.execute(f"CREATE TEMP VIEW long AS SELECT * FROM (VALUES {', '.join(['(1, 2, 3)'] * 8000)}) v")
+    assert sql.execute("SELECT count(*) FROM long").fetchall() == [(8000,)]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["VIEW", "TEMP VIEW"])
+def test_layers_of_dbt_models_are_accepted(sql, kind):
+    """Each model joins two of the previous layer, so the last one expands to 255 views."""
+    names = ["t", "t"]
+    for layer in range(8):
+        model = f"""WITH one AS (SELECT * FROM {names[0]}), other AS (SELECT * FROM {names[1]}),
+            totals AS (SELECT n, count(*) AS c FROM other GROUP BY n),
+            final AS (SELECT coalesce(one.n, totals.n) AS n FROM one LEFT JOIN totals ON one.n = totals.n)
+            SELECT * FROM final"""
+        names = [f"{kind[0].lower()}_model_{layer}_{i}" for i in range(2)]
+        for name in names:
+            sql.execute(f"CREATE {kind} {name} AS {model}")
+    assert sql.execute(f"SELECT * FROM {names[0]} WHERE n > 0 LIMIT 10").fetchall() == [(5,)]

@@ -95,7 +95,7 @@ def compare(sql, graph: str, rng: random.Random, options: str = "") -> int:
 
 
 @pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.full) for seed in range(2, 9))])
-def test_random_queries_equal_their_translation_with_own_writes_and_in_the_past(sql, seed):
+def test_random_queries_equal_their_translation_with_own_writes_and_time_travel(sql, seed):
     rng, graph = random.Random(seed), f"random{seed}"
     create_graph(sql, graph, partitions=1 + seed % 3)
     assert not uses_index(sql, f"SELECT * FROM {cypher(graph, AS_SQL + NEXT, 1)}")

@@ -72,6 +72,8 @@
 #include "tables/table_expressions.h"
 #include "tables/time_travel.h"
 #include "tables/written_rows.h"
+#include "translate/optimizer_limits.h"
+#include "translate/replaced_functions.h"
 #include "translate/row_comparisons.h"
 #include "translate/set_functions.h"
 #include "translate/statement_rules.h"
@@ -303,6 +305,7 @@ class DuckEngine : public contract::Engine {
         connection.context->RunFunctionInTransaction([&] {
             add_builtins(*connection.context);
             add_integer_series(*connection.context);
+            add_pushdown_barrier(*connection.context);
             add_enum_type(*connection.context);
             add_domain_function(*connection.context, log_of, generation_of);
         });
@@ -329,6 +332,8 @@ class DuckEngine : public contract::Engine {
         add_sparql_function(database);
         watch_functions(database);
         add_window_functions(database);
+        connection.context->RunFunctionInTransaction(
+            [&] { wrap_replaced_functions(*connection.context); });
     }
 
     static std::shared_ptr<duckdb::DuckDB> open(const contract::Options& options) {
@@ -359,6 +364,7 @@ class DuckEngine : public contract::Engine {
         register_dynamic_filters(config);
         register_asof_joins(config);
         register_nested_bounds(config);
+        register_optimizer_limits(config);
         register_shortcuts(config);
         register_scan_orders(config);
         register_record_guards(config);

@@ -5,7 +5,9 @@
 #include <set>
 #include <utility>
 
+#include <duckdb/function/table_macro_function.hpp>
 #include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/parsed_data/create_macro_info.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/statement/copy_statement.hpp>
@@ -37,6 +39,7 @@
 #include "translate/operand_types.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
+#include "translate/replaced_functions.h"
 #include "types/literals.h"
 #include "usertypes/type_lookup.h"
 
@@ -138,10 +141,7 @@ TableTree subquery_of(duckdb::vector<ExpressionTree> outputs, TableTree from) {
 
 /// Replaces a table function with `rows`, keeping its aliases and WITH ORDINALITY.
 TableTree in_place_of(const duckdb::TableFunctionRef& function, TableTree rows) {
-    if (function.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
-        rows = subquery_of(
-            duckdb::Parser::ParseExpressionList("*, row_number() OVER () AS ordinality"),
-            std::move(rows));
+    rows = with_ordinality_of(function, std::move(rows));
     rows->alias = function.alias;
     rows->column_name_alias = function.column_name_alias;
     return rows;
@@ -279,6 +279,8 @@ class Resolver {
                 resolve_join(table->Cast<duckdb::JoinRef>());
         };
         walk_.visit(statement);
+        if (statement.type == duckdb::StatementType::CREATE_STATEMENT)
+            resolve_macro_bodies(*statement.Cast<duckdb::CreateStatement>().info);
         if (has_row_places_) in_transaction(context_, [&] { rewrite_ctids(context_, statement); });
         if (!name_columns_.empty()) type_lists_of_names(statement, name_columns_);
         if (!has_vectors_) return;
@@ -332,12 +334,12 @@ class Resolver {
         leave_out_schema(*ref.function);
         const auto& function = ref.function->Cast<FunctionExpression>();
         const std::string& name = function.function_name;
-        if (!function.schema.empty()) return;
+        if (!function.schema.empty()) return number_macro_rows(table);
         const bool is_of_lists = name == "unnest" && function.children.size() > 1 &&
                                  std::ranges::none_of(function.children, [](const auto& list) {
                                      return list->HasAlias();
                                  });
-        // DuckDB supports neither a default alias nor ordinality for a table macro.
+        // DuckDB has no default alias for a table macro.
         if (ref.alias.empty()) ref.alias = column_name(function);
         using enum duckdb::CatalogType;
         bool takes_alias = false;
@@ -346,11 +348,37 @@ class Resolver {
         if (is_of_lists ||
             (kind == INVALID && find_function(SCALAR_FUNCTION_ENTRY, name) != INVALID)) {
             table = as_subquery(ref);
-        } else if (kind == TABLE_MACRO_ENTRY &&
-                   ref.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY) {
-            auto macro = duckdb::make_uniq<duckdb::TableFunctionRef>();
-            macro->function = std::move(ref.function);
-            table = in_place_of(ref, std::move(macro));
+        } else {
+            number_macro_rows(table);
+        }
+    }
+
+    /// DuckDB ignores WITH ORDINALITY for a table macro.
+    void number_macro_rows(TableTree& table) {
+        if (table->type != TableReferenceType::TABLE_FUNCTION) return;
+        auto& ref = table->Cast<duckdb::TableFunctionRef>();
+        if (ref.with_ordinality != duckdb::OrdinalityType::WITH_ORDINALITY ||
+            ref.function->GetExpressionClass() != ExpressionClass::FUNCTION ||
+            find_function(duckdb::CatalogType::TABLE_FUNCTION_ENTRY,
+                          ref.function->Cast<FunctionExpression>().function_name) !=
+                duckdb::CatalogType::TABLE_MACRO_ENTRY)
+            return;
+        auto macro = duckdb::make_uniq<duckdb::TableFunctionRef>();
+        macro->function = std::move(ref.function);
+        table = in_place_of(ref, std::move(macro));
+    }
+
+    /// `StatementWalk` does not visit the body of a temporary table macro.
+    void resolve_macro_bodies(duckdb::CreateInfo& created) {
+        if (created.type != duckdb::CatalogType::TABLE_MACRO_ENTRY) return;
+        StatementWalk walk;
+        walk.at_table = [this](TableTree& table) { number_macro_rows(table); };
+        for (const auto& macro : created.Cast<duckdb::CreateMacroInfo>().macros) {
+            if (macro->type != duckdb::MacroType::TABLE_MACRO) continue;
+            QueryTree& body = macro->Cast<duckdb::TableMacroFunction>().query_node;
+            const auto statement = statement_of(std::move(body));
+            walk.visit(*statement);
+            body = std::move(statement->node);
         }
     }
 

@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <tuple>
 #include <utility>
 
 #include <duckdb/catalog/catalog_entry/scalar_macro_catalog_entry.hpp>
+#include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
 #include <duckdb/function/scalar_macro_function.hpp>
+#include <duckdb/function/table_macro_function.hpp>
 #include <duckdb/parser/constraints/check_constraint.hpp>
 #include <duckdb/parser/expression/list.hpp>
 #include <duckdb/parser/parsed_data/alter_table_info.hpp>
@@ -15,6 +16,8 @@
 #include <duckdb/parser/parsed_data/create_macro_info.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/statement/alter_statement.hpp>
+#include <duckdb/parser/statement/call_statement.hpp>
+#include <duckdb/parser/tableref/table_function_ref.hpp>
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
@@ -22,6 +25,7 @@
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "translate/chain_limit.h"
 
 namespace dlog::duck {
 namespace {
@@ -34,6 +38,8 @@ constexpr std::size_t kExpansionFactorMax = 16;
 constexpr std::size_t kExtraNodesMax = 20'000;
 constexpr std::size_t kExtraTokensMax = 50'000;
 constexpr std::size_t kMacroDepthMax = 64;
+/// Planning a table in FROM costs as much as so many nodes of an expression.
+constexpr std::size_t kTableNodes = 8;
 
 [[noreturn]] void reject_expansion() {
     raise(sqlstate::kStatementTooComplex, "the expression is nested too deeply",
@@ -199,6 +205,10 @@ void measure_created(ExpansionMeter& meter, duckdb::CreateInfo& info) {
         for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros)
             if (macro->type == duckdb::MacroType::SCALAR_MACRO)
                 meter.add(*macro->Cast<duckdb::ScalarMacroFunction>().expression);
+    } else if (info.type == duckdb::CatalogType::TABLE_MACRO_ENTRY) {
+        for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros)
+            if (macro->type == duckdb::MacroType::TABLE_MACRO)
+                meter.add(*macro->Cast<duckdb::TableMacroFunction>().query_node);
     }
 }
 
@@ -213,12 +223,14 @@ void measure_altered(ExpansionMeter& meter, duckdb::AlterTableInfo& info) {
             meter.add(*value);
 }
 
-/// Measures the expressions in the definition of a temporary table, index or macro, which
-/// `StatementWalk` does not visit.
+/// Measures the expressions in the definition of a temporary table, index or macro, and in CALL,
+/// which `StatementWalk` does not visit.
 void measure_definitions(ExpansionMeter& meter, duckdb::SQLStatement& statement) {
     using enum duckdb::StatementType;
     if (statement.type == EXPLAIN_STATEMENT)
         measure_definitions(meter, *statement.Cast<duckdb::ExplainStatement>().stmt);
+    if (statement.type == CALL_STATEMENT)
+        meter.add(*statement.Cast<duckdb::CallStatement>().function);
     if (statement.type == CREATE_STATEMENT)
         measure_created(meter, *statement.Cast<duckdb::CreateStatement>().info);
     if (statement.type != ALTER_STATEMENT) return;
@@ -238,21 +250,40 @@ void check_parser_copies(std::string_view sql) {
 
 void ExpansionMeter::add(ParsedExpression& expression) {
     count(expression, 1);
-    check();
+    if (is_excessive()) reject_expansion();
 }
 
 void ExpansionMeter::add(duckdb::QueryNode& query) {
     count(query, 1);
-    check();
+    if (is_excessive()) reject_chain();
 }
 
-void ExpansionMeter::check() const {
-    if (expanded_ > kExtraNodesMax + kExpansionFactorMax * written_) reject_expansion();
+void ExpansionMeter::add(duckdb::TableRef& table) {
+    count_table(table, 1);
+    if (table.type == duckdb::TableReferenceType::TABLE_FUNCTION)
+        count(*table.Cast<duckdb::TableFunctionRef>().function, 1);
+    if (is_excessive()) reject_chain();
+}
+
+bool ExpansionMeter::is_excessive() const {
+    return expanded_ > kExtraNodesMax + kExpansionFactorMax * written_;
 }
 
 void ExpansionMeter::count(duckdb::QueryNode& query, std::size_t instances) {
     duckdb::ParsedExpressionIterator::EnumerateQueryNodeChildren(
-        query, [&](ExpressionTree& part) { count(*part, instances); });
+        query, [&](ExpressionTree& part) { count(*part, instances); },
+        [&](duckdb::TableRef& table) { count_table(table, instances); });
+}
+
+void ExpansionMeter::count_table(duckdb::TableRef& table, std::size_t instances) {
+    if (context_ == nullptr) return;
+    std::size_t node_count = kTableNodes;
+    if (table.type == duckdb::TableReferenceType::BASE_TABLE)
+        node_count += find_temporary(duckdb::CatalogType::TABLE_ENTRY,
+                                     table.Cast<duckdb::BaseTableRef>().table_name)
+                          .node_count;
+    ++written_;
+    expanded_ += capped_product(instances, node_count);
 }
 
 void ExpansionMeter::count(ParsedExpression& expression, std::size_t instances) {
@@ -294,33 +325,59 @@ ExpansionMeter::Macro ExpansionMeter::find_macro(const std::string& name) {
         if (equal_ignoring_case(builtin.name, name))
             return {kBuiltinMacroNodes, {builtin.copies.begin(), builtin.copies.end()}};
     if (context_ == nullptr) return {};
+    // A scalar macro and a table macro may have the same name.
+    Macro macro = find_temporary(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name);
+    const Macro table = find_temporary(duckdb::CatalogType::TABLE_FUNCTION_ENTRY, name);
+    macro.node_count += table.node_count;
+    macro.copies.resize(std::max(macro.copies.size(), table.copies.size()));
+    for (std::size_t i = 0; i < table.copies.size(); ++i) macro.copies[i] += table.copies[i];
+    return macro;
+}
+
+ExpansionMeter::Macro ExpansionMeter::find_temporary(duckdb::CatalogType type,
+                                                     const std::string& name) {
     // A recursive macro finds this empty entry. DuckDB's depth limit stops its expansion.
-    if (const auto [known, is_new] = temporary_macros_.try_emplace(name); !is_new)
+    if (const auto [known, is_new] = temporary_objects_[type].try_emplace(name); !is_new)
         return known->second;
-    const auto entry =
-        duckdb::Catalog::GetCatalog(*context_, TEMP_CATALOG)
-            .GetEntry(*context_, DEFAULT_SCHEMA, {duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name},
-                      duckdb::OnEntryNotFound::RETURN_NULL);
-    if (!entry || entry->type != duckdb::CatalogType::MACRO_ENTRY) return {};
-    if (++macro_depth_ > kMacroDepthMax) reject_expansion();
-    const auto outer = std::tuple(written_, expanded_, std::move(at_node));
+    auto entry = duckdb::Catalog::GetCatalog(*context_, TEMP_CATALOG)
+                     .GetEntry(*context_, DEFAULT_SCHEMA, {type, name},
+                               duckdb::OnEntryNotFound::RETURN_NULL);
+    using enum duckdb::CatalogType;
+    if (!entry || (entry->type != VIEW_ENTRY && entry->type != MACRO_ENTRY &&
+                   entry->type != TABLE_MACRO_ENTRY))
+        return {};
+    if (++macro_depth_ > kMacroDepthMax) reject_chain();
+    const std::size_t outer_written = written_;
+    const std::size_t outer_expanded = expanded_;
+    auto outer_at_node = std::exchange(at_node, nullptr);
     Macro macro;
-    for (const auto& overload : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros) {
-        const auto& parameters = overload->parameters;
-        macro.copies.resize(std::max(macro.copies.size(), parameters.size()));
-        at_node = [&](const ParsedExpression& part, std::size_t instances) {
-            if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
-            for (std::size_t i = 0; i < parameters.size(); ++i)
-                if (equal_ignoring_case(part.Cast<duckdb::ColumnRefExpression>().GetColumnName(),
-                                        parameters[i]->GetName()))
-                    macro.copies[i] += instances;
-        };
-        count(*overload->Cast<duckdb::ScalarMacroFunction>().expression, 1);
-    }
-    macro.node_count = expanded_ - std::get<1>(outer);
-    std::tie(written_, expanded_, at_node) = outer;
+    if (entry->type == VIEW_ENTRY)
+        count(*entry->Cast<duckdb::ViewCatalogEntry>().GetQuery().node, 1);
+    else
+        for (const auto& overload : entry->Cast<duckdb::MacroCatalogEntry>().macros)
+            count_overload(*overload, macro);
+    macro.node_count = std::exchange(expanded_, outer_expanded) - outer_expanded;
+    // The text of a query counts as written once, so that a long view can be used.
+    if (entry->type == MACRO_ENTRY) written_ = outer_written;
+    at_node = std::move(outer_at_node);
     --macro_depth_;
-    return temporary_macros_[name] = std::move(macro);
+    return temporary_objects_[type][name] = std::move(macro);
+}
+
+void ExpansionMeter::count_overload(duckdb::MacroFunction& overload, Macro& macro) {
+    const auto& parameters = overload.parameters;
+    macro.copies.resize(std::max(macro.copies.size(), parameters.size()));
+    at_node = [&](const ParsedExpression& part, std::size_t instances) {
+        if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
+        for (std::size_t i = 0; i < parameters.size(); ++i)
+            if (equal_ignoring_case(part.Cast<duckdb::ColumnRefExpression>().GetColumnName(),
+                                    parameters[i]->GetName()))
+                macro.copies[i] += instances;
+    };
+    if (overload.type == duckdb::MacroType::SCALAR_MACRO)
+        count(*overload.Cast<duckdb::ScalarMacroFunction>().expression, 1);
+    else
+        count(*overload.Cast<duckdb::TableMacroFunction>().query_node, 1);
 }
 
 void check_temporary_objects(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
@@ -328,19 +385,22 @@ void check_temporary_objects(duckdb::ClientContext& context, duckdb::SQLStatemen
     duckdb::CreateInfo* const created = statement.type == duckdb::StatementType::CREATE_STATEMENT
                                             ? statement.Cast<duckdb::CreateStatement>().info.get()
                                             : nullptr;
-    const bool is_macro = created != nullptr && created->type == duckdb::CatalogType::MACRO_ENTRY;
-    if (is_macro) context.registered_state->GetOrCreate<duckdb::ClientContextState>(kHasMacros);
+    using enum duckdb::CatalogType;
+    if (created != nullptr && (created->type == MACRO_ENTRY || created->type == TABLE_MACRO_ENTRY ||
+                               created->type == VIEW_ENTRY))
+        context.registered_state->GetOrCreate<duckdb::ClientContextState>(kHasMacros);
     if (!context.registered_state->Get<duckdb::ClientContextState>(kHasMacros)) {
         ExpansionMeter meter;
         return measure_definitions(meter, statement);
     }
     context.RunFunctionInTransaction([&] {
+        ExpansionMeter meter(&context);
         StatementWalk walk;
         walk.at_expression = [&](const ExpressionTree& part) {
             ExpansionMeter(&context).add(*part);
         };
+        walk.at_table = [&](const TableTree& table) { meter.add(*table); };
         walk.visit(statement);
-        ExpansionMeter meter(&context);
         measure_definitions(meter, statement);
     });
 }

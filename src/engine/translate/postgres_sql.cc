@@ -17,6 +17,7 @@
 #include "builtins/operator_syntax.h"
 #include "duck/sql_trees.h"
 #include "functions/builtin.h"
+#include "translate/chain_limit.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
 #include "translate/postgres_calls.h"
@@ -240,8 +241,11 @@ class Translator {
     }
 
     void visit(duckdb::CommonTableExpressionMap& tables) {
-        for (const auto& [name, table] : tables.map)
-            if (table->query) visit(*table->query->node, &table->aliases);
+        for (const auto& [name, table] : tables.map) {
+            if (!table->query) continue;
+            visit(*table->query->node, &table->aliases);
+            chains_.add_cte(name, *table->query->node);
+        }
     }
 
     void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr) {
@@ -256,6 +260,7 @@ class Translator {
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);
+            chains_.add_select(select);
         } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
             for (const auto& part : query.Cast<duckdb::SetOperationNode>().children)
                 visit(*part, std::exchange(aliases, nullptr));
@@ -403,6 +408,7 @@ class Translator {
     /// The number of expressions around the one that is being visited.
     std::size_t depth_ = 0;
     ExpansionMeter expansion_;
+    ChainMeter chains_;
 };
 
 /// `parse_with_keyword_retry` may have quoted keywords in `parsed`. Returns the user's text with

@@ -1,0 +1,15 @@
+/// Keeps DuckDB's optimizer, which cannot be cancelled, from enlarging a plan exponentially. The
+/// results stay the same.
+#pragma once
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// Limits the inlining of CTEs, and the pushdown of filters through a chain of subqueries.
+void register_optimizer_limits(duckdb::DBConfig& config);
+
+/// Registers the function that stops a pushdown. Needs a transaction.
+void add_pushdown_barrier(duckdb::ClientContext& context);
+
+}  // namespace dlog::duck
