@@ -19,7 +19,18 @@ constexpr std::array<std::pair<char, char>, 6> kEscapes = {
 constexpr std::string_view kEndMark = "\\.";
 constexpr std::size_t kLineBytesMax = std::size_t{64} << 20;
 
+/// Whether the text has no control character, and neither of these two. The loop has no branch, so
+/// that the compiler vectorizes it.
+bool is_plain_copy_text(std::string_view text, char one, char other) {
+    unsigned char is_special = 0;
+    for (const char c : text)
+        is_special |= static_cast<unsigned char>(static_cast<unsigned char>(c) < ' ' || c == one ||
+                                                 c == other);
+    return is_special == 0;
+}
+
 void write_escaped(wire::Output& output, std::string_view text, char delimiter) {
+    if (is_plain_copy_text(text, '\\', delimiter)) return output.text(text);
     for (const char c : text) {
         const auto* const escape = std::ranges::find(kEscapes, c, &std::pair<char, char>::first);
         const bool is_named = escape != kEscapes.end();
@@ -32,7 +43,7 @@ void write_csv(wire::Output& output, std::string_view text, const CopyFormat& fo
     const char special[] = {format.delimiter, format.quote, '\n', '\r'};
     const bool needs_quotes =
         text == format.null || text == kEndMark ||
-        text.find_first_of(std::string_view(special, sizeof(special))) != std::string_view::npos;
+        std::ranges::any_of(special, [&](char c) { return text.contains(c); });
     if (!needs_quotes) {
         output.text(text);
         return;
@@ -119,6 +130,11 @@ contract::Result<void> write_copy_row(wire::Output& output,
 }
 
 std::size_t CopyReader::find_line_end() {
+    // The usual line has no quote or escape. Searching for single characters is many times faster.
+    const std::string_view rest = std::string_view(unread_).substr(looked_);
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    if (!is_quoted_)
+        looked_ += std::min(line.size(), line.find(format_.is_csv ? format_.quote : '\\'));
     for (; looked_ < unread_.size(); ++looked_) {
         const char c = unread_[looked_];
         if (!format_.is_csv) {
