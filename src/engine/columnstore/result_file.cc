@@ -8,6 +8,7 @@
 #include <duckdb/common/arrow/arrow_converter.hpp>
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/main/client_data.hpp>
+#include <duckdb/storage/buffer_manager.hpp>
 
 #include "columnstore/arrow_stream.h"
 #include "types/jsonb_type.h"
@@ -116,8 +117,13 @@ class ParquetWriter final : public FileWriter {
         });
     }
 
-    /// DuckDB's default row group size, with a byte limit for large rows.
-    Group group_max() const override { return {.rows = 122'880, .bytes = 16 << 20}; }
+    /// DuckDB's default row group size, with a byte limit for large rows. Encoding a group takes
+    /// several times its size in buffers that DuckDB does not track.
+    Group group_max() const override {
+        const std::size_t memory_bytes =
+            duckdb::BufferManager::GetBufferManager(*context_.db).GetMaxMemory();
+        return {.rows = 122'880, .bytes = std::min<std::size_t>(16 << 20, memory_bytes / 32)};
+    }
     void write(duckdb::unique_ptr<duckdb::ColumnDataCollection> group) override {
         const auto prepared =
             function_->prepare_batch(context_, *bound_, *state_, std::move(group));

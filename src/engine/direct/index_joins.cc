@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "duck/spilled_inserts.h"
 #include "operators/fixed_values.h"
 #include "operators/join_conditions.h"
 #include "operators/keyed_scan.h"
@@ -67,6 +68,9 @@ class IndexJoin {
         }
         auto first = choose_first();
         if (!first && tables_.size() == 1) return nullptr;
+        const SpilledInserts& spilled = LogTransaction::of(context_, tables_[0]->catalog).spilled();
+        for (const KeyedTable* const table : tables_)
+            if (spilled.prefers_scan(*table->topic())) return nullptr;
         take_snapshots();
         if (!first) first = choose_small_table();
         if (!first || !choose_order(*first)) return nullptr;

@@ -16,6 +16,7 @@
 #include "documents/path_cache.h"
 #include "documents/path_function.h"
 #include "duck/plan_expressions.h"
+#include "duck/spilled_inserts.h"
 #include "operators/fixed_values.h"
 #include "rowstore/store_snapshots.h"
 #include "tables/transaction.h"
@@ -202,6 +203,7 @@ void use_cached_paths(duckdb::ClientContext& context, duckdb::LogicalGet& scan,
     const auto& data = scan.bind_data->Cast<KeyedScanData>();
     // A row that the transaction has written has no offset of its own yet.
     auto& transaction = LogTransaction::of(context, data.table.ParentCatalog());
+    if (!data.at && transaction.spilled().prefers_scan(*data.table.topic())) return;
     if (!data.at && !transaction.changes(data.table.topic()).all().empty()) return;
     // Such a statement reads one row, and takes a snapshot of only its partition.
     if (above.back()->type == Operator::LOGICAL_FILTER && !data.table.key_columns().empty() &&

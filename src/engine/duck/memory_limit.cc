@@ -8,6 +8,7 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/resident_memory.h"
 
 namespace dlog::duck {
 namespace {
@@ -50,6 +51,7 @@ template <bool is_value>
 data_ptr_t allocate(duckdb::PrivateAllocatorData* /*data*/, idx_t size) {
     if (is_value) check_value_size(size);
     reserve_large_bytes(size);
+    note_allocation(size);
     try {
         return duckdb::Allocator::DefaultAllocate(nullptr, size);
     } catch (...) {
@@ -68,6 +70,7 @@ data_ptr_t reallocate(duckdb::PrivateAllocatorData* /*data*/, data_ptr_t block, 
                       idx_t size) {
     if (is_value) check_value_size(size);
     reserve_large_bytes(size);
+    note_allocation(size);
     const data_ptr_t moved = duckdb::Allocator::DefaultReallocate(nullptr, block, old_size, size);
     give_back(moved == nullptr ? size : old_size);
     return moved;

@@ -2,8 +2,10 @@
 ///
 /// 1. A load into a table that the transaction has not otherwise written adds its rows here instead
 ///    of to the write set. It ends with a search for duplicate keys.
-/// 2. Any other use of the table's write set first moves the rows into it (`restore`).
-/// 3. COMMIT writes the remaining rows in the same way as those of a write set (`take`).
+/// 2. A query reads the rows where they are if there are many (`scan`).
+/// 3. Any other use of the table's write set first moves the rows into it (`restore`). They then
+///    count against DuckDB's memory limit, and the statement fails if they do not fit.
+/// 4. COMMIT writes the remaining rows in the same way as those of a write set (`take`).
 ///
 /// No row reaches the log before COMMIT, so a load is as atomic as any other write.
 #pragma once
@@ -12,6 +14,8 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,9 +31,15 @@ namespace dlog::duck {
 /// A list of records, each with a key and a value. Its functions may throw.
 class SpilledRows {
   public:
+    /// The memory of a row in a write set, without its key and value.
+    static constexpr std::size_t kRowBytes = 200;
+
     explicit SpilledRows(duckdb::ClientContext& context) : stream_(context) {}
 
+    [[nodiscard]] std::size_t count() const { return count_; }
     [[nodiscard]] std::size_t bytes() const { return stream_.size(); }
+    /// Returns the approximate memory that the rows would take in a write set.
+    [[nodiscard]] std::size_t restored_bytes() const { return bytes() + count_ * kRowBytes; }
     void add(std::string_view key, std::string_view value);
     /// Reads the record at a byte position, and returns the next one's. The first is at 0, and the
     /// end at `bytes()`. `value` may be null.
@@ -38,15 +48,53 @@ class SpilledRows {
 
   private:
     SpillStream stream_;
+    std::size_t count_ = 0;
 };
 
-/// Belongs to a transaction. Not thread-safe; its functions may throw.
+/// The memory that the rows of loads take in a transaction's write sets. It is reserved from
+/// DuckDB, whose database must outlive this object. Not thread-safe.
+class LoadMemory {
+  public:
+    using BytesByStep = std::map<contract::Step, std::size_t>;
+
+    LoadMemory() = default;
+    LoadMemory(const LoadMemory&) = delete;
+    LoadMemory& operator=(const LoadMemory&) = delete;
+    ~LoadMemory() { roll_back_to(0); }
+
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+    /// Throws 53200 if the loads of all transactions would leave too little for other statements.
+    void add(duckdb::ClientContext& context, const contract::Topic& topic,
+             const BytesByStep& added);
+    void roll_back_to(contract::Step step);
+    void release_savepoints();
+
+  private:
+    duckdb::BufferManager* buffers_ = nullptr;
+    BytesByStep bytes_by_step_;
+    std::size_t bytes_ = 0;
+    std::size_t reserved_bytes_ = 0;
+};
+
+/// Belongs to a transaction; its functions may throw. The threads of one statement may call `add`,
+/// `reserve`, `restore`, `has`, `prefers_scan` and `scan` concurrently.
 class SpilledInserts {
   public:
     using Restore = std::function<void(contract::Step step, std::string key, std::string value)>;
 
-    /// The memory of a row in a write set, without its key and value.
-    static constexpr std::size_t kRowBytes = 200;
+    /// Reads a table's rows in order, even if they are restored meanwhile.
+    class Scan {
+      public:
+        /// Returns false at the end.
+        [[nodiscard]] bool next(std::string& key, std::string& value);
+
+      private:
+        friend class SpilledInserts;
+        std::mutex* mutex_ = nullptr;
+        std::deque<std::shared_ptr<SpilledRows>> segments_;
+        std::size_t position_ = 0;
+    };
+
     /// A load is a statement whose rows take at least this much memory.
     [[nodiscard]] static std::size_t load_bytes_min(duckdb::ClientContext& context);
 
@@ -67,7 +115,16 @@ class SpilledInserts {
     [[nodiscard]] std::optional<std::string> check(duckdb::ClientContext& context,
                                                    const contract::Topic& topic);
 
-    /// Removes the table's rows, in order. They may include duplicates of an unfinished load.
+    /// Whether a query should use `scan`, because restoring the rows would take much memory.
+    [[nodiscard]] bool prefers_scan(const contract::Topic& topic) const;
+    /// Returns nothing unless these are all of the table's changes, and its loads are finished.
+    [[nodiscard]] std::optional<Scan> scan(const contract::Topic& topic);
+
+    /// Counts the memory of a load whose rows go directly to the write set.
+    void reserve(duckdb::ClientContext& context, const contract::Topic& topic, contract::Step step,
+                 const SpilledRows& rows);
+    /// Removes the table's rows, in order. They may include duplicates of an unfinished load. If
+    /// the statement is cancelled, the next call continues with the remaining rows.
     void restore(const contract::Topic& topic, const Restore& use);
     /// Removes and returns some rows of one table, or none at the end. All loads must be finished.
     [[nodiscard]] std::vector<contract::NewRecord> take();
@@ -79,20 +136,25 @@ class SpilledInserts {
   private:
     /// The rows of one INSERT.
     struct Segment {
-        SpilledRows rows;
+        std::shared_ptr<SpilledRows> rows;
         contract::Step step = 0;
-        std::size_t row_count = 0;
         bool is_checked = false;
+        /// Whether `memory_` includes the rows.
+        bool is_counted = false;
         /// The position of the first row that has not been removed.
         std::size_t next = 0;
     };
     struct Table {
         contract::TopicPtr topic;
+        /// The transaction's own.
+        duckdb::ClientContext* context = nullptr;
         /// The hash of each row's key, so that `check` need not read the rows several times.
         SpillStream hashes;
         /// Never empty.
         std::deque<Segment> segments = {};
         bool is_whole = true;
+
+        [[nodiscard]] bool can_scan() const { return is_whole && segments.back().is_checked; }
     };
     using Tables = std::map<std::string, Table>;
 
@@ -102,7 +164,9 @@ class SpilledInserts {
     /// Returns a duplicate among the keys with this hash.
     [[nodiscard]] static std::optional<std::string> find_duplicate(Table& table, std::size_t hash);
 
+    mutable std::mutex mutex_;
     Tables tables_;  ///< by topic id
+    LoadMemory memory_;
 };
 
 }  // namespace dlog::duck

@@ -23,6 +23,7 @@
 #include "duck/memory_limit.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
+#include "duck/spilled_sorts.h"
 #include "external/copy_statement.h"
 #include "external/external_scan.h"
 #include "external/external_statement.h"
@@ -149,10 +150,12 @@ class DuckEngine : public contract::Engine {
                                                      std::move(log), user);
         if (column_maintainer_) session->state().columns = columns_;
         if (segments_) session->context().registered_state->Insert(SegmentStore::kName, segments_);
-        // A bulk load is a commit that fills a row group.
+        // DuckDB does not count the strings in this buffer, which can take many times its size.
+        duckdb::idx_t& result_bytes = session->context().config.streaming_buffer_size;
+        result_bytes = std::min<duckdb::idx_t>(result_bytes, options_.memory_bytes / 1024);
         session->state().on_written = [this, log = session->state().log](const std::string& id,
                                                                          std::int64_t count) {
-            if (count >= options_.column_group_rows) note_load(*log, id, count);
+            if (completes_load(id, count)) note_load(*log, id, count);
         };
         return session;
     }
@@ -228,6 +231,18 @@ class DuckEngine : public contract::Engine {
         views_ = make_views();
     }
 
+    /// A bulk load is one commit that fills a row group, or several large ones that do together.
+    bool completes_load(const std::string& topic_id, std::int64_t count) {
+        constexpr std::int64_t kCommitsMax = 16;
+        constexpr std::size_t kTopicsMax = 1024;
+        if (count * kCommitsMax < options_.column_group_rows) return false;
+        const std::lock_guard lock(mutex_);
+        if (partial_loads_.size() >= kTopicsMax) partial_loads_.clear();
+        if ((partial_loads_[topic_id] += count) < options_.column_group_rows) return false;
+        partial_loads_.erase(topic_id);
+        return true;
+    }
+
     /// Lets the background threads prepare the topic for its first query after a bulk load.
     void note_load(contract::Log& log, const std::string& topic_id, std::int64_t count) {
         const auto topics = log.topics().value_or(std::vector<contract::TopicPtr>());
@@ -237,7 +252,7 @@ class DuckEngine : public contract::Engine {
         if ((*topic)->is_keyed()) {
             const std::lock_guard lock(mutex_);
             loaded_tables_[topic_id] = *topic;
-        } else if (column_maintainer_) {
+        } else if (column_maintainer_ && count >= options_.column_group_rows) {
             columns_->note_load(topic_id, count);
         }
     }
@@ -365,6 +380,7 @@ class DuckEngine : public contract::Engine {
         register_keyed_tables(config, with_document_passes(search_passes([](contract::Log& log) {
                                   return dynamic_cast<PinnedLog*>(&log) != nullptr;
                               })));
+        register_spilled_sorts(config);
         config.options.load_extensions = false;
         auto database =
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);
@@ -404,6 +420,8 @@ class DuckEngine : public contract::Engine {
     std::shared_ptr<RowStores> views_;
     /// By id: the keyed tables whose row stores `refresh_table` has yet to open after a bulk load.
     std::map<std::string, contract::TopicPtr> loaded_tables_;
+    /// By topic id: the records of the large commits since the last bulk load.
+    std::map<std::string, std::int64_t> partial_loads_;
     std::shared_ptr<ColumnStore> columns_;
     duckdb::shared_ptr<SegmentStore> segments_;
     std::unique_ptr<contract::ColumnMaintainer> column_maintainer_;

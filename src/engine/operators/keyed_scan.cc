@@ -19,6 +19,7 @@
 #include "base/sorted.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
+#include "duck/spilled_inserts.h"
 #include "operators/assigned_values.h"
 #include "operators/fixed_values.h"
 #include "operators/index_scan.h"
@@ -70,10 +71,14 @@ struct ChangesData : duckdb::TableFunctionData {
 };
 
 struct ChangesState : duckdb::GlobalTableFunctionState {
-    ChangesState(ClientContext& context, KeyedTable& table, const Changes& all)
-        : rows(context, table), changes(all.all()) {}
+    ChangesState(ClientContext& context, KeyedTable& table, LogTransaction& transaction)
+        : rows(context, table),
+          spilled(transaction.spilled().scan(*table.topic())),
+          changes(spilled ? nullptr : &transaction.changes(table.topic()).all()) {}
     KeyedRows rows;
-    const std::vector<RowChange>& changes;
+    /// Exactly one of these two is set.
+    std::optional<SpilledInserts::Scan> spilled;
+    const std::vector<RowChange>* changes;
     std::size_t next = 0;
 };
 
@@ -91,15 +96,20 @@ duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_changes(
     ClientContext& context, duckdb::TableFunctionInitInput& input) {
     KeyedTable& table = input.bind_data->Cast<ChangesData>().table;
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
-    return duckdb::make_uniq<ChangesState>(context, table, transaction.changes(table.topic()));
+    return duckdb::make_uniq<ChangesState>(context, table, transaction);
 }
 
 void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
                   duckdb::DataChunk& out) {
     auto& state = input.global_state->Cast<ChangesState>();
     state.rows.clear();
-    for (; state.next < state.changes.size() && !state.rows.is_full(); ++state.next) {
-        const RowChange& change = state.changes[state.next];
+    std::string key;
+    std::string value;
+    while (state.spilled && !state.rows.is_full() && state.spilled->next(key, value))
+        state.rows.add({.offset = contract::kNoRecord, .key = key, .value = value});
+    while (state.changes != nullptr && state.next < state.changes->size() &&
+           !state.rows.is_full()) {
+        const RowChange& change = (*state.changes)[state.next++];
         contract::Record record{.offset = change.expected, .key = change.key};
         if (change.value) record.value = *change.value;
         state.rows.add(record, change.misplaced);
@@ -124,7 +134,10 @@ std::string rows_for(ClientContext& context, const KeyedScanData& scan,
                      std::span<const std::int32_t> partitions) {
     const std::string rows = rows_before(snapshot_stores(context, scan.table, scan.at, partitions));
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
-    if (scan.at || transaction.changes(scan.table.topic()).all().empty()) return rows;
+    const contract::TopicPtr& topic = scan.table.topic();
+    if (scan.at ||
+        (!transaction.spilled().prefers_scan(*topic) && transaction.changes(topic).all().empty()))
+        return rows;
     const std::string changes = std::string(kChangesFunction) + "()";
     // A record that a producer wrote to the wrong partition can have the same key as a row in
     // another partition.
@@ -264,14 +277,19 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
                                                      duckdb::LogicalGet& get,
                                                      std::span<LogicalOperator* const> above) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
-    LogTransaction::of(input.context, scan.table.catalog).checks().note_read(scan.table.topic());
+    auto& transaction = LogTransaction::of(input.context, scan.table.catalog);
+    transaction.checks().note_read(scan.table.topic());
     const bool has_filter =
         !above.empty() && above.back()->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
     auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
     if (filter != nullptr) filter->SplitPredicates();
     const std::vector<std::int32_t> partitions = partitions_for(input.context, get, filter);
-    auto result = filter == nullptr ? nullptr : find_by_hash_index(input, get, *filter, partitions);
-    if (!result) result = find_by_order(input, get, above, partitions);
+    // These indexes would move the rows of a large load into memory.
+    const bool uses_indexes = scan.at || !transaction.spilled().prefers_scan(*scan.table.topic());
+    duckdb::unique_ptr<LogicalOperator> result;
+    if (uses_indexes && filter != nullptr)
+        result = find_by_hash_index(input, get, *filter, partitions);
+    if (uses_indexes && !result) result = find_by_order(input, get, above, partitions);
     if (!result) result = passes_of(input).replace_scan(input.context, get, above);
     if (result) return result;
     duckdb::Parser parser;
@@ -488,6 +506,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::idx_t>& columns, bool will_lock) {
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     const contract::TopicPtr& topic = table.topic();
+    if (transaction.spilled().prefers_scan(*topic)) return {.is_known = false};
     const std::string text = record_key_of(table, key);
     const std::int32_t home = home_of(*topic, text);
     const bool is_autocommit = context.transaction.IsAutoCommit();

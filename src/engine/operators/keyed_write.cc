@@ -239,7 +239,7 @@ class RowWriter {
                 if (state.stored && !json.IsNull())
                     value = state.stored->merged(duckdb::StringValue::Get(json), value);
             }
-            state.inserted_bytes += SpilledInserts::kRowBytes + keys[row]->size() + value.size();
+            state.inserted_bytes += SpilledRows::kRowBytes + keys[row]->size() + value.size();
             state.inserted.push_back(
                 {*std::move(keys[row]), contract::kNoRecord, std::move(value)});
         }
@@ -288,7 +288,9 @@ class RowWriter {
         spill(context, state);
         SpilledRows rows = *std::exchange(state.spilled, std::nullopt);
         if (!spilled.has(*topic) && !transaction.changes(topic).all().empty()) {
+            spilled.reserve(context, *topic, transaction.staged().step(), rows);
             for (std::size_t at = 0; at < rows.bytes();) {
+                if (context.IsInterrupted()) throw duckdb::InterruptException();
                 RowChange& row = state.inserted.emplace_back();
                 at = rows.read(at, row.key, &row.value.emplace());
             }

@@ -25,6 +25,7 @@
 #include "contract/column_maintainer.h"
 #include "contract/engine.h"
 #include "duck/freed_memory.h"
+#include "duck/resident_memory.h"
 #include "fulltext/query.h"
 #include "ipc/shm/layout.h"
 #include "ipc/start_options.h"
@@ -81,6 +82,7 @@ std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& opti
     // The sandbox cannot open it later. Nothing of it runs before a statement calls a function.
     if (!options.engine.is_builder) wasm::load_library();
     fulltext::load_library();  // The builder needs it for generated columns.
+    duck::limit_resident_memory(options.engine.memory_bytes);
     bool is_held = sandbox::limit_process(options.process_bytes);
     const bool has_files = sandbox::limit_files(
         {options.engine.spill_dir, options.engine.tables_dir, options.engine.columns_dir});
