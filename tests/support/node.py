@@ -209,6 +209,9 @@ class Node:
             "postgres": f"{self.host}:{self.postgres_port}",
             **self.settings,
         }
+        # Tests set a limit below the minimum so that little data spills.
+        if "sql-memory-bytes" in flags:
+            flags.setdefault("sql-memory-overcommit", "true")
         words = [word for key, value in flags.items() for word in (f"--{key}", value)]
         return [*self.within, str(self.program), "serve", *words]
 

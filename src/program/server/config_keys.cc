@@ -684,9 +684,15 @@ std::vector<ConfigKey> sql_keys() {
          .value_name = "BYTES",
          .documentation = "Memory for SQL statements, divided among the engine processes. Excess "
                           "data spills to the data directory. Lists and strings built by functions "
-                          "may use the same amount again.",
+                          "may use the same amount again. An engine needs at least 256 MiB.",
          .minimum = 64 << 20,
          .maximum = std::int64_t{1} << 50},
+        {.name = "sql.memory.overcommit",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation = "Allows `sql.memory.bytes` below 256 MiB. Data then spills earlier, but "
+                          "an engine can exceed the limit."},
         {.name = "sql.external.directories",
          .type = KeyType::kText,
          .default_value = "",

@@ -46,10 +46,23 @@ std::uint32_t columns_cpu_percent(const Config& config) {
 
 }  // namespace
 
+ConfigResult<void> check_engine_memory(const Config& config) {
+    if (engine_memory_bytes(config, 1) >= kEngineBytesMin ||
+        config.boolean("sql.memory.overcommit"))
+        return {};
+    return std::unexpected(ConfigError{
+        "sql.memory.bytes is less than 256 MiB, which a SQL engine needs to stay within its limit\n"
+        "  increase it, or set sql.memory.overcommit=true to let the engine exceed it"});
+}
+
+std::size_t engine_memory_bytes(const Config& config, std::size_t sharer_count) {
+    const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
+    return std::max(all_bytes / sharer_count, kMemoryMin);
+}
+
 reactor::Command engine_command(const Config& config, std::size_t core_count,
                                 const std::string& privileges, std::size_t sharer_count) {
-    const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
-    const std::size_t memory_bytes = std::max(all_bytes / sharer_count, kMemoryMin);
+    const std::size_t memory_bytes = engine_memory_bytes(config, sharer_count);
     const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
     // Each core needs one service thread and one DuckDB thread. A few more threads copy tables and
     // refresh files.

@@ -10,6 +10,14 @@
 
 namespace dlog::server {
 
+/// An engine with less memory can exceed it, because the program itself takes about 60 MiB.
+inline constexpr std::size_t kEngineBytesMin = std::size_t{256} << 20;
+
+/// Rejects a memory limit that even a single engine could not keep.
+[[nodiscard]] ConfigResult<void> check_engine_memory(const Config& config);
+/// Returns the memory limit of one of this many engines.
+[[nodiscard]] std::size_t engine_memory_bytes(const Config& config, std::size_t sharer_count);
+
 /// Takes the arguments of `supervisor::EngineRunner::start`. The dlog-engine executable is next to
 /// the running program, or in ../lib/dlog once installed.
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,

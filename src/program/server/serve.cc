@@ -413,10 +413,18 @@ port::Task<void> run_on_pool(std::shared_ptr<reactor::WorkerPool> pool,
     });
 }
 
-/// Both arguments must outlive the returned runner.
-supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config) {
-    const auto start = [&reactor, &config](const std::string& privileges,
-                                           std::size_t sharer_count) {
+/// The arguments must outlive the returned runner.
+supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config,
+                                       LogSink& log) {
+    const auto start = [&reactor, &config, &log](const std::string& privileges,
+                                                 std::size_t sharer_count) {
+        if (engine_memory_bytes(config, sharer_count) < kEngineBytesMin &&
+            !config.boolean("sql.memory.overcommit")) {
+            log.warn(
+                "a SQL engine can exceed its share of sql.memory.bytes, which is below 256 MiB: "
+                "increase that setting, or reduce sql.engines.max",
+                {{"shares", std::to_string(sharer_count)}});
+        }
         return reactor.start_process(
             engine_command(config, reactor.core_count(), privileges, sharer_count));
     };
@@ -471,7 +479,7 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
             co_return;
         }
     }
-    supervisor::EngineRunner sql = engine_runner(running->reactor, *config);
+    supervisor::EngineRunner sql = engine_runner(running->reactor, *config, running->log);
     const std::string data_dir = node_config.data_dir;
     const NodeId node_id = node_config.node_id;
     node_config.restart = [running] {
@@ -546,6 +554,10 @@ std::optional<ServeOutcome> serve_once(const Config& config) {
     auto node_config = make_node_config(config);
     if (!node_config) {
         std::fprintf(stderr, "dlog: %s\n", node_config.error().message.c_str());
+        return ServeOutcome::kBadConfig;
+    }
+    if (const auto checked = check_engine_memory(config); !checked) {
+        std::fprintf(stderr, "dlog: %s\n", checked.error().message.c_str());
         return ServeOutcome::kBadConfig;
     }
     auto security = make_security(config, node_config->listeners);
