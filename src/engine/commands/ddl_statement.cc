@@ -159,7 +159,9 @@ class SessionDatabase : public ddl::Database {
     }
     Done copy_rows(const std::string& table, const std::string& query) override {
         const CheckingScope scope(context_, Checking::kWaived);
-        DLOG_TRY_ASSIGN(const auto rows, caught([&] { return run_inner_query(context_, query); }));
+        DLOG_TRY_ASSIGN(const auto rows, caught([&] {
+                            return run_inner_query(context_, query, /*may_spill=*/true);
+                        }));
         return in_transaction([&] {
             KeyedTable* const target = find_keyed_table(context_, "public", table);
             if (target == nullptr) reject(ddl::quoted(table) + " is not a table");

@@ -17,15 +17,21 @@ namespace {
 
 /// A sort of fewer estimated rows keeps DuckDB's operator.
 constexpr duckdb::idx_t kSpilledSortRowsMin = 10'000;
+/// Parallel threads together pin runs of nearly all of DuckDB's memory. With less than this, the
+/// rest is too little for their scans.
+constexpr duckdb::idx_t kParallelSortBytesMin = duckdb::idx_t{256} << 20;
 
 class SpilledSort final : public duckdb::PhysicalOrder {
   public:
-    SpilledSort(duckdb::PhysicalPlan& plan, duckdb::PhysicalOrder& sort)
+    SpilledSort(duckdb::PhysicalPlan& plan, duckdb::PhysicalOrder& sort, bool is_parallel)
         : PhysicalOrder(plan, sort.types, std::move(sort.orders), sort.projections,
-                        sort.estimated_cardinality) {
+                        sort.estimated_cardinality),
+          is_parallel_(is_parallel) {
         children.push_back(sort.children[0]);
     }
 
+    bool ParallelSink() const override { return is_parallel_; }
+    bool ParallelSource() const override { return is_parallel_; }
     duckdb::SinkFinalizeType Finalize(duckdb::Pipeline& pipeline, duckdb::Event& event,
                                       duckdb::ClientContext& context,
                                       duckdb::OperatorSinkFinalizeInput& input) const override {
@@ -36,6 +42,9 @@ class SpilledSort final : public duckdb::PhysicalOrder {
         other.context->config.verify_parallelism = true;
         return PhysicalOrder::Finalize(pipeline, event, *other.context, input);
     }
+
+  private:
+    const bool is_parallel_;
 };
 
 /// Returns the rows of its child, an ORDER BY, which it plans as a `SpilledSort`.
@@ -50,11 +59,14 @@ class LogicalSpilledSort final : public duckdb::LogicalExtensionOperator {
     duckdb::vector<duckdb::ColumnBinding> GetColumnBindings() override {
         return children[0]->GetColumnBindings();
     }
-    duckdb::PhysicalOperator& CreatePlan(duckdb::ClientContext& /*context*/,
+    duckdb::PhysicalOperator& CreatePlan(duckdb::ClientContext& context,
                                          duckdb::PhysicalPlanGenerator& planner) override {
         duckdb::PhysicalOperator& plan = planner.CreatePlan(*children[0]);
         if (plan.type != duckdb::PhysicalOperatorType::ORDER_BY) return plan;
-        return planner.Make<SpilledSort>(plan.Cast<duckdb::PhysicalOrder>());
+        const auto memory_bytes =
+            duckdb::BufferManager::GetBufferManager(*context.db).GetMaxMemory();
+        return planner.Make<SpilledSort>(plan.Cast<duckdb::PhysicalOrder>(),
+                                         memory_bytes >= kParallelSortBytesMin);
     }
 
   protected:

@@ -6,6 +6,8 @@
 
 #include <duckdb/storage/buffer_manager.hpp>
 
+#include "duck/resident_memory.h"
+
 namespace dlog::duck {
 namespace {
 
@@ -45,10 +47,34 @@ std::shared_ptr<const RowIndex> make_index(StoreTable& table, idx_t column) {
                       [](const auto& cells, idx_t row) { return bytes_at(*cells[0], row); });
 }
 
-bool fits(duckdb::ClientContext& context, std::size_t row_count) {
-    const idx_t memory_bytes = duckdb::BufferManager::GetBufferManager(context).GetMaxMemory();
-    return row_count <= UINT32_MAX && row_count * RowIndex::kBuildBytes <= memory_bytes / 2;
-}
+/// Reserves the memory for building a hash index from DuckDB, which evicts cached blocks for it.
+class IndexBuildMemory {
+  public:
+    IndexBuildMemory(duckdb::ClientContext& context, std::size_t row_count)
+        : buffers_(duckdb::BufferManager::GetBufferManager(*context.db)),
+          bytes_(row_count * RowIndex::kBuildBytes) {
+        if (row_count > UINT32_MAX || bytes_ > buffers_.GetMaxMemory() / 2) return;
+        try {
+            buffers_.ReserveMemory(bytes_);
+        } catch (const duckdb::OutOfMemoryException&) {
+            return;
+        }
+        fits_ = true;
+        note_allocation(bytes_);
+    }
+    IndexBuildMemory(const IndexBuildMemory&) = delete;
+    IndexBuildMemory& operator=(const IndexBuildMemory&) = delete;
+    ~IndexBuildMemory() {
+        if (fits_) buffers_.FreeReservedMemory(bytes_);
+    }
+
+    [[nodiscard]] bool fits() const { return fits_; }
+
+  private:
+    duckdb::BufferManager& buffers_;
+    const std::size_t bytes_;
+    bool fits_ = false;
+};
 
 std::uint64_t next_indexes_number() {
     static std::atomic<std::uint64_t> last = 0;
@@ -72,7 +98,8 @@ std::shared_ptr<const RowIndex> StoreIndexes::of(duckdb::ClientContext& context,
     const Wish wish{.name = table.name() + std::to_string(column),
                     .misses = making == Making::kAtOnce ? 0 : row_count / kRowsOfPlan};
     return find_or_make<RowIndex>(context, wish, [&] {
-        return fits(context, row_count) ? make_index(table, column) : nullptr;
+        const IndexBuildMemory memory(context, row_count);
+        return memory.fits() ? make_index(table, column) : nullptr;
     });
 }
 
@@ -114,8 +141,8 @@ std::shared_ptr<const RowIndex> StoreIndexes::of_computed(duckdb::ClientContext&
                                                           StoreTable& table,
                                                           const ComputedValue& value) {
     return find_or_make<RowIndex>(context, {.name = table.name() + " computed " + value.name}, [&] {
-        return fits(context, table.row_id_limit()) ? make_index(table, value.columns, value.at)
-                                                   : nullptr;
+        const IndexBuildMemory memory(context, table.row_id_limit());
+        return memory.fits() ? make_index(table, value.columns, value.at) : nullptr;
     });
 }
 

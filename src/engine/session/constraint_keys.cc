@@ -124,7 +124,8 @@ Keys surplus(const Keys& first, const Keys& second) {
 }
 
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::ClientContext& context,
-                                                                    const std::string& sql) {
+                                                                    const std::string& sql,
+                                                                    bool may_spill) {
     // Check first, because starting a query clears a pending interrupt.
     if (context.IsInterrupted()) throw duckdb::InterruptException();
     const auto session = SessionState::of(context);
@@ -137,7 +138,9 @@ duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::Clie
     parse_with_keyword_retry(parser, written.for_parser());
     DLOG_ASSERT(parser.statements.size() == 1, parser.statements.size());
     written.translate(*parser.statements[0]);
-    auto result = context.Query(std::move(parser.statements[0]), duckdb::QueryParameters(false));
+    duckdb::QueryParameters parameters(false);
+    if (may_spill) parameters.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
+    auto result = context.Query(std::move(parser.statements[0]), parameters);
     if (result->HasError()) result->GetErrorObject().Throw();
     return duckdb::unique_ptr_cast<duckdb::QueryResult, duckdb::MaterializedQueryResult>(
         std::move(result));

@@ -37,8 +37,10 @@ void offer_keys(duckdb::ClientContext& context, const Keys& keys);
 [[nodiscard]] std::string is_among(duckdb::ClientContext& context,
                                    const std::vector<std::string>& expressions, const Keys& keys);
 
-/// Like `run_inner_rows`, but returns DuckDB's columnar result.
+/// Like `run_inner_rows`, but returns DuckDB's columnar result. If it may spill, it must be read
+/// one chunk at a time.
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::ClientContext& context,
-                                                                    const std::string& sql);
+                                                                    const std::string& sql,
+                                                                    bool may_spill = false);
 
 }  // namespace dlog::duck
