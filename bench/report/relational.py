@@ -3,6 +3,8 @@
 import functools
 import pathlib
 import random
+import subprocess
+import zlib
 
 import duckdb
 import tables
@@ -20,7 +22,9 @@ SCAN = "SELECT sum(id + visits) FROM users"
 JOIN = "SELECT u.id, u.name, u.visits FROM picks p JOIN users u ON u.id = p.user_id ORDER BY u.id"
 
 WIDE_COLUMNS = "id BIGINT PRIMARY KEY, account BIGINT, cents BIGINT, note TEXT"
-WIDE_ROWS_PER_FILE = 20_000
+WIDE_ROWS_PER_FILE = 50_000
+MEMORY_LIMIT_BYTES = 256 << 20
+SORTED_EXPORT = "COPY (SELECT * FROM payments ORDER BY cents, id) TO STDOUT"
 
 
 class DuckDb(stores.Peer):
@@ -143,18 +147,29 @@ def write_wide_rows(directory: pathlib.Path, size_bytes: int) -> list[pathlib.Pa
     while sum(file.stat().st_size for file in files) < size_bytes:
         first = len(files) * WIDE_ROWS_PER_FILE
         files.append(directory / f"{first}.csv")
-        files[-1].write_text("".join(f"{key},{rng.getrandbits(10)},{rng.getrandbits(17)},{rng.randbytes(240).hex()}\n"
-                                     for key in range(first, first + WIDE_ROWS_PER_FILE)))
+        notes = rng.randbytes(240 * WIDE_ROWS_PER_FILE).hex("\n", 240).split("\n")
+        files[-1].write_text("".join(f"{key},{rng.getrandbits(10)},{rng.getrandbits(17)},{note}\n"
+                                     for key, note in enumerate(notes, first)))
     return files
 
 
-def memory(run: Comparison, limit_mib: int) -> None:
-    files = write_wide_rows(run.directory, 5 * limit_mib << 20)
-    # An engine cannot work in a fifth of a quick run's table.
-    limit_bytes = (128 if run.is_quick else limit_mib) << 20
-    ours = run.add(node_side(Node(run.directory / "dlog", {"sql-memory-bytes": str(limit_bytes)})))
+def export_checksum(side: Side) -> int:
+    """Uses psql, because Python would take longer for the rows than the servers do."""
+    info, checksum = side.client.info, 0
+    command = ["psql", "-X", "-h", info.host, "-p", str(info.port), "-U", info.user, "-c", SORTED_EXPORT, info.dbname]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as psql:
+        while piece := psql.stdout.read(1 << 20):
+            checksum = zlib.crc32(piece, checksum)
+    if psql.returncode != 0:
+        raise RuntimeError("the sorted export failed")
+    return checksum
+
+
+def memory(run: Comparison, table_mib: int) -> None:
+    files = write_wide_rows(run.directory, table_mib << 20)
+    ours = run.add(node_side(Node(run.directory / "dlog", {"sql-memory-bytes": str(MEMORY_LIMIT_BYTES)})))
     theirs = add_postgresql(run, PostgreSql(run.directory / "postgresql"))
-    run.record(MEMORY_LIMIT, limit_bytes / 1e6)
+    run.record(MEMORY_LIMIT, MEMORY_LIMIT_BYTES / 1e6)
 
     def load(side: Side) -> None:
         side.client.execute(f"CREATE TABLE payments ({WIDE_COLUMNS})")
@@ -175,6 +190,10 @@ def memory(run: Comparison, limit_mib: int) -> None:
     }.items():
         run.measure(case, operation)
         record_peak()
+    exports = [run.sample(side, lambda: [export_checksum(side)]) for side in run.sides]
+    run.check("the checksum of the sorted export", *(export.results for export in exports))
+    run.record("CPU for a sorted export, s", *(export.cpu_ms / 1000 for export in exports))
+    record_peak()
 
 
 def external(run: Comparison, rows: int) -> None:

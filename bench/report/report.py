@@ -15,6 +15,7 @@ import os
 import pathlib
 import platform
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -25,18 +26,19 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/support"))
 
 import rendering  # noqa: E402
-from node import BUILD, exact_cpu_s  # noqa: E402
+from node import BUILD, children_of, exact_cpu_s  # noqa: E402
 from workloads import WORKLOADS  # noqa: E402
 
 EXAMPLES = """examples:
   ./dev bench report                    measures all workloads
   ./dev bench report keys tpch          measures two, and keeps the results of the others
   ./dev bench report --quick graph      checks that one runs, and writes to build/bench/report
-  ./dev bench report memory --sizes 512 1024
+  ./dev bench report memory --sizes 512 2560
   ./dev bench report --render           only renders the page again"""
 # The directory of bench/ that each module imports from. Several have a stores.py, so each workload runs in its own
 # process.
 SOURCES = {"relational": "tables", "data_models": "models", "time_series": "telemetry", "streaming": "kafka"}
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
 def measured_commit() -> str:
@@ -93,6 +95,23 @@ def measure(name: str, sizes: list[float], is_quick: bool) -> dict:
     }
 
 
+def descendants_of(pid: int) -> list[int]:
+    return [each for child in children_of(pid) for each in (child, *descendants_of(child))]
+
+
+def interrupt(*_) -> None:
+    """Interrupts the workload's process and its servers too, as a terminal would. Otherwise this would wait for them.
+
+    The workload's process inherits the handler. It ignores further signals, so that it removes its files.
+    """
+    for number in STOP_SIGNALS:
+        signal.signal(number, signal.SIG_IGN)
+    for pid in descendants_of(os.getpid()):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGINT)
+    raise KeyboardInterrupt
+
+
 def save(file: pathlib.Path, result: dict) -> None:
     """Keeps each pair of numbers on one line."""
     text = json.dumps(result, indent=1, ensure_ascii=False)
@@ -142,6 +161,7 @@ def main() -> int:
         sizes = options.sizes or ([workload.quick_size] if options.quick else workload.sizes)
         with concurrent.futures.ProcessPoolExecutor(1) as process:
             outcome = process.submit(measure, name, sizes, options.quick)
+            concurrent.futures.wait([outcome])
         if outcome.exception():
             traceback.print_exception(outcome.exception())
         else:
@@ -155,4 +175,9 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    for stop_signal in STOP_SIGNALS:
+        signal.signal(stop_signal, interrupt)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit("interrupted")

@@ -83,11 +83,12 @@ WORKLOADS = {
         (Target("dashboard of one host", 2), Target(SAMPLE_DISK, 1)),
     ),
     "memory": Workload(
-        "A table five times larger than memory", "PostgreSQL", "relational", "`sql.memory.bytes` of {} MiB",
-        (128, 256), 16, 6,
-        "A keyed table is loaded with `COPY` from CSV that is five times as large as `sql.memory.bytes`, in rows of "
-        "about 500 bytes and transactions of 20,000 rows. The engines' peak is the sum of their highest resident "
-        "sizes, including program code. PostgreSQL's disk space excludes its write-ahead log.",
+        "A table five times larger than memory", "PostgreSQL", "relational", "{:,} MiB of CSV",
+        (128, 1280), 16, 5,
+        "`sql.memory.bytes` is 256 MiB, a fifth of the larger size. A keyed table is loaded with `COPY`, in rows of "
+        "about 500 bytes and transactions of 50,000 rows. The export sorts all rows and runs once, and its checksums "
+        "are compared. The engines' peak is the sum of their highest resident sizes, including program code. "
+        "PostgreSQL's disk space excludes its write-ahead log.",
         (Target(ENGINE_MEMORY, 1, MEMORY_LIMIT),),
     ),
     "log": Workload(
