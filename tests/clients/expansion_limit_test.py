@@ -239,3 +239,25 @@ def test_layers_of_dbt_models_are_accepted(sql, kind):
         for name in names:
             sql.execute(f"CREATE {kind} {name} AS {model}")
     assert sql.execute(f"SELECT * FROM {names[0]} WHERE n > 0 LIMIT 10").fetchall() == [(5,)]
+
+
+def test_a_chain_that_is_completed_by_replacing_its_links_is_rejected(sql):
+    for i in range(13):
+        sql.execute(f"CREATE TEMP VIEW replaced{i} AS SELECT 5 AS n")
+    for i in range(12, 0, -1):
+        sql.execute(f"CREATE OR REPLACE TEMP VIEW replaced{i} AS {UNITED.replace('@', f'replaced{i - 1}')}")
+    for table in ["replaced12", "query('FROM replaced12')", "query_table('replaced12')", "query_table(['replaced12'])"]:
+        assert sqlstate(sql, f"SELECT * FROM {table}") == "54001", table
+
+
+def test_a_statement_can_repeat_a_long_temporary_view(sql):
+    sql.execute(f"CREATE TEMP VIEW repeated AS SELECT n FROM t WHERE n IN ({', '.join(map(str, range(1500)))})")
+    scan = "SELECT n FROM repeated"
+    assert sql.execute(" UNION ALL ".join([scan] * 40)).fetchall() == [(5,)] * 40
+    assert sqlstate(sql, " UNION ALL ".join([scan] * 240)) == "54001"
+
+
+def test_qualified_columns_do_not_count_as_aliases(sql):
+    months = f"(SELECT {', '.join(f'n AS m{i}' for i in range(24))} FROM t) s"
+    averages = ", ".join(f"(s.m{i - 2} + s.m{i - 1}) / 2 AS m{i}" for i in range(2, 24))
+    assert sql.execute(f"SELECT {averages} FROM {months}").fetchall() == [(5,) * 22]

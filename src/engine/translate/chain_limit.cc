@@ -79,7 +79,11 @@ class AliasSizes {
             if (used->is_column) continue;
             expand(*used, depth + 1);
             size += instances * (used->size - 1);
-            if (size > kExtraAliasNodesMax + kAliasFactorMax * written_) reject_chain();
+            if (size > kExtraAliasNodesMax + kAliasFactorMax * written_)
+                raise(sqlstate::kStatementTooComplex, "the statement is too complex",
+                      "Each use of an output alias is expanded separately. Compute intermediate "
+                      "results in a WITH query. If a column has the name of an alias, qualify it "
+                      "with its table.");
         }
         output.size = size;
     }
@@ -92,7 +96,7 @@ class AliasSizes {
 
 void reject_chain() {
     raise(sqlstate::kStatementTooComplex, "the statement is too complex",
-          "Each use of a view, function, macro, output alias or * is expanded separately. Compute "
+          "Each use of a view, function, macro or * is expanded separately. Compute "
           "intermediate results in a WITH query, a table or a materialized view.");
 }
 

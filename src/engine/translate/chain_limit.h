@@ -12,7 +12,7 @@
 
 namespace dlog::duck {
 
-/// Throws SQLSTATE 54001 for a chain of views, functions, subqueries or output aliases.
+/// Throws SQLSTATE 54001 for a chain of views, functions or subqueries.
 [[noreturn]] void reject_chain();
 
 /// Checks the output aliases that a SELECT uses in its other expressions, and the number of columns

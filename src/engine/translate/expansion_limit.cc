@@ -40,6 +40,8 @@ constexpr std::size_t kExtraTokensMax = 50'000;
 constexpr std::size_t kMacroDepthMax = 64;
 /// Planning a table in FROM costs as much as so many nodes of an expression.
 constexpr std::size_t kTableNodes = 8;
+/// A statement may repeat a long view until it has so many nodes.
+constexpr std::size_t kRepeatedNodesMax = 250'000;
 
 [[noreturn]] void reject_expansion() {
     raise(sqlstate::kStatementTooComplex, "the expression is nested too deeply",
@@ -337,8 +339,12 @@ ExpansionMeter::Macro ExpansionMeter::find_macro(const std::string& name) {
 ExpansionMeter::Macro ExpansionMeter::find_temporary(duckdb::CatalogType type,
                                                      const std::string& name) {
     // A recursive macro finds this empty entry. DuckDB's depth limit stops its expansion.
-    if (const auto [known, is_new] = temporary_objects_[type].try_emplace(name); !is_new)
+    if (const auto [known, is_new] = temporary_objects_[type].try_emplace(name); !is_new) {
+        // The uses in the statement itself add up, but do not multiply as those in a chain do.
+        if (macro_depth_ == 0 && expanded_ < kRepeatedNodesMax)
+            written_ += known->second.written_count / kExpansionFactorMax;
         return known->second;
+    }
     auto entry = duckdb::Catalog::GetCatalog(*context_, TEMP_CATALOG)
                      .GetEntry(*context_, DEFAULT_SCHEMA, {type, name},
                                duckdb::OnEntryNotFound::RETURN_NULL);
@@ -359,6 +365,7 @@ ExpansionMeter::Macro ExpansionMeter::find_temporary(duckdb::CatalogType type,
     macro.node_count = std::exchange(expanded_, outer_expanded) - outer_expanded;
     // The text of a query counts as written once, so that a long view can be used.
     if (entry->type == MACRO_ENTRY) written_ = outer_written;
+    macro.written_count = written_ - outer_written;
     at_node = std::move(outer_at_node);
     --macro_depth_;
     return temporary_objects_[type][name] = std::move(macro);

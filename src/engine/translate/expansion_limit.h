@@ -41,6 +41,8 @@ class ExpansionMeter {
         std::size_t node_count = 0;
         /// For each parameter, how often the expansion contains its argument.
         std::vector<std::size_t> copies = {};
+        /// The nodes in the text of a view or table macro.
+        std::size_t written_count = 0;
     };
 
     void count(duckdb::ParsedExpression& expression, std::size_t instances);

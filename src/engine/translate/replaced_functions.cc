@@ -23,7 +23,8 @@ struct ReplacedFunction : duckdb::TableFunctionInfo {
     duckdb::table_function_bind_replace_t replace;
 };
 
-/// The text of `query()` is parsed by DuckDB, so the checks of a statement have not seen it.
+/// DuckDB builds the query of `query()` and `query_table()` from a string, so the checks of a
+/// statement have not seen it.
 void check_given_query(duckdb::ClientContext& context, duckdb::SelectStatement& query) {
     ChainMeter chains;
     StatementWalk walk;
@@ -34,12 +35,13 @@ void check_given_query(duckdb::ClientContext& context, duckdb::SelectStatement& 
 
 TableTree replace_function(duckdb::ClientContext& context, duckdb::TableFunctionBindInput& input) {
     if (input.binder->GenerateTableIndex() > kTableIndexesMax) reject_chain();
-    const bool is_given = input.table_function.name == "query";
-    if (is_given && !input.inputs.at(0).IsNull()) check_parser_copies(input.inputs[0].ToString());
+    const std::string& name = input.table_function.name;
+    if (name == "query" && !input.inputs.at(0).IsNull())
+        check_parser_copies(input.inputs[0].ToString());
     TableTree rows = input.info->Cast<ReplacedFunction>().replace(context, input);
     if (!rows) return nullptr;
-    if (is_given) check_given_query(context, *rows->Cast<duckdb::SubqueryRef>().subquery);
-    if (input.table_function.name == "query_table") ExpansionMeter(&context).add(*rows);
+    if (name == "query" || name == "query_table")
+        check_given_query(context, *rows->Cast<duckdb::SubqueryRef>().subquery);
     return with_ordinality_of(input.ref, std::move(rows));
 }
 
