@@ -67,6 +67,23 @@ def test_ddl_fails_if_it_would_miss_an_object_that_the_user_may_not_describe(ses
         eve.execute(statement)
 
 
+@pytest.mark.parametrize("change", ["ALTER DOMAIN d ADD CHECK (VALUE > 0)", "ALTER DOMAIN d RENAME TO e",
+                                    "DROP DOMAIN d"])
+def test_a_new_column_cannot_miss_a_concurrent_change_of_its_domain(session, change):
+    root = session("root")
+    root.execute("CREATE DOMAIN d AS INT")
+    root.execute("GRANT USAGE ON TYPE d TO eve")
+    eve = session("eve")
+    # Only a user who may alter the domain locks it.
+    root.execute(f"BEGIN; {change}")
+    eve.execute("CREATE TABLE eve_t (n d)")
+    assert answer(root, "COMMIT") == "error 40001"
+    eve.execute("DROP TABLE eve_t")
+    eve.execute("BEGIN; CREATE TABLE eve_t (n d)")
+    root.execute(change)
+    assert answer(eve, "COMMIT") == "error 40001"
+
+
 def test_a_schema_with_a_hidden_member_is_neither_dropped_nor_renamed(tmp_path):
     with Node(tmp_path / "node") as node:
         dlog(node, "sql", "-c", "CREATE SCHEMA s", "-c", "CREATE TABLE s.private (n INT)")

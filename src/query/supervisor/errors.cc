@@ -107,7 +107,7 @@ contract::Error engine_error(const client::Error& error) {
 }
 
 contract::Error catalog_error(const metadata::Rejection& rejection) {
-    // A schema has a member that its DROP did not see. The statement's next run can see it.
+    // The statement has missed a schema's member or a domain's change. Its next run can see it.
     if (rejection.code == ErrorCode::kInvalidUpdateVersion) {
         contract::Error error = contract::outdated_definition("a schema");
         error.message = "could not serialize access: " + rejection.message;

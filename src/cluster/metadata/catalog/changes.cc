@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "metadata/catalog/domain_copies.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/features.h"
 #include "metadata/internal_topics.h"
@@ -224,8 +225,9 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
     }
     DLOG_TRY(check_next_names(state, pending, leaving));
     // A validation covers only one of a transaction's changes.
-    if (!request.validate_only && !leaving.empty())
-        DLOG_TRY(check_namespaces(state, pending, leaving));
+    if (request.validate_only) return pending;
+    if (!leaving.empty()) DLOG_TRY(check_namespaces(state, pending, leaving));
+    DLOG_TRY(check_domain_copies(state, pending));
     return pending;
 }
 

@@ -1,0 +1,110 @@
+#include "metadata/catalog/domain_copies.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "metadata/catalog/changes.h"
+#include "metadata/mirror_source.h"
+#include "metadata/state.h"
+#include "schema/columns.h"
+#include "schema/object.h"
+#include "schema/user_types.h"
+
+namespace dlog::metadata {
+namespace {
+
+/// The name of a domain, and its definition.
+using DomainCopy = std::pair<std::string, std::string>;
+
+DomainCopy comparable_domain(schema::UserType domain) {
+    // ADD VALUE updates the column's type, but not the base type in its copy of the domain.
+    if (schema::enum_of(domain.base)) domain.base = schema::kEnumType;
+    return {domain.name, schema::object_text(domain)};
+}
+
+std::optional<DomainCopy> defined_domain(const Definition& topic, const ConfigMap& configs) {
+    const auto object = configs.find(schema::kObjectSetting);
+    if (topic.visibility != Visibility::kVisible || object == configs.end()) return std::nullopt;
+    auto type = schema::parse_user_type(topic.name, object->second);
+    if (!type || type->is_enum()) return std::nullopt;
+    return comparable_domain(*std::move(type));
+}
+
+std::set<DomainCopy> domain_copies_in(const ConfigMap& configs) {
+    std::set<DomainCopy> copies;
+    const auto columns = configs.find(schema::kSetting);
+    if (columns == configs.end() || !columns->second.contains(" DOMAIN (")) return copies;
+    for (schema::Column& column :
+         schema::parse_columns(columns->second).value_or(std::vector<schema::Column>()))
+        if (auto domain = schema::parse_domain(schema::split_domain(column.type)))
+            copies.insert(comparable_domain(*std::move(domain)));
+    return copies;
+}
+
+bool has_domain_copy(const Definition& topic, const ConfigMap& configs, const DomainCopy& copy) {
+    return topic.visibility == Visibility::kVisible && domain_copies_in(configs).contains(copy);
+}
+
+std::expected<void, Rejection> check_no_copy_remains(const State& state,
+                                                     const PendingChange& change,
+                                                     const DomainCopy& old) {
+    for (const auto& [id, other] : state.pending_changes())
+        for (const PendingTopic& one : other->topics)
+            if (has_domain_copy(one.next.definition, one.next.configs, old))
+                return reject(kCatalogConflict,
+                              "A table that uses the domain '" + old.first + "' is being changed.");
+    for (const auto& [name, topic] : state.topics()) {
+        if (topic->configs.contains(kMirrorSourceSetting) ||
+            !has_domain_copy(topic->catalog.current, topic->configs, old) ||
+            std::ranges::count(change.topics, topic->id, &PendingTopic::id) > 0)
+            continue;
+        return reject(protocol::ErrorCode::kInvalidUpdateVersion,
+                      "a column of the domain '" + old.first + "' was created concurrently");
+    }
+    return {};
+}
+
+std::expected<void, Rejection> check_copy_is_current(const State& state,
+                                                     const PendingChange& change,
+                                                     const DomainCopy& copy) {
+    for (const PendingTopic& one : change.topics)
+        if (defined_domain(one.next.definition, one.next.configs) == copy) return {};
+    const TopicPtr domain = state.topic(copy.first);
+    if (domain != nullptr && domain->catalog.is_pending())
+        return std::unexpected(pending_conflict(*domain));
+    if (domain != nullptr && defined_domain(domain->catalog.current, domain->configs) == copy)
+        return {};
+    // A restored table can have a definition of its own, which LIKE copies.
+    for (const auto& [name, topic] : state.topics())
+        if (has_domain_copy(topic->catalog.current, topic->configs, copy)) return {};
+    return reject(protocol::ErrorCode::kInvalidUpdateVersion,
+                  "the domain '" + copy.first + "' was changed or dropped concurrently");
+}
+
+}  // namespace
+
+std::expected<void, Rejection> check_domain_copies(const State& state,
+                                                   const PendingChange& change) {
+    std::set<DomainCopy> added;
+    for (const auto& [id, next] : change.topics) {
+        const TopicPtr topic = state.topic(id);
+        if (topic->configs.contains(kMirrorSourceSetting)) continue;
+        const auto old = defined_domain(topic->catalog.current, topic->configs);
+        if (old && old != defined_domain(next.definition, next.configs))
+            DLOG_TRY(check_no_copy_remains(state, change, *old));
+        if (next.definition.visibility != Visibility::kVisible) continue;
+        std::set<DomainCopy> copies = domain_copies_in(next.configs);
+        if (topic->catalog.current.visibility != Visibility::kNew)
+            for (const DomainCopy& kept : domain_copies_in(topic->configs)) copies.erase(kept);
+        added.merge(copies);
+    }
+    for (const DomainCopy& copy : added) DLOG_TRY(check_copy_is_current(state, change, copy));
+    return {};
+}
+
+}  // namespace dlog::metadata
