@@ -238,6 +238,32 @@ std::string date_part_formula(const ParsedExpression& unit_name, bool is_extract
     return field + "::DECIMAL(18,0)";
 }
 
+/// Translates CURRENT_TIMESTAMP(p) and the like, which DuckDB parses as calls. Returns 0 for
+/// others.
+std::size_t translate_rounded_clock(ParsedPtr& expression) {
+    struct Clock {
+        std::string_view keyword;
+        std::string value;
+        const char* type;
+        const char* zone;
+    };
+    static const Clock clocks[] = {
+        {"current_timestamp", "now()", "TIMESTAMP", " WITH TIME ZONE"},
+        {"current_time", "get_current_time()", "TIME", " WITH TIME ZONE"},
+        {"localtimestamp", "now()::TIMESTAMP", "TIMESTAMP", ""},
+        {"localtime", "now()::TIMESTAMP::TIME", "TIME", ""}};
+    const auto& call = expression->Cast<FunctionExpression>();
+    const Clock* const clock = std::ranges::find(clocks, call.function_name, &Clock::keyword);
+    if (clock == std::end(clocks) || call.children.size() != 1) return 0;
+    const Value* const given = constant_in(*call.children[0]);
+    if (given == nullptr || given->type() != duckdb::LogicalType::INTEGER) return 0;
+    const int digits = std::clamp<int>(given->GetValue<int>(), 0, builtins::kMicrosDigits);
+    return apply_formula(expression,
+                         '"' + builtin_name(kFitFunction) + "\"(" + clock->value + ", '" +
+                             clock->type + '(' + std::to_string(digits) + ')' + clock->zone + "')",
+                         {});
+}
+
 /// Converts named arguments, as in make_interval(days => 3), to positional ones.
 void order_interval_parts(ParsedArguments& arguments) {
     constexpr std::array<std::string_view, 7> kNames = {"years", "months", "weeks", "days",
@@ -407,6 +433,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         const std::string sql = date_part_formula(*call.children[0], is_extract);
         return apply_formula(expression, sql, std::move(call.children));
     }
+    if (const std::size_t growth = translate_rounded_clock(expression)) return growth;
     reverse_zero_percentile(call);
     if (const std::size_t growth = translate_aggregate<FunctionExpression>(expression))
         return growth;

@@ -1,6 +1,7 @@
 #include "translate/postgres_sql.h"
 
 #include <algorithm>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -14,8 +15,11 @@
 #include <duckdb/parser/statement/list.hpp>
 #include <duckdb/parser/tableref/list.hpp>
 
+#include "base/ascii.h"
+#include "base/sql_reader.h"
 #include "builtins/operator_syntax.h"
 #include "duck/sql_trees.h"
+#include "duck/statement_walk.h"
 #include "functions/builtin.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
@@ -91,7 +95,7 @@ class Translator {
         const std::size_t beside = std::exchange(growth_, 1);
         ++depth_;
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
-            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
+            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node, true);
         const Place inner = child_context(*expression, place);
         const ParsedPtr* const filter =
             expression->GetExpressionClass() == ExpressionClass::FUNCTION
@@ -121,22 +125,34 @@ class Translator {
         for (ParsedPtr& expression : expressions) visit(expression);
     }
 
-    /// A result column keeps the name of the function as the user wrote it.
+    /// A result column keeps the name of the function as the user wrote it. `aliases` is set for a
+    /// derived table, whose outputs all need PostgreSQL's names: a reference to the `a` of
+    /// `(SELECT a::INT ...)` would otherwise bind to a column of an outer query.
     void visit_outputs(ParsedArguments& outputs, ColumnAliases* aliases = nullptr) {
+        const auto is_named = [](const ParsedPtr& output) {
+            return output->HasAlias() ||
+                   output->GetExpressionClass() == ExpressionClass::COLUMN_REF;
+        };
+        duckdb::case_insensitive_set_t taken;
+        for (const ParsedPtr& output : outputs)
+            if (aliases != nullptr && is_named(output)) taken.insert(output->GetName());
+        bool has_position = true;
         for (ParsedPtr& output : outputs) {
-            const bool is_plain = output->HasAlias() ||
-                                  output->GetExpressionClass() == ExpressionClass::COLUMN_REF ||
-                                  output->GetExpressionClass() == ExpressionClass::CONSTANT;
-            const std::string name = is_plain ? "" : column_name(*output);
+            const std::string name = is_named(output) ? "" : column_name(*output);
             const std::size_t before = change_count_;
             visit(output, Place::kOutput);
-            if (change_count_ > before && !name.empty() && name != "regexp_full_match") {
-                call_keyword(output, name);
-                if (!may_hide_outer_column(*output, name) ||
-                    (aliases != nullptr &&
-                     !name_last({outputs.data(), &output + 1}, name, *aliases)))
-                    output->SetAlias(name);
-            }
+            has_position = has_position && aliases != nullptr && !may_expand(*output);
+            const bool is_changed = change_count_ > before;
+            if (name.empty() || name == "regexp_full_match") continue;
+            if (!is_changed && (aliases == nullptr || taken.contains(name))) continue;
+            call_keyword(output, name);
+            // Unlike a positional alias, an output's alias hides an outer column from its query.
+            const bool may_hide =
+                is_changed ? may_hide_outer_column(*output, name) : may_be_correlated_;
+            if (may_hide && has_position)
+                name_last({outputs.data(), &output + 1}, name, *aliases);
+            else if (!may_hide || aliases != nullptr)
+                output->SetAlias(name);
         }
     }
 
@@ -173,15 +189,28 @@ class Translator {
         });
     }
 
-    /// Names the last of these outputs through the positional `aliases`. Returns false if its
-    /// position is unknown, because an output may expand to several columns.
-    static bool name_last(std::span<const ParsedPtr> outputs, const std::string& name,
-                          ColumnAliases& aliases) {
-        for (const ParsedPtr& output : outputs)
-            if (may_expand(*output)) return false;
-        for (std::size_t i = aliases.size(); i < outputs.size(); ++i)
-            aliases.push_back(i + 1 == outputs.size() ? name : outputs[i]->GetName());
-        return true;
+    /// Names the last of these outputs through the positional `aliases`. Each must be one column.
+    void name_last(std::span<const ParsedPtr> outputs, const std::string& name,
+                   ColumnAliases& aliases) const {
+        for (std::size_t i = aliases.size(); i < outputs.size(); ++i) {
+            const duckdb::optional_idx at = outputs[i]->GetQueryLocation();
+            std::string own = i + 1 == outputs.size() ? name : outputs[i]->GetName();
+            if (outputs[i]->GetExpressionClass() == ExpressionClass::COLUMN_REF &&
+                !outputs[i]->HasAlias() && at.IsValid() && at.GetIndex() < text_.size())
+                own = written_column(text_.substr(at.GetIndex()), own);
+            aliases.push_back(std::move(own));
+        }
+    }
+
+    /// Returns `name` in lower case, unless the column reference at the start of `text` quotes it.
+    static std::string written_column(std::string_view text, const std::string& name) {
+        SqlReader reader(text);
+        bool is_quoted = false;
+        do {
+            is_quoted = reader.peek().kind != SqlToken::Kind::kWord;
+            reader.skip();
+        } while (reader.take_sign('.'));
+        return is_quoted ? name : lower_ascii(name);
     }
 
     /// DuckDB rejects `(SELECT a::TEXT AS a)` if `a` is a column of an outer query.
@@ -192,11 +221,63 @@ class Translator {
                has_part(output, [&](const auto& part) { return part.Equals(column); });
     }
 
+    /// DuckDB makes the right side of every join lateral, and its parser drops the keyword.
     template <class Part>
-    void visit_correlated(Part& part) {
+    void visit_correlated(Part& part, bool sees_outer_query) {
         const bool outer = std::exchange(may_be_correlated_, true);
+        const bool had_outer_query = has_outer_query_;
+        has_outer_query_ = has_outer_query_ || sees_outer_query;
         visit(part);
         may_be_correlated_ = outer;
+        has_outer_query_ = had_outer_query;
+    }
+
+    bool has_lateral() {
+        if (!has_lateral_) has_lateral_ = lower_ascii(text_).contains("lateral");
+        return *has_lateral_;
+    }
+
+    /// In WHERE, DuckDB prefers an output's alias to a column of an outer query, which makes
+    /// `(SELECT u.id AS user_id FROM u WHERE u.id = user_id)` uncorrelated. Such an alias is
+    /// removed or made positional, unless another clause may need it.
+    void uncover_outer_columns(duckdb::SelectNode& select, ColumnAliases* aliases) {
+        if (!has_outer_query_ || !select.where_clause ||
+            std::ranges::none_of(select.select_list,
+                                 [](const auto& one) { return one->HasAlias(); }))
+            return;
+        duckdb::case_insensitive_set_t hiding;
+        bool is_in_where = true;
+        StatementWalk walk;
+        walk.at_expression = [&](const ParsedPtr& part) {
+            if (part->GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
+            const auto& names = part->Cast<duckdb::ColumnRefExpression>().column_names;
+            if (names.size() == 1 && is_in_where) hiding.insert(names[0]);
+            if (names.size() == 1 && !is_in_where) hiding.erase(names[0]);
+        };
+        walk.visit(select.where_clause);
+        is_in_where = false;
+        for (ParsedPtr& key : select.groups.group_expressions) walk.visit(key);
+        walk.visit(select.having);
+        walk.visit(select.qualify);
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+            select, [&](ParsedPtr& key) { walk.visit(key); });
+        for (ParsedPtr& output : select.select_list) {
+            if (aliases != nullptr && may_expand(*output)) return;
+            if (!hiding.contains(output->GetAlias())) continue;
+            if (aliases != nullptr)
+                name_last({select.select_list.data(), &output + 1}, output->GetAlias(), *aliases);
+            output->ClearAlias();
+            ++change_count_;
+        }
+    }
+
+    /// DuckDB names the columns of VALUES `col0`, `col1` and so on.
+    static void name_values(const duckdb::SelectNode& select, ColumnAliases& aliases) {
+        if (!select.from_table || select.from_table->type != TableReferenceType::EXPRESSION_LIST)
+            return;
+        const auto& rows = select.from_table->Cast<duckdb::ExpressionListRef>().values;
+        while (aliases.size() < rows.at(0).size())
+            aliases.push_back("column" + std::to_string(aliases.size() + 1));
     }
 
     /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide. Without an
@@ -244,7 +325,9 @@ class Translator {
             if (table->query) visit(*table->query->node, &table->aliases);
     }
 
-    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr) {
+    /// With `keeps_aliases`, an enclosing set operation refers to the aliases of the outputs.
+    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr,
+               bool keeps_aliases = false) {
         const std::size_t outer_count = value_tables_.size();
         visit(query.cte_map);
         if (query.type == QueryNodeType::SELECT_NODE) {
@@ -256,9 +339,16 @@ class Translator {
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);
+            if (!keeps_aliases) uncover_outer_columns(select, aliases);
+            if (aliases != nullptr) name_values(select, *aliases);
         } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
-            for (const auto& part : query.Cast<duckdb::SetOperationNode>().children)
-                visit(*part, std::exchange(aliases, nullptr));
+            auto& operation = query.Cast<duckdb::SetOperationNode>();
+            // BY NAME matches the names of all operands, so the first must not get other ones.
+            const bool is_by_name = operation.setop_type == duckdb::SetOperationType::UNION_BY_NAME;
+            if (is_by_name) aliases = nullptr;
+            for (const auto& part : operation.children)
+                visit(*part, std::exchange(aliases, nullptr),
+                      keeps_aliases || is_by_name || !query.modifiers.empty());
         } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
             auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
             visit(*recursive.left, &recursive.aliases);
@@ -275,7 +365,7 @@ class Translator {
             case TableReferenceType::JOIN: {
                 auto& join = table->Cast<duckdb::JoinRef>();
                 visit(join.left);
-                visit_correlated(join.right);
+                visit_correlated(join.right, has_lateral());
                 return visit(join.condition, Place::kFilter);
             }
             case TableReferenceType::SUBQUERY:
@@ -397,6 +487,9 @@ class Translator {
     std::vector<std::string> value_tables_;
     std::size_t change_count_ = 0;
     bool may_be_correlated_ = false;
+    /// Whether PostgreSQL, too, would let the visited query refer to an outer one.
+    bool has_outer_query_ = false;
+    std::optional<bool> has_lateral_;
     /// The largest factor by which rewriting has enlarged an expression visited so far at this
     /// level.
     std::size_t growth_ = 1;

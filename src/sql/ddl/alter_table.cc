@@ -213,6 +213,11 @@ class Alteration {
         if (reader_.take({"set", "statistics"}) || reader_.take({"set", "storage"}) ||
             reader_.take({"set", "compression"}))  // See take_storage_action.
             return schema::take_until(reader_).empty() ? syntax_error(reader_) : Done();
+        if (SqlReader ahead = reader_;
+            (ahead.take({"set"}) || ahead.take({"reset"})) && schema::take_bracketed(ahead)) {
+            reader_ = ahead;  // The only options of a column are estimates for the planner.
+            return {};
+        }
         if (reader_.take({"set", "not", "null"})) {
             field->is_required = !field->is_key;
             return check_filled(field->name);
