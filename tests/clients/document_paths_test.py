@@ -171,6 +171,21 @@ def test_an_index_serves_the_expression_in_any_spelling_until_it_is_dropped(sql)
     assert "speeds up no query" in notices[0]
 
 
+@pytest.mark.parametrize("kind", ["json", "jsonb"])
+def test_a_lookup_is_described_like_its_plan(sql, kind):
+    table = f"described_{kind}"
+    create(sql, table, 10, kind)
+    add_indexes(sql, table)
+    outputs = "*, id AS Key, doc->'owner', doc #> '{owner}'::text[] AS \"Owner\", doc->>'n'::text AS N, t.code"
+    for condition, values in [(f"{EMAIL} = %s", ["user 7"]), (f"{NUMBER} = %s", [7]), (f"{NUMBER} = '7'", None)]:
+        statement, before = f"SELECT {outputs} FROM {table} t WHERE {condition}", lookups(sql)
+        found, planned = (sql.execute(statement + more, values) for more in ("", " AND id >= 0"))
+        assert (found.description, found.fetchall()) == (planned.description, planned.fetchall())
+        assert lookups(sql) == before + 1
+    for output in "doc->>'$.n'", "doc->'items'->0", "doc #>> '{items,0}'", "doc->>'n'->>'n'", "doc->>NULL":
+        compare(sql, f"SELECT {output} FROM TABLE WHERE {NUMBER} = 7", table)
+
+
 def test_a_lookup_fails_on_the_same_rows_as_a_scan(sql):
     create(sql, "irregular", 300)
     add_indexes(sql, "irregular")

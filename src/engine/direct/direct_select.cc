@@ -201,55 +201,68 @@ ChunkPtr run_direct_plan(ClientContext& context, DirectPlan& plan,
     return rows;
 }
 
-}  // namespace
+class DirectSelect final : public DirectStatement {
+  public:
+    DirectSelect(const DescribedSelect& select, BaseTables names)
+        : select_(select), names_(std::move(names)) {}
+    std::optional<DirectResult> run(ClientContext& context,
+                                    const std::vector<duckdb::Value>& parameters) const override;
 
-bool has_direct_form(const duckdb::SQLStatement& statement) {
-    if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return false;
-    const duckdb::QueryNode& query = *statement.Cast<duckdb::SelectStatement>().node;
-    if (query.type != duckdb::QueryNodeType::SELECT_NODE || !query.cte_map.map.empty())
-        return false;
-    const auto& select = query.Cast<duckdb::SelectNode>();
-    const bool has_limit = std::ranges::any_of(select.modifiers, [](const auto& modifier) {
-        return modifier->type == duckdb::ResultModifierType::LIMIT_MODIFIER;
-    });
-    BaseTables tables;
-    return !select.sample && select.from_table && list_base_tables(*select.from_table, tables) &&
-           (select.where_clause || has_limit || tables.size() > 1) &&
-           !has_statement_part(statement, may_bind_differently);
-}
+  private:
+    const DescribedSelect select_;
+    const BaseTables names_;
+};
 
-ChunkPtr run_direct_select(ClientContext& context, const DescribedSelect& select,
-                           const std::vector<duckdb::Value>& parameters) {
-    if (select.text.size() > kDirectTextMax || as_of(context)) return nullptr;
-    const auto& query = select.parsed.Cast<duckdb::SelectStatement>().node;
-    BaseTables names;
-    list_base_tables(*query->Cast<duckdb::SelectNode>().from_table, names);
+std::optional<DirectResult> DirectSelect::run(ClientContext& context,
+                                              const std::vector<duckdb::Value>& parameters) const {
+    if (as_of(context)) return std::nullopt;
     std::vector<KeyedTable*> tables;
-    for (const duckdb::BaseTableRef* const name : names) {
+    for (const duckdb::BaseTableRef* const name : names_) {
         tables.push_back(find_keyed_table(context, name->schema_name, name->table_name));
-        if (tables.back() == nullptr) return nullptr;
+        if (tables.back() == nullptr) return std::nullopt;
         // The planner prefers the hash indexes of these models.
         const std::string& model = tables.back()->topic()->model;
-        if (model == "facts" || model == "graph") return nullptr;
+        if (model == "facts" || model == "graph") return std::nullopt;
     }
     const auto plans = context.registered_state->GetOrCreate<DirectPlans>("dlog_direct_plans");
-    CachedPlan& cached = plans->find(context, select, tables);
-    if (!cached.plan) return nullptr;
+    CachedPlan& cached = plans->find(context, select_, tables);
+    if (!cached.plan) return std::nullopt;
     if (cached.skips_left > 0) {
         --cached.skips_left;
-        return nullptr;
+        return std::nullopt;
     }
     ChunkPtr rows = run_direct_plan(context, *cached.plan, tables, parameters);
     // Large values must not stay in the cache.
     for (const auto& [constant, position] : cached.plan->parameters)
         constant->value = duckdb::Value(constant->return_type);
-    if (rows && rows->GetTypes() == select.column_types) {
+    if (rows && rows->GetTypes() == select_.column_types) {
         cached.next_skips = 0;
-        return rows;
+        return DirectResult{.rows = std::move(rows)};
     }
     cached.skips_left = cached.next_skips;
     cached.next_skips = std::min(2 * cached.next_skips + 1, kDirectSkipsMax);
-    return nullptr;
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::unique_ptr<DirectStatement> recognize_select(const DescribedSelect& select) {
+    if (select.parsed.type != duckdb::StatementType::SELECT_STATEMENT ||
+        select.text.size() > kDirectTextMax)
+        return nullptr;
+    const duckdb::QueryNode& query = *select.parsed.Cast<duckdb::SelectStatement>().node;
+    if (query.type != duckdb::QueryNodeType::SELECT_NODE || !query.cte_map.map.empty())
+        return nullptr;
+    const auto& node = query.Cast<duckdb::SelectNode>();
+    const bool has_limit = std::ranges::any_of(node.modifiers, [](const auto& modifier) {
+        return modifier->type == duckdb::ResultModifierType::LIMIT_MODIFIER;
+    });
+    BaseTables tables;
+    if (node.sample || !node.from_table || !list_base_tables(*node.from_table, tables) ||
+        !(node.where_clause || has_limit || tables.size() > 1) ||
+        has_statement_part(select.parsed, may_bind_differently))
+        return nullptr;
+    return std::make_unique<DirectSelect>(select, std::move(tables));
 }
 
 }  // namespace dlog::duck

@@ -2,10 +2,11 @@
 /// page or a join by key. The session binds it once, and runs it on the calling thread.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
-#include "duck/duckdb.h"
+#include "direct/direct_statement.h"
 
 namespace dlog::duck {
 
@@ -17,13 +18,8 @@ struct DescribedSelect {
     const duckdb::vector<duckdb::LogicalType>& column_types;
 };
 
-/// Whether `run_direct_select` may be able to run the statement. It only reads the parse tree.
-[[nodiscard]] bool has_direct_form(const duckdb::SQLStatement& statement);
-
-/// Returns all result rows, or null if DuckDB must run the statement. Requires `has_direct_form`
-/// and an active transaction. Throws if a table cannot be read.
-[[nodiscard]] duckdb::unique_ptr<duckdb::DataChunk> run_direct_select(
-    duckdb::ClientContext& context, const DescribedSelect& select,
-    const std::vector<duckdb::Value>& parameters);
+/// Returns null unless the parse tree may have a direct plan. Everything that `select` refers to
+/// must outlive the result.
+[[nodiscard]] std::unique_ptr<DirectStatement> recognize_select(const DescribedSelect& select);
 
 }  // namespace dlog::duck

@@ -16,14 +16,6 @@ namespace dlog::duck {
 
 namespace {
 
-/// DuckDB's `GetAllocationSize` omits the characters of strings.
-std::size_t string_arena_bytes(duckdb::Vector& values) {
-    if (values.GetType().id() == duckdb::LogicalTypeId::LIST)
-        return string_arena_bytes(duckdb::ListVector::GetEntry(values));
-    if (values.GetType().id() != duckdb::LogicalTypeId::VARCHAR) return 0;
-    return duckdb::StringVector::GetStringBuffer(values).GetStringAllocator().AllocationSize();
-}
-
 /// Evaluates an expression of one column.
 class ChainExecutor {
   public:
@@ -123,7 +115,8 @@ class CachedPath::Builder {
             throw std::runtime_error("the rows are not in offset order");
         evaluate(documents, count, segment->values);
         segment->bytes = segment->values.GetAllocationSize() +
-                         string_arena_bytes(segment->values.data[0]) + count * sizeof(std::int64_t);
+                         string_heap_bytes(segment->values.data[0], count) +
+                         count * sizeof(std::int64_t);
         column_.bytes_ += segment->bytes;
         if (column_.bytes_ > bytes_max_) throw std::length_error("the values are too large");
         column_.segments_.push_back(segment);

@@ -79,7 +79,7 @@ class MemberPlanner {
         duckdb::vector<LogicalType> types;
         for (const auto& id : scan_.GetColumnIds()) {
             const auto place = keyed_column_place(data_.table, id.GetPrimaryIndex());
-            // Nothing reads the placeholder column of count(*), so any column can stand for it.
+            // count(*) ignores the values of its placeholder column, so any column will do.
             search.columns.push_back(place.value_or(0));
             types.push_back(all_types[search.columns.back()]);
         }

@@ -15,8 +15,8 @@
 #include "commands/ddl_statement.h"
 #include "commands/index_statement.h"
 #include "contract/engine.h"
+#include "direct/direct_statement.h"
 #include "documents/document_plans.h"
-#include "documents/member_statement.h"
 #include "documents/path_function.h"
 #include "duck/errors.h"
 #include "duck/function_limits.h"
@@ -101,7 +101,6 @@ const StatementHandlers& statement_handlers() {
                 prepare_copied_rows,         // COPY FROM STDIN in PostgreSQL's formats
                 prepare_import,              // COPY FROM STDIN of a file
                 prepare_url_copy,            // COPY to and from an object store
-                prepare_member_statement,    // SELECT by an indexed JSON member
             },
         .for_call =
             {

@@ -61,7 +61,7 @@ std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& c
         const std::string name = "tail from " + std::to_string(kept) + order_name(rest.columns_);
         rest.order_ = rows.tail().indexes().find_or_make<Order>(
             context, {.name = name, .version = count}, make);
-        // Another statement may be sorting them.
+        // The cache returns nothing while another statement builds the same index.
         if (!rest.order_) rest.order_ = make();
         if (!rest.order_) return std::nullopt;
     }

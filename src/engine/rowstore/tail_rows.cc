@@ -23,32 +23,6 @@ std::uint64_t next_tail_number() {
     return ++last;
 }
 
-/// Returns the size of the strings that a flat vector stores outside its cells.
-std::size_t string_heap_bytes(const duckdb::Vector& values, idx_t count) {
-    std::size_t bytes = 0;
-    switch (values.GetType().InternalType()) {
-        case duckdb::PhysicalType::VARCHAR:
-            for (idx_t row = 0; row < count; ++row)
-                if (const std::size_t size = bytes_at(values, row).size();
-                    size > duckdb::string_t::INLINE_LENGTH)
-                    bytes += size;
-            return bytes;
-        case duckdb::PhysicalType::LIST:
-            return string_heap_bytes(duckdb::ListVector::GetEntry(values),
-                                     duckdb::ListVector::GetListSize(values));
-        case duckdb::PhysicalType::ARRAY:
-            return string_heap_bytes(duckdb::ArrayVector::GetEntry(values),
-                                     count * duckdb::ArrayType::GetSize(values.GetType()));
-        case duckdb::PhysicalType::STRUCT:
-            for (const auto& field : duckdb::StructVector::GetEntries(values))
-                bytes += string_heap_bytes(*field, count);
-            return bytes;
-        default:
-            return 0;
-    }
-}
-
-/// `GetAllocationSize` counts only the cells.
 std::size_t piece_bytes(const DataChunk& rows) {
     std::size_t bytes = rows.GetAllocationSize();
     for (const duckdb::Vector& column : rows.data) bytes += string_heap_bytes(column, rows.size());
@@ -74,6 +48,30 @@ bool find_hashes(const HashChains& chains, std::int64_t count,
 }
 
 }  // namespace
+
+std::size_t string_heap_bytes(const duckdb::Vector& values, idx_t count) {
+    std::size_t bytes = 0;
+    switch (values.GetType().InternalType()) {
+        case duckdb::PhysicalType::VARCHAR:
+            for (idx_t row = 0; row < count; ++row)
+                if (const std::size_t size = bytes_at(values, row).size();
+                    size > duckdb::string_t::INLINE_LENGTH)
+                    bytes += size;
+            return bytes;
+        case duckdb::PhysicalType::LIST:
+            return string_heap_bytes(duckdb::ListVector::GetEntry(values),
+                                     duckdb::ListVector::GetListSize(values));
+        case duckdb::PhysicalType::ARRAY:
+            return string_heap_bytes(duckdb::ArrayVector::GetEntry(values),
+                                     count * duckdb::ArrayType::GetSize(values.GetType()));
+        case duckdb::PhysicalType::STRUCT:
+            for (const auto& field : duckdb::StructVector::GetEntries(values))
+                bytes += string_heap_bytes(*field, count);
+            return bytes;
+        default:
+            return 0;
+    }
+}
 
 TailRows::TailRows(duckdb::DatabaseInstance& database, std::shared_ptr<const RowShape> shape,
                    std::shared_ptr<const Tail> tail)

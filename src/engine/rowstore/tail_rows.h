@@ -22,6 +22,10 @@
 
 namespace dlog::duck {
 
+/// Returns the size of the strings that a flat vector stores outside its cells. DuckDB's
+/// `GetAllocationSize` omits them.
+[[nodiscard]] std::size_t string_heap_bytes(const duckdb::Vector& values, duckdb::idx_t count);
+
 /// Rows have the columns of `KeyedRows::types`. `count` is always the number of tail records in the
 /// caller's snapshot. Thread-safe; its functions may throw.
 class TailRows {

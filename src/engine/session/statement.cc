@@ -228,6 +228,9 @@ bool is_same_column(const contract::Column& first, const contract::Column& secon
 
 }  // namespace
 
+DuckStatement::DuckStatement(DuckSession& session) : session_(session) {}
+DuckStatement::~DuckStatement() = default;
+
 std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, const std::string& text,
                                                       Author author) {
     auto& context = session.context();
@@ -260,44 +263,39 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     check_generated_targets(context, *statement->parsed_);
     statement->has_locking_clause_ =
         read_row_locks(context, *statement->parsed_, statement->unlocked_tables_);
-    if (!is_transaction && statement->describe_point()) return statement;
+    if (!is_transaction && statement->describe_lookup()) return statement;
     if (text.contains('\'')) infer_literal_types(*statement->parsed_);
     if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
     if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
         name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
     if (!is_transaction) statement->plan();
     declare_parameters(statement->parameters_, *statement->parsed_);
+    if (!statement->has_locking_clause_ &&
+        columns_without_length(statement->columns_, statement->column_types_).empty())
+        statement->direct_ =
+            recognize_select({statement->text_, *statement->parsed_, statement->parameter_types_,
+                              statement->column_types_});
     return statement;
 }
 
-bool DuckStatement::describe_point() {
+bool DuckStatement::describe_lookup() {
     auto& context = session_.context();
     session_.state().has_plain_names = false;
     session_.state().is_describing = true;
-    context.RunFunctionInTransaction([&] {
-        point_ = PointStatement::recognize(context, *parsed_);
-        if (!point_) entity_ = EntityStatement::recognize(context, *parsed_);
-    });
-    if (!point_) return describe_entity();
-    is_writing_ = point_->action.has_value();
-    parameter_types_ = point_->parameter_types;
+    std::unique_ptr<DirectLookup> lookup;
+    context.RunFunctionInTransaction([&] { lookup = recognize_lookup(context, *parsed_); });
+    if (!lookup) return false;
+    is_writing_ = lookup->is_writing;
+    parameter_types_ = lookup->parameter_types;
     for (const auto& type : parameter_types_) parameters_.push_back(column_for(session_, "", type));
-    column_types_ = point_->types;
-    for (std::size_t i = 0; i < column_types_.size(); ++i)
-        columns_.push_back(column_for(session_, point_->names[i], column_types_[i]));
-    for (std::size_t i = 0; i < columns_.size(); ++i)
-        if (point_->columns.at(i) < point_->fields.size())
-            declare(columns_[i], point_->fields[point_->columns[i]].type);
-    return true;
-}
-
-bool DuckStatement::describe_entity() {
-    if (!entity_) return false;
-    parameter_types_.assign(count_parameters(*parsed_), duckdb::LogicalType::VARCHAR);
-    parameters_.resize(parameter_types_.size());
-    column_types_ = entity_->types;
-    for (std::size_t i = 0; i < column_types_.size(); ++i)
-        columns_.push_back(column_for(session_, entity_->names[i], column_types_[i]));
+    declare_parameters(parameters_, *parsed_);
+    column_types_ = lookup->types;
+    const auto names = column_names(*parsed_, lookup->names);
+    for (std::size_t i = 0; i < names.size(); ++i)
+        columns_.push_back(column_for(session_, names[i], column_types_[i]));
+    for (std::size_t i = 0; i < lookup->declared_types.size(); ++i)
+        declare(columns_[i], lookup->declared_types[i]);
+    direct_ = std::move(lookup);
     return true;
 }
 
@@ -551,11 +549,8 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with_row_ids(
 
 std::unique_ptr<contract::Rows> DuckStatement::start_with(
     const std::vector<duckdb::Value>& parameters) {
-    const bool may_skip_plan = point_ || entity_ ||
-                               (!has_locking_clause_ && has_direct_form(*parsed_) &&
-                                columns_without_length(columns_, column_types_).empty());
-    if (may_skip_plan && !with_text_parameters(*parsed_, parameters))
-        if (auto rows = run_point(parameters)) return rows;
+    if (direct_ && !with_text_parameters(*parsed_, parameters))
+        if (auto rows = run_direct(parameters)) return rows;
     std::optional<PaddedResultScope> padding;
     if (auto places = columns_without_length(columns_, column_types_); !places.empty())
         padding.emplace(session_.context(), std::move(places));
@@ -573,38 +568,26 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with(
     return std::make_unique<NoRows>(affected);
 }
 
-std::unique_ptr<contract::Rows> DuckStatement::rows_without_plan(
-    const std::vector<duckdb::Value>& parameters) {
-    auto& context = session_.context();
-    if (entity_) {
-        auto found = entity_->run(context, parameters);
-        if (!found) return nullptr;
-        return std::make_unique<OneChunk>(context, std::move(found), column_types_);
-    }
-    if (!point_) {
-        const DescribedSelect select{text_, *parsed_, parameter_types_, column_types_};
-        auto found = run_direct_select(context, select, parameters);
-        if (!found) return nullptr;
-        pad_columns(*found, padded_lengths(columns_));
-        return std::make_unique<OneChunk>(context, std::move(found), column_types_);
-    }
-    auto answer = point_->run(context, parameters);
-    if (!answer) return nullptr;
-    if (!answer->row) return std::make_unique<NoRows>(answer->changed_count);
-    pad_columns(*answer->row, padded_lengths(columns_));
-    return std::make_unique<OneChunk>(context, std::move(answer->row), column_types_);
-}
-
-std::unique_ptr<contract::Rows> DuckStatement::run_point(
+std::unique_ptr<contract::Rows> DuckStatement::run_direct(
     const std::vector<duckdb::Value>& parameters) {
     auto& context = session_.context();
     std::unique_ptr<contract::Rows> rows;
+    const auto run_once = [&] {
+        std::optional<DirectResult> result = direct_->run(context, parameters);
+        if (!result) return;
+        if (!result->rows) {
+            rows = std::make_unique<NoRows>(result->changed_count);
+            return;
+        }
+        pad_columns(*result->rows, padded_lengths(columns_));
+        rows = std::make_unique<OneChunk>(context, std::move(result->rows), column_types_);
+    };
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         rows.reset();
         try {
             // Cancel any query that the session has left open, as every DuckDB query does.
             context.CancelTransaction();
-            context.RunFunctionInTransaction([&] { rows = rows_without_plan(parameters); });
+            context.RunFunctionInTransaction(run_once);
             return std::nullopt;
         } catch (const std::exception& thrown) {
             return duckdb::ErrorData(thrown);

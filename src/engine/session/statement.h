@@ -11,12 +11,11 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
-#include "operators/entity_statement.h"
-#include "operators/point_statement.h"
 #include "session/windows.h"
 
 namespace dlog::duck {
 
+class DirectStatement;
 class DuckSession;
 class RunningQuery;
 
@@ -41,6 +40,8 @@ class DuckStatement : public contract::Statement {
     static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const std::string& text,
                                                   Author author = Author::kUser);
 
+    ~DuckStatement() override;
+
     std::string_view tag() const override { return tag_; }
     std::span<const contract::Column> parameters() const override { return parameters_; }
     std::span<const contract::Column> columns() const override { return columns_; }
@@ -64,12 +65,10 @@ class DuckStatement : public contract::Statement {
     std::optional<Window> take_window() { return std::move(window_); }
 
   private:
-    explicit DuckStatement(DuckSession& session) : session_(session) {}
+    explicit DuckStatement(DuckSession& session);
 
-    /// These two functions describe a statement that can run without a DuckDB plan, and return
-    /// false for any other.
-    bool describe_point();
-    bool describe_entity();
+    /// Describes the statement if it is a `DirectLookup`. Returns false for any other.
+    bool describe_lookup();
     void plan();
     /// Infers the types of the parameters and result columns.
     void describe();
@@ -94,10 +93,8 @@ class DuckStatement : public contract::Statement {
     /// Prepares the statement again. Throws if its result columns have changed.
     std::unique_ptr<DuckStatement> prepared_again();
     std::unique_ptr<contract::Rows> start_with(const std::vector<duckdb::Value>& parameters);
-    /// Runs the statement without a plan. Returns null if DuckDB must run it.
-    std::unique_ptr<contract::Rows> run_point(const std::vector<duckdb::Value>& parameters);
-    /// One attempt of `run_point`, within a transaction. Throws.
-    std::unique_ptr<contract::Rows> rows_without_plan(const std::vector<duckdb::Value>& parameters);
+    /// Runs `direct_`. Returns null if DuckDB must run the statement.
+    std::unique_ptr<contract::Rows> run_direct(const std::vector<duckdb::Value>& parameters);
     duckdb::unique_ptr<duckdb::QueryResult> query(const std::vector<duckdb::Value>& parameters);
     /// With `only_as_described`, returns null without running if the result columns seem to have
     /// changed.
@@ -114,8 +111,8 @@ class DuckStatement : public contract::Statement {
     DuckSession& session_;
     std::string text_;
     duckdb::unique_ptr<duckdb::SQLStatement> parsed_;
-    std::unique_ptr<PointStatement> point_;    ///< null for most statements
-    std::unique_ptr<EntityStatement> entity_;  ///< null for most statements
+    /// Null if only DuckDB can run the statement.
+    std::unique_ptr<DirectStatement> direct_;
     std::optional<Window> window_;
     std::string tag_;
     bool is_writing_ = false;

@@ -1,4 +1,4 @@
-#include "operators/entity_statement.h"
+#include "direct/entity_statement.h"
 
 #include <algorithm>
 #include <string_view>
@@ -36,6 +36,32 @@ using duckdb::Value;
 /// A larger result falls back to a regular plan, whose memory DuckDB accounts for.
 constexpr std::size_t kRowsMax = STANDARD_VECTOR_SIZE;
 constexpr std::size_t kEntityBytesMax = std::size_t{1} << 20;
+
+struct EntityStatement : DirectLookup {
+    /// `column = 'text'`, or `column = $1` if `text` is unset.
+    struct Condition {
+        std::size_t column = 0;  ///< a position in `columns`
+        std::optional<std::string> text;
+    };
+
+    std::optional<DirectResult> run(ClientContext& context,
+                                    const std::vector<Value>& parameters) const override;
+
+    std::string table;
+    std::vector<contract::Field> fields;  ///< the table's declared columns
+    /// The AT clause: its unit is TIMESTAMP or VERSION. `at` is null if the statement has no AT.
+    std::string unit;
+    duckdb::unique_ptr<ParsedExpression> at;
+    /// The columns that are read, as positions in `KeyedRows::types`, and their types.
+    std::vector<idx_t> columns;
+    duckdb::vector<LogicalType> column_types;
+    /// The first condition is on the subject or the object.
+    std::vector<Condition> conditions;
+    /// The ORDER BY columns, as positions in `columns`. All are strings.
+    std::vector<std::size_t> order;
+    /// The result columns, computed from `columns`.
+    duckdb::vector<duckdb::unique_ptr<duckdb::Expression>> outputs;
+};
 
 /// Returns null unless `name` is a table of RDF triples (CREATE FACTS).
 KeyedTable* find_facts(ClientContext& context, const std::string& name) {
@@ -365,42 +391,44 @@ bool sort_rows(ClientContext& context, const std::vector<std::size_t>& order, Da
     return true;
 }
 
-}  // namespace
-
-std::unique_ptr<EntityStatement> EntityStatement::recognize(ClientContext& context,
-                                                            const duckdb::SQLStatement& statement) {
-    auto entity = std::make_unique<EntityStatement>();
-    return EntityStatementReader(context, *entity).read(statement) ? std::move(entity) : nullptr;
-}
-
-duckdb::unique_ptr<DataChunk> EntityStatement::run(ClientContext& context,
-                                                   const std::vector<Value>& parameters) const {
+std::optional<DirectResult> EntityStatement::run(ClientContext& context,
+                                                 const std::vector<Value>& parameters) const {
     KeyedTable* const from = find_facts(context, table);
-    if (from == nullptr || from->topic()->fields != fields) return nullptr;
-    if (!parameters.empty() && parameters[0].IsNull()) return nullptr;
+    if (from == nullptr || from->topic()->fields != fields) return std::nullopt;
+    if (!parameters.empty() && parameters[0].IsNull()) return std::nullopt;
     const auto time = at ? statement_time(context, *this) : std::nullopt;
     auto& transaction = LogTransaction::of(context, from->ParentCatalog());
     // The indexes lack the transaction's own writes. Time travel does not see them anyway.
-    if (at ? !time : !transaction.changes(from->topic()).all().empty()) return nullptr;
+    if (at ? !time : !transaction.changes(from->topic()).all().empty()) return std::nullopt;
     // The name may have belonged to another table at that time.
-    if (time && transaction.find_at(table, *time) != from->topic()) return nullptr;
+    if (time && transaction.find_at(table, *time) != from->topic()) return std::nullopt;
     DataChunk found;
     found.Initialize(duckdb::Allocator::DefaultAllocator(), column_types);
     const std::string parameter = parameters.empty() ? "" : duckdb::StringValue::Get(parameters[0]);
     if (!find_rows(*this, open_lookup(context, *from, columns, time), parameter, found) ||
         !sort_rows(context, order, found))
-        return nullptr;
+        return std::nullopt;
+    if (found.size() == 0) return DirectResult{};
     auto answer = duckdb::make_uniq<DataChunk>();
-    answer->Initialize(duckdb::Allocator::DefaultAllocator(), types,
-                       std::max<idx_t>(found.size(), 1));
-    if (found.size() == 0) return answer;
+    answer->Initialize(duckdb::Allocator::DefaultAllocator(), types, found.size());
     // The results may reference the executor's own vectors, so they are copied.
     duckdb::ExpressionExecutor executor(context, outputs);
     DataChunk computed;
     computed.Initialize(duckdb::Allocator::DefaultAllocator(), types);
     executor.Execute(found, computed);
     computed.Copy(*answer);
-    return answer;
+    return DirectResult{.rows = std::move(answer)};
+}
+
+}  // namespace
+
+std::unique_ptr<DirectLookup> recognize_entity(ClientContext& context,
+                                               const duckdb::SQLStatement& statement) {
+    for (const auto& [name, number] : statement.named_param_map)
+        if (number != 1) return nullptr;
+    auto entity = std::make_unique<EntityStatement>();
+    entity->parameter_types.assign(statement.named_param_map.size(), LogicalType::VARCHAR);
+    return EntityStatementReader(context, *entity).read(statement) ? std::move(entity) : nullptr;
 }
 
 }  // namespace dlog::duck

@@ -1,30 +1,45 @@
-#include "operators/point_statement.h"
-
+/// SELECT, INSERT, UPDATE and DELETE of one row by its full primary key, INSERT of one row into any
+/// table, and SELECT by an indexed JSON member. Most application statements are of these kinds, and
+/// DuckDB takes longer to bind one than everything else takes.
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <map>
 #include <utility>
 
 #include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 
 #include "ddl/column_types.h"
+#include "direct/direct_statement.h"
+#include "direct/entity_statement.h"
+#include "documents/member_index.h"
 #include "duck/plain_select.h"
+#include "duck/plan_expressions.h"
+#include "duck/vectors.h"
 #include "operators/fixed_values.h"
 #include "operators/insert.h"
 #include "operators/keyed_scan.h"
+#include "operators/keyed_write.h"
+#include "tables/column_origins.h"
 #include "tables/keyed_rows.h"
+#include "tables/time_travel.h"
+#include "translate/column_names.h"
 #include "translate/operand_types.h"
 #include "translate/type_modifiers.h"
 #include "types/decimals.h"
+#include "types/jsonb_type.h"
 #include "types/literals.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
+using duckdb::DataChunk;
 using duckdb::ExpressionClass;
 using duckdb::idx_t;
 using duckdb::LogicalType;
@@ -42,6 +57,64 @@ constexpr std::array kCastTypes = {
     LogicalTypeId::BOOLEAN,   LogicalTypeId::FLOAT,       LogicalTypeId::DOUBLE,
     LogicalTypeId::VARCHAR,   LogicalTypeId::UUID,        LogicalTypeId::DATE,
     LogicalTypeId::TIMESTAMP, LogicalTypeId::TIMESTAMP_TZ};
+
+/// A lookup by a member that has to read more rows gets a plan.
+constexpr std::size_t kMemberRowsMax = 128;
+
+struct MemberLookups : duckdb::ClientContextState {
+    static MemberLookups& of(ClientContext& context) {
+        return *context.registered_state->GetOrCreate<MemberLookups>("dlog_member_lookups");
+    }
+    std::atomic<std::int64_t> count = 0;
+};
+
+/// A value in a statement: a constant or a parameter, optionally inside a CAST, or the time.
+struct GivenValue {
+    Value constant;
+    std::optional<std::size_t> parameter;
+    bool is_now = false;  ///< CURRENT_TIMESTAMP
+    /// The value's type before it is cast to the column's type.
+    LogicalType type;
+    /// 1 adds this value to the column's old value, -1 subtracts it, and 0 assigns it.
+    int sign = 0;
+};
+
+struct PointStatement : DirectLookup {
+    struct MemberCondition {
+        ddl::MemberPath path;
+        LogicalType type;
+        GivenValue value;
+    };
+
+    std::optional<DirectResult> run(ClientContext& context,
+                                    const std::vector<Value>& parameters) const override;
+    std::optional<DirectResult> find_by_member(ClientContext& context, KeyedTable& from,
+                                               const Value& value, std::size_t most) const;
+
+    std::string schema;
+    std::string table;
+    std::vector<contract::Field> fields;  ///< the table's declared columns
+    std::optional<Action> action;         ///< unset for SELECT
+    /// The primary key values that select the row, and the values to write, by column.
+    std::map<idx_t, GivenValue> key;
+    std::map<idx_t, GivenValue> values;
+    /// If it is set, it selects the rows instead of `key`.
+    std::optional<MemberCondition> member;
+    std::optional<GivenValue> limit;
+    /// The columns to read from the row, as positions in `KeyedRows::types`.
+    std::vector<idx_t> columns;
+    /// The result columns that are members of their column's document, by position.
+    std::map<idx_t, ddl::MemberPath> member_outputs;
+};
+
+/// Returns an invalid type for TRY_CAST, and for a type that has parameters or is not built in.
+LogicalType plain_cast_type(const ParsedExpression& expression) {
+    const auto& cast = expression.Cast<duckdb::CastExpression>();
+    std::string name = cast.cast_type.ToString();
+    std::erase(name, '"');
+    return cast.try_cast ? LogicalTypeId::INVALID
+                         : duckdb::DefaultTypeGenerator::GetDefaultType(name);
+}
 
 template <class Types>
 bool is_type_among(const Types& types, const LogicalType& type) {
@@ -87,7 +160,8 @@ class PointStatementReader {
                               insert.cte_map.map.empty() && insert.returning_list.empty() &&
                               !insert.on_conflict_info && insert.catalog.empty() &&
                               insert.column_order == duckdb::InsertColumnOrder::INSERT_BY_POSITION;
-        if (!is_plain || !find(insert.schema, insert.table)) return false;
+        if (!is_plain || !find(insert.schema, insert.table) || table_->topic()->is_live())
+            return false;
         to_.action = Action::kInsert;
         const auto& values = list->values[0];
         const auto& names = insert.columns;
@@ -118,7 +192,8 @@ class PointStatementReader {
         return true;
     }
 
-    /// Reads the table, and a condition that fixes its full key. `action` is unset for SELECT.
+    /// Reads the table, and a condition that fixes its full key. `action` is unset for SELECT,
+    /// whose condition may fix a member instead.
     bool read_row(const duckdb::unique_ptr<duckdb::TableRef>& from,
                   const duckdb::unique_ptr<ParsedExpression>& condition,
                   std::optional<Action> action) {
@@ -128,8 +203,10 @@ class PointStatementReader {
         const auto& table = from->Cast<duckdb::BaseTableRef>();
         name_ = table.alias.empty() ? table.table_name : table.alias;
         if (table.at_clause || !table.catalog_name.empty() ||
-            !find(table.schema_name, table.table_name) || !is_keyed(*table_) ||
-            !read_key(*condition) ||
+            !find(table.schema_name, table.table_name) || !is_keyed(*table_))
+            return false;
+        if (!action && read_member_condition(*condition)) return true;
+        if (table_->topic()->is_live() || !read_key(*condition) ||
             to_.key.size() != table_->Cast<KeyedTable>().key_columns().size())
             return false;
         to_.action = action;
@@ -144,8 +221,7 @@ class PointStatementReader {
 
     bool find(const std::string& schema, const std::string& name) {
         table_ = find_log_table(context_, schema, name);
-        if (table_ == nullptr || table_->topic()->is_live() || table_->topic()->fields.empty())
-            return false;
+        if (table_ == nullptr || table_->topic()->fields.empty()) return false;
         types_ = table_->GetTypes();
         to_.schema = schema;
         to_.table = name;
@@ -165,29 +241,94 @@ class PointStatementReader {
         const ParsedExpression& other = is_turned ? *equal.left : *equal.right;
         if (!column || !table_->topic()->fields[field_index(table_->sources()[*column])].is_key)
             return false;
-        const LogicalType& type = types_[*column];
+        auto value = read_compared(other, types_[*column]);
+        return value && to_.key.emplace(*column, *std::move(value)).second;
+    }
+
+    /// Accepts `doc->>'email' = $1` and `(doc->>'n')::int = 7`, whether or not they have an index.
+    bool read_member_condition(const ParsedExpression& condition) {
+        if (condition.GetExpressionType() != duckdb::ExpressionType::COMPARE_EQUAL) return false;
+        const auto& equal = condition.Cast<duckdb::ComparisonExpression>();
+        const bool is_cast = equal.left->GetExpressionClass() == ExpressionClass::CAST;
+        const LogicalType type = is_cast ? plain_cast_type(*equal.left) : LogicalType::VARCHAR;
+        ddl::MemberPath path;
+        if ((is_cast && !is_type_among(kIntegers, type)) ||
+            !read_member(is_cast ? *equal.left->Cast<duckdb::CastExpression>().child : *equal.left,
+                         path) ||
+            !path.is_text)
+            return false;
+        if (is_cast)
+            path.integer_bits = static_cast<int>(8 * duckdb::GetTypeIdSize(type.InternalType()));
+        if (auto value = read_compared(*equal.right, type))
+            to_.member = {.path = std::move(path), .type = type, .value = *std::move(value)};
+        return to_.member.has_value();
+    }
+
+    /// Accepts a JSON column, followed by any number of `->`, `->>`, `#>` and `#>>` with keys.
+    bool read_member(const ParsedExpression& expression, ddl::MemberPath& path) const {
+        if (const auto column = column_in(expression)) {
+            path.column = table_->GetColumn(duckdb::LogicalIndex(*column)).Name();
+            return holds_json(types_[*column]);
+        }
+        if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return false;
+        const auto& call = expression.Cast<duckdb::FunctionExpression>();
+        const std::string name(plain_name(call.function_name));
+        // Without the prefix, the operator is DuckDB's own, which reads its operand as a path.
+        if (!call.is_operator || name == call.function_name || call.children.size() != 2 ||
+            !read_member(*call.children[0], path) || path.is_text)
+            return false;
+        const ParsedExpression* operand = call.children[1].get();
+        if (operand->GetExpressionClass() == ExpressionClass::CAST &&
+            (name.starts_with('#') ? cast_type_text(statement_, operand).starts_with("text[]")
+                                   : plain_cast_type(*operand) == LogicalType::VARCHAR))
+            operand = operand->Cast<duckdb::CastExpression>().child.get();
+        if (operand->GetExpressionClass() != ExpressionClass::CONSTANT) return false;
+        // The parser of index keys decides which operands are keys.
+        const std::string text =
+            'c' + name + operand->Cast<duckdb::ConstantExpression>().value.ToSQLString();
+        SqlReader reader(text);
+        const auto step = ddl::read_member_path(reader);
+        // The binder rejects a key that looks like one of DuckDB's paths.
+        if (!step || !reader.is_at_end() || step->keys.empty() || step->keys[0].starts_with('$'))
+            return false;
+        path.keys.insert(path.keys.end(), step->keys.begin(), step->keys.end());
+        path.is_text = step->is_text;
+        return true;
+    }
+
+    /// Reads the value that an expression of `type` must equal.
+    std::optional<GivenValue> read_compared(const ParsedExpression& other,
+                                            const LogicalType& type) {
         auto value = read_value(other, type);
-        if (!value || !is_exact(type)) return false;
+        if (!value || !is_exact(type)) return std::nullopt;
         // DuckDB casts a string literal to the column's type, and compares integers in the wider
         // type.
         const bool is_text = other.GetExpressionClass() == ExpressionClass::CONSTANT &&
                              value->type.id() == LogicalTypeId::VARCHAR;
         const bool are_integers =
             is_type_among(kIntegers, type) && is_type_among(kIntegers, value->type);
-        return (is_text || are_integers || value->type == type) &&
-               to_.key.emplace(*column, *std::move(value)).second;
+        return is_text || are_integers || value->type == type ? value : std::nullopt;
     }
 
-    /// Accepts a column or `*` in the select list.
+    /// Accepts a column or `*` in the select list, and in a lookup by a member also a member.
     bool read_output(const ParsedExpression& expression) {
         const auto add = [&](const duckdb::ColumnDefinition& column, const std::string& name) {
             to_.columns.push_back(column.Logical().index);
             to_.names.push_back(name);
             to_.types.push_back(column.Type());
+            const idx_t place = to_.columns.back();
+            to_.declared_types.push_back(place < to_.fields.size() ? to_.fields[place].type : "");
         };
         if (const auto column = column_in(expression)) {
             const auto& found = table_->GetColumn(duckdb::LogicalIndex(*column));
             add(found, expression.HasAlias() ? expression.GetAlias() : found.Name());
+            return true;
+        }
+        if (ddl::MemberPath path; to_.member && read_member(expression, path)) {
+            add(table_->GetColumn(path.column), expression.GetAlias());
+            if (path.is_text) to_.types.back() = LogicalType::VARCHAR;
+            to_.declared_types.back().clear();
+            to_.member_outputs.emplace(to_.types.size() - 1, std::move(path));
             return true;
         }
         if (expression.GetExpressionClass() != ExpressionClass::STAR) return false;
@@ -226,12 +367,9 @@ class PointStatementReader {
             number == nullptr && expression.GetExpressionClass() == ExpressionClass::CAST;
         if (number != nullptr) inner = number;
         if (is_cast) {
-            const auto& cast = expression.Cast<duckdb::CastExpression>();
-            std::string name = cast.cast_type.ToString();
-            std::erase(name, '"');
-            given.type = duckdb::DefaultTypeGenerator::GetDefaultType(name);
-            if (cast.try_cast || !is_type_among(kCastTypes, given.type)) return std::nullopt;
-            inner = cast.child.get();
+            given.type = plain_cast_type(expression);
+            if (!is_type_among(kCastTypes, given.type)) return std::nullopt;
+            inner = expression.Cast<duckdb::CastExpression>().child.get();
         }
         if (inner->GetExpressionClass() == ExpressionClass::CONSTANT) {
             given.constant = inner->Cast<duckdb::ConstantExpression>().value;
@@ -334,21 +472,57 @@ std::optional<Value> sum_of(ClientContext& context, const GivenValue& given, con
                 old.type());
 }
 
-}  // namespace
-
-std::unique_ptr<PointStatement> PointStatement::recognize(ClientContext& context,
-                                                          const duckdb::SQLStatement& statement) {
-    auto point = std::make_unique<PointStatement>();
-    point->parameter_types.resize(statement.named_param_map.size());
-    const bool is_point = PointStatementReader(context, statement, *point).read() &&
-                          std::ranges::all_of(point->parameter_types, &LogicalType::IsValid);
-    return is_point ? std::move(point) : nullptr;
+std::optional<DirectResult> PointStatement::find_by_member(ClientContext& context, KeyedTable& from,
+                                                           const Value& value,
+                                                           std::size_t most) const {
+    // Only a plan pads the `char(n)` fields of a row value.
+    if (as_of(context) || !member_index_of(from, member->path) ||
+        std::ranges::any_of(types, contains_rows))
+        return std::nullopt;
+    const std::size_t capacity = std::min(most, kMemberRowsMax);
+    auto result = duckdb::make_uniq<DataChunk>();
+    result->Initialize(duckdb::Allocator::DefaultAllocator(), types, capacity);
+    std::size_t match_count = 0;
+    const auto add = [&](DataChunk& rows, idx_t row) {
+        if (++match_count > capacity) return;
+        const idx_t end = result->size();
+        for (idx_t i = 0; i < types.size(); ++i) {
+            const auto path = member_outputs.find(i);
+            if (path == member_outputs.end())
+                duckdb::VectorOperations::Copy(rows.data[i], result->data[i], row + 1, row, end);
+            else if (const auto text = member_value(bytes_at(rows.data[i], row), path->second))
+                set_text(result->data[i], end, *text);
+            else
+                duckdb::FlatVector::SetNull(result->data[i], end, true);
+        }
+        result->SetCardinality(end + 1);
+    };
+    const MemberSearch search{.table = from,
+                              .path = member->path,
+                              .values = {value.ToString()},
+                              .columns = columns,
+                              .rows_max = kMemberRowsMax};
+    // `rows_max` applies to each part of a row store, so their sum can exceed it.
+    if (find_members(context, search, add) != MembersFound::kExact ||
+        std::min(match_count, most) > capacity)
+        return std::nullopt;
+    ++MemberLookups::of(context).count;
+    return DirectResult{.rows = std::move(result)};
 }
 
-std::optional<PointStatement::PointResult> PointStatement::run(
-    ClientContext& context, const std::vector<Value>& parameters) const {
+std::optional<DirectResult> PointStatement::run(ClientContext& context,
+                                                const std::vector<Value>& parameters) const {
     LogTable* const from = find_log_table(context, schema, table);
     if (from == nullptr || from->topic()->fields != fields) return std::nullopt;
+    const auto most = limit ? value_as(context, *limit, LogicalType::BIGINT, parameters)
+                            : Value::BIGINT(INT64_MAX);
+    if (!most || most->IsNull() || most->GetValue<std::int64_t>() < 1) return std::nullopt;
+    if (member) {
+        const auto value = value_as(context, member->value, member->type, parameters);
+        if (!value || value->IsNull()) return std::nullopt;
+        return find_by_member(context, from->Cast<KeyedTable>(), *value,
+                              static_cast<std::size_t>(most->GetValue<std::int64_t>()));
+    }
     const auto row_types = from->GetTypes();
     FoundRow found;
     if (action == Action::kInsert) {
@@ -364,14 +538,11 @@ std::optional<PointStatement::PointResult> PointStatement::run(
             const std::string& type = fields[field_index(from->sources()[column])].type;
             parts.push_back(ddl::is_padded(type) ? fit_value(*part, kAnyChar) : *part);
         }
-        const auto most =
-            limit ? value_as(context, *limit, LogicalType::BIGINT, parameters) : Value::BIGINT(1);
-        if (!most || most->IsNull() || most->GetValue<std::int64_t>() < 1) return std::nullopt;
         found = look_up_row(context, from->Cast<KeyedTable>(), parts, columns, action.has_value());
     }
     if (!found.is_known) return std::nullopt;
-    if (!action) return PointResult{.row = std::move(found.row)};
-    if (!found.row) return PointResult{};
+    if (!action) return DirectResult{.rows = std::move(found.row)};
+    if (!found.row) return DirectResult{};
     for (const auto& [column, given] : values) {
         const auto value = given.sign == 0
                                ? value_as(context, given, row_types[column], parameters)
@@ -386,7 +557,35 @@ std::optional<PointStatement::PointResult> PointStatement::run(
         change_row(context, from->Cast<KeyedTable>(), *action, *found.row);
     else
         append_rows(context, *from, *found.row);
-    return PointResult{.changed_count = 1};
+    return DirectResult{.changed_count = 1};
+}
+
+}  // namespace
+
+std::unique_ptr<DirectLookup> recognize_lookup(ClientContext& context,
+                                               const duckdb::SQLStatement& statement) {
+    auto point = std::make_unique<PointStatement>();
+    point->parameter_types.resize(statement.named_param_map.size());
+    if (!PointStatementReader(context, statement, *point).read() ||
+        !std::ranges::all_of(point->parameter_types, &LogicalType::IsValid))
+        return recognize_entity(context, statement);
+    point->is_writing = point->action.has_value();
+    return point;
+}
+
+void add_member_lookups_function(duckdb::DatabaseInstance& database) {
+    duckdb::ScalarFunction function(
+        "dlog_member_lookups", {}, LogicalType::BIGINT,
+        [](DataChunk& /*input*/, duckdb::ExpressionState& state, duckdb::Vector& result) {
+            result.Reference(Value::BIGINT(MemberLookups::of(state.GetContext()).count));
+        });
+    function.SetStability(duckdb::FunctionStability::VOLATILE);
+    duckdb::CreateScalarFunctionInfo info(std::move(function));
+    info.internal = true;
+    const duckdb::Connection connection(database);
+    ClientContext& context = *connection.context;
+    context.RunFunctionInTransaction(
+        [&] { duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info); });
 }
 
 }  // namespace dlog::duck
