@@ -7,6 +7,7 @@
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/operator_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_operator_expression.hpp>
 #include <duckdb/planner/expression/bound_parameter_expression.hpp>
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
@@ -317,6 +318,16 @@ void replace_parameters(BoundPtr& expression, const std::vector<std::size_t>& po
         plan.parameters.emplace_back(constant.get(), positions.at(std::stoul(name)));
         expression = std::move(constant);
     }
+    // Clients send an integer in the narrowest type that holds it. Without the cast, no execution
+    // needs an executor to find the key.
+    if (expression->GetExpressionClass() != ExpressionClass::BOUND_CAST) return;
+    BoundPtr& operand = expression->Cast<duckdb::BoundCastExpression>().child;
+    if (plan.parameters.empty() || plan.parameters.back().first != operand.get() ||
+        !is_integer_widening(operand->return_type, expression->return_type))
+        return;
+    operand->return_type = expression->return_type;
+    plan.parameters.back().first->value = duckdb::Value(operand->return_type);
+    expression = BoundPtr(std::move(operand));
 }
 
 void replace_parameters(const std::vector<std::size_t>& positions, DirectPlan& plan) {
@@ -359,6 +370,12 @@ std::unique_ptr<DirectPlan> bind_or_throw(duckdb::ClientContext& context,
 }
 
 }  // namespace
+
+bool is_integer_widening(const LogicalType& from, const LogicalType& to) {
+    return (from == LogicalType::SMALLINT && to == LogicalType::INTEGER) ||
+           ((from == LogicalType::SMALLINT || from == LogicalType::INTEGER) &&
+            to == LogicalType::BIGINT);
+}
 
 std::unique_ptr<DirectPlan> bind_direct_plan(duckdb::ClientContext& context,
                                              const duckdb::SQLStatement& statement,

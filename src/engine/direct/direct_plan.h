@@ -65,9 +65,13 @@ struct DirectPlan {
     /// The LIMIT among `operators`, if it counts joined rows, and their order before it.
     const duckdb::LogicalLimit* limit = nullptr;
     duckdb::vector<duckdb::BoundOrderByNode> orders;
-    /// The constants that stand for parameters, each with the position of its value.
+    /// The constants that stand for parameters, each with the position of its value. A constant
+    /// has its parameter's type, or a wider integer type.
     std::vector<std::pair<duckdb::BoundConstantExpression*, std::size_t>> parameters;
 };
+
+[[nodiscard]] bool is_integer_widening(const duckdb::LogicalType& from,
+                                       const duckdb::LogicalType& to);
 
 /// Binds the statement for any parameter values of these types. Returns null if it does not bind,
 /// or if its plan has an unsupported form. Requires an active transaction.

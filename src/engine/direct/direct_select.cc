@@ -126,7 +126,7 @@ struct CachedPlan {
     duckdb::unique_ptr<duckdb::SQLStatement> parsed;
     std::vector<duckdb::LogicalType> parameter_types;
     std::vector<contract::TopicPtr> topics;
-    std::vector<std::string> settings;
+    std::vector<duckdb::Value> settings;
     /// These decide how a literal such as '01/02/2024' or '-1 2:00' is read.
     std::pair<pgtypes::DateOrder, pgtypes::IntervalStyle> input_styles;
     /// Null if the statement has no direct plan.
@@ -144,17 +144,13 @@ class DirectPlans : public duckdb::ClientContextState {
                      std::span<KeyedTable* const> tables) {
         CachedPlan now;
         for (const KeyedTable* const table : tables) now.topics.push_back(table->topic());
-        for (const char* const name : kBindingSettings) {
-            duckdb::Value value;
-            context.TryGetCurrentSetting(name, value);
-            now.settings.push_back(value.ToString());
-        }
+        now.settings = settings_of(context);
         const pgtypes::Style style = style_of(context);
         now.input_styles = {style.order, style.intervals};
         const auto known = plans_.find(select.text);
         // The log replaces a `Topic` object after each change of definitions or privileges.
         if (known != plans_.end() && known->second.topics == now.topics &&
-            known->second.settings == now.settings &&
+            std::ranges::equal(known->second.settings, now.settings, is_same_setting) &&
             known->second.input_styles == now.input_styles &&
             known->second.parameter_types == select.parameter_types &&
             known->second.parsed->Cast<duckdb::SelectStatement>().Equals(select.parsed)) {
@@ -172,6 +168,26 @@ class DirectPlans : public duckdb::ClientContextState {
     }
 
   private:
+    /// A setting that has its default is NULL. Finding one by name would cost more than a row does.
+    std::vector<duckdb::Value> settings_of(ClientContext& context) {
+        const auto& config = duckdb::DBConfig::GetConfig(context);
+        while (setting_indexes_.size() < kBindingSettings.size()) {
+            duckdb::optional_ptr<const duckdb::ConfigurationOption> option;
+            const char* const name = kBindingSettings[setting_indexes_.size()];
+            setting_indexes_.push_back(config.TryGetSettingIndex(name, option).GetIndex());
+        }
+        std::vector<duckdb::Value> values(setting_indexes_.size());
+        for (std::size_t i = 0; i < values.size(); ++i)
+            duckdb::ClientConfig::GetConfig(context).user_settings.TryGetSetting(
+                config.user_settings, setting_indexes_[i], values[i]);
+        return values;
+    }
+
+    static bool is_same_setting(const duckdb::Value& one, const duckdb::Value& other) {
+        return one.IsNull() || other.IsNull() ? one.IsNull() == other.IsNull()
+                                              : one.ToString() == other.ToString();
+    }
+
     /// Statements with literals mostly run once, and must not displace the others.
     void evict() {
         std::erase_if(plans_, [](const auto& entry) { return !entry.second.is_reused; });
@@ -179,6 +195,7 @@ class DirectPlans : public duckdb::ClientContextState {
         if (plans_.size() >= kDirectPlansMax) plans_.erase(plans_.begin());
     }
 
+    std::vector<duckdb::idx_t> setting_indexes_;
     std::unordered_map<std::string, CachedPlan> plans_;
 };
 
@@ -186,8 +203,16 @@ ChunkPtr run_direct_plan(ClientContext& context, DirectPlan& plan,
                          std::span<KeyedTable* const> tables,
                          const std::vector<duckdb::Value>& parameters) {
     for (const auto& [constant, position] : plan.parameters) {
-        if (parameters.at(position).type() != constant->return_type) return nullptr;
-        constant->value = parameters[position];
+        const duckdb::Value& value = parameters.at(position);
+        const duckdb::LogicalType& type = constant->return_type;
+        if (value.type() == type)
+            constant->value = value;
+        else if (!is_integer_widening(value.type(), type))
+            return nullptr;
+        else if (!value.IsNull())
+            constant->value = duckdb::Value::Numeric(type, value.GetValue<std::int64_t>());
+        else
+            constant->value = duckdb::Value(type);
     }
     ChunkPtr rows = read_joined_rows(context, plan, tables);
     try {

@@ -58,7 +58,7 @@ class OrderedLookup {
   public:
     OrderedLookup(duckdb::ClientContext& context, const SeenRows& seen,
                   const std::vector<idx_t>& columns, const ScanConditions& conditions,
-                  const IndexPlan& plan)
+                  const IndexPlan& plan, std::size_t most)
         : context_(context),
           seen_(seen),
           plan_(plan),
@@ -70,7 +70,11 @@ class OrderedLookup {
         const auto all_types = KeyedRows::types(seen.table);
         duckdb::vector<duckdb::LogicalType> types;
         for (const idx_t column : columns) types.push_back(all_types[column]);
-        found_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context, std::move(types));
+        // Few rows do not justify a block of the buffer manager, which could be spilled.
+        found_ = most <= STANDARD_VECTOR_SIZE
+                     ? duckdb::make_uniq<duckdb::ColumnDataCollection>(
+                           duckdb::BufferAllocator::Get(context), std::move(types))
+                     : duckdb::make_uniq<duckdb::ColumnDataCollection>(context, std::move(types));
         if (!plan.limit) return;
         for (const auto& filter : conditions.filters)
             filters_.push_back(std::make_unique<duckdb::ExpressionExecutor>(context, *filter));
@@ -293,7 +297,7 @@ class OrderedLookup {
 duckdb::unique_ptr<duckdb::ColumnDataCollection> find_ordered_rows(
     duckdb::ClientContext& context, const SeenRows& seen, const std::vector<idx_t>& columns,
     const ScanConditions& conditions, const IndexPlan& plan, std::size_t most) {
-    return OrderedLookup(context, seen, columns, conditions, plan)
+    return OrderedLookup(context, seen, columns, conditions, plan, most)
         .find(most, listed_keys(conditions, plan));
 }
 
