@@ -1,5 +1,6 @@
 """Row locks beside advisory locks, engines and the system views. src/query/lockmanager tests failovers."""
 
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -12,6 +13,7 @@ from sql_clients import connect
 from waiting import eventually
 
 LOCK_ROW = "BEGIN; SELECT id FROM t WHERE id = 1 FOR UPDATE"
+LOCKING_COMMITS = "dlog_sql_locking_commits_total"
 
 
 @pytest.fixture
@@ -59,6 +61,56 @@ def test_the_system_views_and_metrics_show_a_wait(node, session):
     eventually(lambda: node.metric("dlog_sql_locks_held"), "the vanished waiter leaves", equals=2)
     assert run(holder, "COMMIT") == "COMMIT"
     eventually(lambda: node.metric("dlog_sql_locks_held"), "all locks are released", equals=0)
+
+
+def test_an_autocommit_write_of_one_row_locks_it_within_its_commit(node, session):
+    writer, holder = session(node), session(node)
+    run(writer, "CREATE TABLE single (id INT PRIMARY KEY, n INT)")
+    before = node.metric(LOCKING_COMMITS)
+    insert = "INSERT INTO single VALUES (1, 0)"
+    for write in insert, "DELETE FROM single WHERE id = 1", insert:
+        run(writer, write)
+    update = "UPDATE single SET n = n + 1 WHERE id = 1"
+    run(writer, update)
+    assert (node.metric(LOCKING_COMMITS) - before, node.metric("dlog_sql_locks_held")) == (4, 0)
+    for lock in [
+        "SELECT n FROM single WHERE id = 1 FOR SHARE NOWAIT",
+        "LOCK TABLE single IN SHARE MODE NOWAIT",
+        "UPDATE single SET n = n + 10 WHERE id = 1",
+        "ALTER TABLE single ADD COLUMN more INT",
+    ]:
+        assert not run(holder, f"BEGIN; {lock}").startswith("error")
+        run(writer, "SET lock_timeout = 1")
+        writer.send(update)
+        assert result_of(writer) == "error 55P03"
+        run(writer, "RESET lock_timeout")
+        assert run(writer, update, expects_wait=True) == WAITS
+        assert run(holder, "COMMIT") == "COMMIT"
+        assert not result_of(writer).startswith("error")
+    assert run(holder, "SELECT n FROM single") == "15"
+    assert (node.metric(LOCKING_COMMITS) - before, node.metric("dlog_sql_locks_held")) == (4, 0)
+
+
+def test_a_terminated_autocommit_write_that_waits_reports_no_commit(node, session):
+    holder, waiter = session(node), session(node)
+    assert run(holder, LOCK_ROW) == "1"
+    assert run(waiter, "DELETE FROM t WHERE id = 1", expects_wait=True) == WAITS
+    holder.monitor.execute(f"SELECT pg_terminate_backend({waiter.pid})")
+    assert result_of(waiter) == "error 57P01"
+    assert run(holder, "COMMIT") == "COMMIT"
+
+
+def test_concurrent_autocommit_updates_of_one_row_all_count(node):
+    def add(_):
+        with connect(node) as connection:
+            for _ in range(30):
+                connection.execute("UPDATE counted SET n = n + 1 WHERE id = 1")
+
+    with connect(node) as connection, concurrent.futures.ThreadPoolExecutor(4) as threads:
+        connection.execute("CREATE TABLE counted (id INT PRIMARY KEY, n INT)")
+        connection.execute("INSERT INTO counted VALUES (1, 0)")
+        list(threads.map(add, range(4)))
+        assert connection.execute("SELECT n FROM counted").fetchone() == (120,)
 
 
 def test_a_deadlock_of_a_row_lock_and_an_advisory_lock_is_detected(node, session):

@@ -1,12 +1,12 @@
 /// The interface through which a session runs a statement without DuckDB's optimizer and executor.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "contract/topic.h"
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
@@ -14,7 +14,8 @@ namespace dlog::duck {
 struct DirectResult {
     /// All rows of a query. It may be null if there are none.
     duckdb::unique_ptr<duckdb::DataChunk> rows = nullptr;
-    std::uint64_t changed_count = 0;
+    /// Set if the statement has inserted, updated or deleted a row. It never changes more.
+    contract::TopicPtr changed = nullptr;
 };
 
 class DirectStatement {

@@ -557,7 +557,7 @@ std::optional<DirectResult> PointStatement::run(ClientContext& context,
         change_row(context, from->Cast<KeyedTable>(), *action, *found.row);
     else
         append_rows(context, *from, *found.row);
-    return DirectResult{.changed_count = 1};
+    return DirectResult{.changed = from->topic()};
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
+#include "direct/deferred_lock.h"
 #include "direct/direct_select.h"
 #include "duck/errors.h"
 #include "operators/held_writes.h"
@@ -572,11 +573,14 @@ std::unique_ptr<contract::Rows> DuckStatement::run_direct(
     const std::vector<duckdb::Value>& parameters) {
     auto& context = session_.context();
     std::unique_ptr<contract::Rows> rows;
-    const auto run_once = [&] {
+    const bool is_whole_transaction = !session_.state().statement.is_running &&
+                                      session_.transaction() == contract::TransactionState::kNone;
+    const auto run_once = [&](std::optional<DeferredLock>& lock) {
         std::optional<DirectResult> result = direct_->run(context, parameters);
         if (!result) return;
         if (!result->rows) {
-            rows = std::make_unique<NoRows>(result->changed_count);
+            if (result->changed && is_whole_transaction) lock.emplace(context, result->changed);
+            rows = std::make_unique<NoRows>(result->changed ? 1 : 0);
             return;
         }
         pad_columns(*result->rows, padded_lengths(columns_));
@@ -587,7 +591,8 @@ std::unique_ptr<contract::Rows> DuckStatement::run_direct(
         try {
             // Cancel any query that the session has left open, as every DuckDB query does.
             context.CancelTransaction();
-            context.RunFunctionInTransaction(run_once);
+            std::optional<DeferredLock> lock;
+            context.RunFunctionInTransaction([&] { run_once(lock); });
             return std::nullopt;
         } catch (const std::exception& thrown) {
             return duckdb::ErrorData(thrown);

@@ -469,10 +469,17 @@ std::unique_ptr<contract::Writer> RemoteLog::write() {
         const auto now = request_subjects(topic.id, topic.subjects, false);
         return now && now->digest != topic.subjects.digest;
     };
+    const std::lock_guard lock(mutex_);
     return open_writer(link_, session_, ++last_number_,
                        {.may_write = may_write,
                         .forget_topics = [this] { forget_topics(); },
-                        .has_new_schemas = has_new_schemas});
+                        .has_new_schemas = has_new_schemas,
+                        .acquire_lock = std::exchange(acquire_lock_, {})});
+}
+
+void RemoteLog::lock_at_commit(Acquire acquire) {
+    const std::lock_guard lock(mutex_);
+    acquire_lock_ = std::move(acquire);
 }
 
 std::shared_ptr<contract::Locks> RemoteLog::begin_locks() {

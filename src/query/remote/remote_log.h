@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "contract/commit_lock.h"
 #include "contract/log.h"
 #include "ipc/messages/log.h"
 #include "remote/node_link.h"
@@ -25,7 +26,7 @@ namespace dlog::remote {
 
 /// Sends requests to the node, which knows the session's user and enforces privileges. Thread-safe;
 /// calls block. `link` must outlive this object and everything it returns.
-class RemoteLog final : public contract::Log {
+class RemoteLog final : public contract::Log, public contract::CommitLock {
   public:
     /// Without `waits`, the log has no locks.
     RemoteLog(NodeLink& link, std::int64_t session, NodePages pages,
@@ -76,6 +77,7 @@ class RemoteLog final : public contract::Log {
     void charge(std::int64_t bytes) override;
     std::unique_ptr<contract::Writer> write() override;
     std::shared_ptr<contract::Locks> begin_locks() override;
+    void lock_at_commit(Acquire acquire) override;
     contract::Result<contract::TopicPtr> create_hidden(contract::NewTopic topic) override;
     contract::Result<void> create(contract::NewTopic topic) override;
     contract::Result<void> drop(const contract::TopicPtr& topic) override;
@@ -139,6 +141,7 @@ class RemoteLog final : public contract::Log {
     std::atomic<bool> is_metered_ = false;
     std::atomic<bool> has_catalog_ = false;  ///< A feature level never decreases.
     std::mutex mutex_;
+    Acquire acquire_lock_;                                  ///< for the next writer
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< keyed by the requested name
     std::map<std::string, contract::Subjects> subjects_;    ///< keyed by topic id
     /// The metadata version at which a name was not found.

@@ -161,8 +161,13 @@ class RemoteWriter final : public contract::Writer {
                                          .version = topic->version});
         }
         for (contract::CatalogChange& change : changes_) ipc::add_change(message, change);
+        std::optional<contract::Result<void>> outcome;
+        if (const auto acquire = std::exchange(hooks_.acquire_lock, {})) {
+            if (is_commit && read.empty()) outcome = commit_with_lock(message);
+            if (!outcome) DLOG_TRY(acquire());
+        }
         is_open_ = true;
-        auto done = send(std::move(message));
+        auto done = outcome ? *std::move(outcome) : send(std::move(message));
         held_.clear();
         held_bytes_ = 0;
         // The node closes the writer after a commit.
@@ -171,9 +176,26 @@ class RemoteWriter final : public contract::Writer {
         return done;
     }
 
+    /// Returns nothing if the commit has not been attempted, and still needs its lock.
+    std::optional<contract::Result<void>> commit_with_lock(ipc::WriteRecords message) {
+        if (held_.size() != 1 || !held_[0].key || !held_[0].expected || !changes_.empty())
+            return std::nullopt;
+        message.locks_row = true;
+        auto response = ask<ipc::Appended>(link_, session_, std::move(message));
+        if (!response) return std::unexpected(std::move(response).error());
+        if (response->message.is_declined) return std::nullopt;
+        note_appended(response->message);
+        return contract::Result<void>();
+    }
+
     contract::Result<void> send(ipc::WriteRecords message) {
         DLOG_TRY_ASSIGN(auto response, ask<ipc::Appended>(link_, session_, std::move(message)));
-        for (auto& run : response.message.runs) {
+        note_appended(response.message);
+        return {};
+    }
+
+    void note_appended(ipc::Appended& response) {
+        for (auto& run : response.runs) {
             // A schema adds the defaults of undeclared fields, so the row must be read back.
             if (encoded_ids_.contains(run.topic_id)) continue;
             appended_.push_back({.topic_id = std::move(run.topic_id),
@@ -184,13 +206,12 @@ class RemoteWriter final : public contract::Writer {
                                  .timestamps_ms = std::move(run.timestamps_ms)});
             if (run.marker >= 0) appended_.back().marker = run.marker;
         }
-        return {};
     }
 
     NodeLink& link_;
     const std::int64_t session_;
     const std::int64_t number_;
-    const WriterHooks hooks_;
+    WriterHooks hooks_;
     std::set<std::string> checked_;
     std::optional<RowEncoder> encoder_;
     std::set<std::string> encoded_ids_;

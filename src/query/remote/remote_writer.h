@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "contract/commit_lock.h"
 #include "contract/log.h"
 #include "remote/node_link.h"
 
@@ -19,6 +20,8 @@ struct WriterHooks {
     std::function<void()> forget_topics;
     /// Whether the topic's subjects have changed since it was looked up.
     std::function<bool(const contract::Topic&)> has_new_schemas;
+    /// Optional. See `contract::CommitLock`.
+    contract::CommitLock::Acquire acquire_lock = {};
 };
 
 /// Opens a writer. It buffers up to one batch of records until the commit; larger writes are sent

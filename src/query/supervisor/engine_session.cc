@@ -1,6 +1,7 @@
 #include "supervisor/engine_session.h"
 
 #include <string>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -82,6 +83,9 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
       locks_(lane_->questions(), log_.log(), info_.process) {
     log_.on_ranges([this](const std::string& topic, std::int32_t partition) {
         lane_->show_range(topic, partition);
+    });
+    log_.lock_as(info_.process, [this] {
+        std::tie(has_unreported_commit_, answers_before_commit_) = before_commit_;
     });
     log_.use_objects(lane_->services().objects().on(lane_->core().id()), lane_->object_usage);
 }
@@ -212,6 +216,7 @@ void EngineSession::end_handoff(wire::Returned returned) {
 bool EngineSession::ask(FromEngine question) {
     has_asked_ = true;
     if (is_lasting(question.message)) {
+        before_commit_ = {has_unreported_commit_, answers_before_commit_};
         has_unreported_commit_ = true;
         if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
     }

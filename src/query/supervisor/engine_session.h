@@ -117,6 +117,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     bool has_unreported_commit_ = false;
     /// The number of responses sent before the commit, from the socket handoff's `Note`.
     std::uint32_t answers_before_commit_ = 0;
+    /// The two members above as they were before the last commit request.
+    std::pair<bool, std::uint32_t> before_commit_;
     /// The last response ended outside a transaction, so notifications may be sent.
     bool is_at_rest_ = false;
     port::Gate releasing_;

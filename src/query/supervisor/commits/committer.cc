@@ -246,6 +246,9 @@ port::Task<void> Committer::attempt(CommitContext* context, std::vector<Member*>
 void Committer::measure(node::MetricSums& sums) const {
     sums.counter("dlog_sql_batch_commits_total", "SQL commits that were written as a single batch.",
                  batch_commits_);
+    sums.counter("dlog_sql_locking_commits_total",
+                 "SQL commits of one row that took and released its lock themselves.",
+                 locking_commits_);
     sums.counter("dlog_sql_grouped_commits_total",
                  "SQL commits that were written in a commit group.", grouped_commits_);
     sums.counter("dlog_sql_commit_groups_total",

@@ -66,6 +66,7 @@ class Committer {
     [[nodiscard]] ProducerPool& producers() { return producers_; }
     [[nodiscard]] ObservedTimes& observed() { return observed_; }
 
+    void count_locking_commit() { ++locking_commits_; }
     void measure(node::MetricSums& sums) const;
     [[nodiscard]] port::Task<void> close();
 
@@ -94,6 +95,7 @@ class Committer {
     port::Gate groups_;
 
     std::uint64_t batch_commits_ = 0;
+    std::uint64_t locking_commits_ = 0;
     std::uint64_t grouped_commits_ = 0;
     std::uint64_t committed_groups_ = 0;
     std::uint64_t retries_ = 0;

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
+#include "lockmanager/transaction.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "schema/external.h"
@@ -32,6 +33,9 @@ constexpr std::uint64_t kCallsMax = 1000;
 constexpr std::size_t kReadersMax = 10'000;
 constexpr std::size_t kWritersMax = 100;
 constexpr std::size_t kCopiesMax = 100;
+
+/// A longer key takes the usual lock request, which enforces the limit on its size.
+constexpr std::size_t kCommitLockKeyMax = 4 << 10;
 
 /// Below this size, the socket is as cheap as shared memory.
 constexpr std::size_t kShownMin = 16 << 10;
@@ -344,24 +348,66 @@ port::Task<contract::Result<ipc::Appended>> LogCalls::write(TopicWriter* writer,
     co_return done;
 }
 
+port::Task<contract::Result<ipc::Appended>> LogCalls::write_with_writer(
+    const ipc::WriteRecords* request) {
+    if (!writers_.contains(request->writer)) {
+        if (writers_.size() >= kWritersMax) co_return std::unexpected(nonsense());
+        auto writer = std::make_unique<TopicWriter>(
+            committer_, CommitUser{log_.writing_caller(), log_.interruption()});
+        writers_.emplace(request->writer, std::make_shared<Used<TopicWriter>>(std::move(writer)));
+    }
+    const std::shared_ptr<Used<TopicWriter>> used = writers_.at(request->writer);
+    if (std::exchange(used->is_busy, true)) co_return std::unexpected(nonsense());
+    contract::Result<ipc::Appended> done = co_await write(used->object.get(), request);
+    if (request->is_commit) {
+        // Abort before responding, because the engine then releases the transaction's row locks.
+        co_await used->object->close();
+        // The engine sends no further requests for a writer after its commit.
+        writers_.erase(request->writer);
+    }
+    used->is_busy = false;
+    co_return done;
+}
+
+/// It never waits or queues for the lock. If anything is in the way, the engine requests the lock
+/// as usual, and gets the waits and the errors from that request.
+port::Task<contract::Result<ipc::Appended>> LogCalls::write_with_lock(
+    const ipc::WriteRecords* request) {
+    if (!request->is_commit || request->records.size() != 1 || !request->records[0].key)
+        co_return std::unexpected(nonsense());
+    const auto& record = request->records[0];
+    contract::Result<ipc::Appended> done = ipc::Appended();
+    done->is_declined = true;
+    if (check_write(*request) && record.key->size() <= kCommitLockKeyMax) {
+        const auto& topic = request->topics[static_cast<std::size_t>(record.topic)];
+        const lockmanager::LockCall call{
+            .topic = find_expected(core_, topic.name, topic.id, topic.version).value()->topic->id,
+            .options = {.mode = locking::kNoKeyExclusive},
+            .may_wait = false};
+        lockmanager::Transaction locks(core_.part<lockmanager::LockManager>(),
+                                       {.process = process_,
+                                        .user = log_.privileges().caller().principal.text(),
+                                        .is_interrupted = log_.interruption()});
+        const ByteView keys[] = {*record.key};
+        const auto locked = co_await locks.lock_rows(call, keys);
+        // DDL may have ended just before the grant, so the definition is checked again.
+        if (locked && !locked->must_wait && locked->grants.at(0).latest == record.expected &&
+            check_write(*request))
+            done = co_await write_with_writer(request);
+        co_await locks.release();
+    }
+    if (done) done->is_declined ? on_declined_() : committer_.count_locking_commit();
+    co_return done;
+}
+
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question) {
     if (question.is_check) {
         const auto plan = co_await ddl_.plan(&question);
         co_return plan ? tell(call, ipc::Done()) : fail(call, plan.error());
     }
-    if (!writers_.contains(question.writer)) {
-        if (writers_.size() >= kWritersMax) co_return fail(call, nonsense());
-        auto writer = std::make_unique<TopicWriter>(
-            committer_, CommitUser{log_.writing_caller(), log_.interruption()});
-        writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(std::move(writer)));
-    }
-    const std::shared_ptr<Used<TopicWriter>> used = writers_.at(question.writer);
-    if (used->is_busy) co_return fail(call, nonsense());
-    used->is_busy = true;
     if (question.is_commit) ++commits_;
-    contract::Result<ipc::Appended> done = co_await write(used->object.get(), &question);
-    // Abort before responding, because the engine then releases the transaction's row locks.
-    if (question.is_commit) co_await used->object->close();
+    auto writing = question.locks_row ? write_with_lock(&question) : write_with_writer(&question);
+    contract::Result<ipc::Appended> done = co_await std::move(writing);
     if (question.is_commit) --commits_;
     if (!done && contract::is_outdated_definition(done.error())) {
         co_await log_.await_definitions(names_in(question));
@@ -371,9 +417,6 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question)
     } else {
         fail(call, done.error());
     }
-    // The engine sends no further requests for a writer after its commit.
-    if (question.is_commit) writers_.erase(question.writer);
-    used->is_busy = false;
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::EndWrite question) {

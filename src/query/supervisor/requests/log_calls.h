@@ -48,6 +48,13 @@ class LogCalls {
     /// `listener` is called for each topic whose ranges the shared page could have provided.
     void on_ranges(RangeListener listener) { on_ranges_ = std::move(listener); }
 
+    /// Commits that lock their own row do so as `process`. `on_declined` is called for each one
+    /// that could not, and so has written nothing.
+    void lock_as(std::int32_t process, std::function<void()> on_declined) {
+        process_ = process;
+        on_declined_ = std::move(on_declined);
+    }
+
     /// Enables the requests for object stores. `gateway` must outlive this object.
     void use_objects(gateway::CoreGateway& gateway, std::shared_ptr<gateway::EngineUsage> usage);
     void abort_uploads() {
@@ -111,6 +118,8 @@ class LogCalls {
     [[nodiscard]] contract::Result<void> check_write(const ipc::WriteRecords& question) const;
     port::Task<contract::Result<ipc::Appended>> write(TopicWriter* writer,
                                                       const ipc::WriteRecords* request);
+    port::Task<contract::Result<ipc::Appended>> write_with_writer(const ipc::WriteRecords* request);
+    port::Task<contract::Result<ipc::Appended>> write_with_lock(const ipc::WriteRecords* request);
     void tell(std::int64_t call, const ipc::ToEngine& message, std::vector<Buffer> payload = {});
     void tell_done(std::int64_t call, const contract::Result<void>& result);
     void fail(std::int64_t call, const contract::Error& error);
@@ -125,6 +134,8 @@ class LogCalls {
     DdlCalls ddl_{log_, access_};
     std::optional<gateway::Session> objects_;
     RangeListener on_ranges_ = [](const std::string&, std::int32_t) {};
+    std::int32_t process_ = 0;
+    std::function<void()> on_declined_ = [] {};
     std::map<std::int64_t, std::shared_ptr<RangeReader>> readers_;
     ByNumber<TopicWriter> writers_;
     ByNumber<TableCopy> copies_;
