@@ -96,7 +96,13 @@ def test_a_terminated_autocommit_write_that_waits_reports_no_commit(node, sessio
     assert run(holder, LOCK_ROW) == "1"
     assert run(waiter, "DELETE FROM t WHERE id = 1", expects_wait=True) == WAITS
     holder.monitor.execute(f"SELECT pg_terminate_backend({waiter.pid})")
-    assert result_of(waiter) == "error 57P01"
+    # The driver raises the error if it also sees the end of the connection.
+    try:
+        result_of(waiter)
+        message = waiter.message
+    except psycopg.OperationalError as error:
+        message = str(error)
+    assert "administrator command" in message
     assert run(holder, "COMMIT") == "COMMIT"
 
 
