@@ -180,7 +180,7 @@ def test_a_lookup_is_described_like_its_plan(sql, kind):
     for condition, values in [(f"{EMAIL} = %s", ["user 7"]), (f"{NUMBER} = %s", [7]), (f"{NUMBER} = '7'", None)]:
         statement, before = f"SELECT {outputs} FROM {table} t WHERE {condition}", lookups(sql)
         found, planned = (sql.execute(statement + more, values) for more in ("", " AND id >= 0"))
-        assert (found.description, found.fetchall()) == (planned.description, planned.fetchall())
+        assert (repr(found.description), found.fetchall()) == (repr(planned.description), planned.fetchall())
         assert lookups(sql) == before + 1
     for output in "doc->>'$.n'", "doc->'items'->0", "doc #>> '{items,0}'", "doc->>'n'->>'n'", "doc->>NULL":
         compare(sql, f"SELECT {output} FROM TABLE WHERE {NUMBER} = 7", table)
