@@ -126,7 +126,7 @@ struct CachedPlan {
     duckdb::unique_ptr<duckdb::SQLStatement> parsed;
     std::vector<duckdb::LogicalType> parameter_types;
     std::vector<contract::TopicPtr> topics;
-    std::vector<std::string> settings;
+    std::vector<duckdb::Value> settings;
     /// These decide how a literal such as '01/02/2024' or '-1 2:00' is read.
     std::pair<pgtypes::DateOrder, pgtypes::IntervalStyle> input_styles;
     /// Null if the statement has no direct plan.
@@ -144,17 +144,13 @@ class DirectPlans : public duckdb::ClientContextState {
                      std::span<KeyedTable* const> tables) {
         CachedPlan now;
         for (const KeyedTable* const table : tables) now.topics.push_back(table->topic());
-        for (const char* const name : kBindingSettings) {
-            duckdb::Value value;
-            context.TryGetCurrentSetting(name, value);
-            now.settings.push_back(value.ToString());
-        }
+        now.settings = settings_of(context);
         const pgtypes::Style style = style_of(context);
         now.input_styles = {style.order, style.intervals};
         const auto known = plans_.find(select.text);
         // The log replaces a `Topic` object after each change of definitions or privileges.
         if (known != plans_.end() && known->second.topics == now.topics &&
-            known->second.settings == now.settings &&
+            std::ranges::equal(known->second.settings, now.settings, is_same_setting) &&
             known->second.input_styles == now.input_styles &&
             known->second.parameter_types == select.parameter_types &&
             known->second.parsed->Cast<duckdb::SelectStatement>().Equals(select.parsed)) {
@@ -172,6 +168,26 @@ class DirectPlans : public duckdb::ClientContextState {
     }
 
   private:
+    /// A setting that has its default is NULL. Finding one by name would cost more than a row does.
+    std::vector<duckdb::Value> settings_of(ClientContext& context) {
+        const auto& config = duckdb::DBConfig::GetConfig(context);
+        while (setting_indexes_.size() < kBindingSettings.size()) {
+            duckdb::optional_ptr<const duckdb::ConfigurationOption> option;
+            const char* const name = kBindingSettings[setting_indexes_.size()];
+            setting_indexes_.push_back(config.TryGetSettingIndex(name, option).GetIndex());
+        }
+        std::vector<duckdb::Value> values(setting_indexes_.size());
+        for (std::size_t i = 0; i < values.size(); ++i)
+            duckdb::ClientConfig::GetConfig(context).user_settings.TryGetSetting(
+                config.user_settings, setting_indexes_[i], values[i]);
+        return values;
+    }
+
+    static bool is_same_setting(const duckdb::Value& one, const duckdb::Value& other) {
+        return one.IsNull() || other.IsNull() ? one.IsNull() == other.IsNull()
+                                              : one.ToString() == other.ToString();
+    }
+
     /// Statements with literals mostly run once, and must not displace the others.
     void evict() {
         std::erase_if(plans_, [](const auto& entry) { return !entry.second.is_reused; });
@@ -179,6 +195,7 @@ class DirectPlans : public duckdb::ClientContextState {
         if (plans_.size() >= kDirectPlansMax) plans_.erase(plans_.begin());
     }
 
+    std::vector<duckdb::idx_t> setting_indexes_;
     std::unordered_map<std::string, CachedPlan> plans_;
 };
 
@@ -186,8 +203,16 @@ ChunkPtr run_direct_plan(ClientContext& context, DirectPlan& plan,
                          std::span<KeyedTable* const> tables,
                          const std::vector<duckdb::Value>& parameters) {
     for (const auto& [constant, position] : plan.parameters) {
-        if (parameters.at(position).type() != constant->return_type) return nullptr;
-        constant->value = parameters[position];
+        const duckdb::Value& value = parameters.at(position);
+        const duckdb::LogicalType& type = constant->return_type;
+        if (value.type() == type)
+            constant->value = value;
+        else if (!is_integer_widening(value.type(), type))
+            return nullptr;
+        else if (!value.IsNull())
+            constant->value = duckdb::Value::Numeric(type, value.GetValue<std::int64_t>());
+        else
+            constant->value = duckdb::Value(type);
     }
     ChunkPtr rows = read_joined_rows(context, plan, tables);
     try {
@@ -201,55 +226,68 @@ ChunkPtr run_direct_plan(ClientContext& context, DirectPlan& plan,
     return rows;
 }
 
-}  // namespace
+class DirectSelect final : public DirectStatement {
+  public:
+    DirectSelect(const DescribedSelect& select, BaseTables names)
+        : select_(select), names_(std::move(names)) {}
+    std::optional<DirectResult> run(ClientContext& context,
+                                    const std::vector<duckdb::Value>& parameters) const override;
 
-bool has_direct_form(const duckdb::SQLStatement& statement) {
-    if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return false;
-    const duckdb::QueryNode& query = *statement.Cast<duckdb::SelectStatement>().node;
-    if (query.type != duckdb::QueryNodeType::SELECT_NODE || !query.cte_map.map.empty())
-        return false;
-    const auto& select = query.Cast<duckdb::SelectNode>();
-    const bool has_limit = std::ranges::any_of(select.modifiers, [](const auto& modifier) {
-        return modifier->type == duckdb::ResultModifierType::LIMIT_MODIFIER;
-    });
-    BaseTables tables;
-    return !select.sample && select.from_table && list_base_tables(*select.from_table, tables) &&
-           (select.where_clause || has_limit || tables.size() > 1) &&
-           !has_statement_part(statement, may_bind_differently);
-}
+  private:
+    const DescribedSelect select_;
+    const BaseTables names_;
+};
 
-ChunkPtr run_direct_select(ClientContext& context, const DescribedSelect& select,
-                           const std::vector<duckdb::Value>& parameters) {
-    if (select.text.size() > kDirectTextMax || as_of(context)) return nullptr;
-    const auto& query = select.parsed.Cast<duckdb::SelectStatement>().node;
-    BaseTables names;
-    list_base_tables(*query->Cast<duckdb::SelectNode>().from_table, names);
+std::optional<DirectResult> DirectSelect::run(ClientContext& context,
+                                              const std::vector<duckdb::Value>& parameters) const {
+    if (as_of(context)) return std::nullopt;
     std::vector<KeyedTable*> tables;
-    for (const duckdb::BaseTableRef* const name : names) {
+    for (const duckdb::BaseTableRef* const name : names_) {
         tables.push_back(find_keyed_table(context, name->schema_name, name->table_name));
-        if (tables.back() == nullptr) return nullptr;
+        if (tables.back() == nullptr) return std::nullopt;
         // The planner prefers the hash indexes of these models.
         const std::string& model = tables.back()->topic()->model;
-        if (model == "facts" || model == "graph") return nullptr;
+        if (model == "facts" || model == "graph") return std::nullopt;
     }
     const auto plans = context.registered_state->GetOrCreate<DirectPlans>("dlog_direct_plans");
-    CachedPlan& cached = plans->find(context, select, tables);
-    if (!cached.plan) return nullptr;
+    CachedPlan& cached = plans->find(context, select_, tables);
+    if (!cached.plan) return std::nullopt;
     if (cached.skips_left > 0) {
         --cached.skips_left;
-        return nullptr;
+        return std::nullopt;
     }
     ChunkPtr rows = run_direct_plan(context, *cached.plan, tables, parameters);
     // Large values must not stay in the cache.
     for (const auto& [constant, position] : cached.plan->parameters)
         constant->value = duckdb::Value(constant->return_type);
-    if (rows && rows->GetTypes() == select.column_types) {
+    if (rows && rows->GetTypes() == select_.column_types) {
         cached.next_skips = 0;
-        return rows;
+        return DirectResult{.rows = std::move(rows)};
     }
     cached.skips_left = cached.next_skips;
     cached.next_skips = std::min(2 * cached.next_skips + 1, kDirectSkipsMax);
-    return nullptr;
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::unique_ptr<DirectStatement> recognize_select(const DescribedSelect& select) {
+    if (select.parsed.type != duckdb::StatementType::SELECT_STATEMENT ||
+        select.text.size() > kDirectTextMax)
+        return nullptr;
+    const duckdb::QueryNode& query = *select.parsed.Cast<duckdb::SelectStatement>().node;
+    if (query.type != duckdb::QueryNodeType::SELECT_NODE || !query.cte_map.map.empty())
+        return nullptr;
+    const auto& node = query.Cast<duckdb::SelectNode>();
+    const bool has_limit = std::ranges::any_of(node.modifiers, [](const auto& modifier) {
+        return modifier->type == duckdb::ResultModifierType::LIMIT_MODIFIER;
+    });
+    BaseTables tables;
+    if (node.sample || !node.from_table || !list_base_tables(*node.from_table, tables) ||
+        !(node.where_clause || has_limit || tables.size() > 1) ||
+        has_statement_part(select.parsed, may_bind_differently))
+        return nullptr;
+    return std::make_unique<DirectSelect>(select, std::move(tables));
 }
 
 }  // namespace dlog::duck
