@@ -124,6 +124,7 @@ nav:
           - formats/column-files.md
           - formats/search-segments.md
           - formats/sample-blocks.md
+          - formats/metric-packs.md
           - formats/table-file.md
           - formats/dataset.md
           - formats/tiered-storage.md
@@ -211,4 +212,5 @@ nav:
           - decisions/0068-keyed-scans-and-loads.md
           - decisions/0069-member-indexes-and-path-cache.md
           - decisions/0070-sample-blocks.md
+          - decisions/0071-packed-samples.md
   - FAQ: faq.md

@@ -13,6 +13,7 @@ from resource_usage import bytes_in
 from stores import Prometheus, Store
 from telemetry import values_of
 from telemetry_peers import debian
+from waiting import eventually
 from workloads import DISK, SAMPLE_DISK
 
 # The panels follow the first screen of the dashboard "Node Exporter Full". HOST stands for the host's label matcher.
@@ -34,6 +35,9 @@ STEPS = 360
 LEAD_S = 600
 # They also differ for a sample at the exact start of a range, and no sample has this fraction of a second.
 OFFSET_S = 0.125
+RETENTION_H = 15 * 24
+# The longest that a record stays on disk: it is packed after 6 to 8 hours, and its segment spans 6 more.
+UNPACKED_H = 14
 
 
 class DefaultNode(Store):
@@ -78,4 +82,13 @@ def metrics(run: Comparison, hours: float) -> None:
     run.measure("dashboard of one host", dashboard(HOST_PANELS))
     run.measure("dashboard of all hosts", dashboard(FLEET_PANELS))
     # Queries add files to DLog's directory, and none to Prometheus'.
-    run.record(SAMPLE_DISK, bytes_in(ours.data) / count, run.totals[DISK][1] * 1e6 / count)
+    unpacked, in_blocks = bytes_in(ours.data) / count, run.totals[DISK][1] * 1e6 / count
+    run.record("disk per sample before packing, bytes", unpacked, in_blocks)
+
+    dlog(store.server, "topic", "alter", "dlog_metrics", "--config", "metrics.pack.after.ms=0")
+    eventually(lambda: store.server.metric("dlog_packer_records_total"), "all samples are packed", equals=count,
+               ignoring=TypeError, interval_s=1)
+    packed = bytes_in(ours.data / "topics" / "dlog_metrics__packs") / count
+    run.record("disk per packed sample, bytes", packed, in_blocks)
+    run.record(SAMPLE_DISK, packed + unpacked * UNPACKED_H / RETENTION_H, in_blocks)
+    run.measure("dashboard of one host, packed", dashboard(HOST_PANELS))

@@ -77,9 +77,11 @@ WORKLOADS = {
         "Metrics", "Prometheus", "time_series", "{} h of 4,096 series", (1, 6), 0.1, 4,
         "The samples are those of `./dev bench telemetry`: 64 synthetic hosts, every 15 seconds, by remote write. "
         "A dashboard covers the whole period in 360 steps. Prometheus does not sync each request, so DLog's topic "
-        "has `write.caching=true`. Prometheus' disk space is that of its blocks, without the write-ahead log. Disk "
-        "per sample is measured after the dashboards, and not after a whole retention period of 15 days. It includes "
-        "DLog's sample cache, which the first query builds. That work counts as cold CPU, and not as the load's.",
+        "has `write.caching=true`. Prometheus' disk space is that of its blocks, without the write-ahead log. DLog's "
+        "disk space before packing includes its sample cache, which the first query builds. That work counts as cold "
+        "CPU, and not as the load's. All samples are then packed at once, instead of after 6 hours. Both sizes are "
+        "measured, but disk per sample is **computed** from them for a retention period of 15 days: the packed size, "
+        "plus the size before packing for 14 of the 360 hours, which is the longest that a record stays on disk.",
         (Target("dashboard of one host", 2), Target(SAMPLE_DISK, 1)),
     ),
     "memory": Workload(

@@ -43,6 +43,8 @@ constexpr NewSetting kNewSettings[] = {
     {"external.definition", kLakehouseLevel},
     {"format", kRulesLevel},
     {"key.format", kRulesLevel},
+    {"metrics.pack.after.ms", kPackedSamplesLevel},
+    {"metrics.pack.source", kPackedSamplesLevel},
     {"mirror.writer", kMirrorWriterLevel},
     {"pipeline.definition", kRulesLevel},
     {"rule", kRulesLevel},

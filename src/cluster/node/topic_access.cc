@@ -6,11 +6,13 @@
 
 #include "access/caller_text.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/copy_origin.h"
 #include "metadata/internal_topics.h"
 #include "metadata/pipeline_settings.h"
 #include "metadata/topic_name.h"
 #include "schema/columns.h"
 #include "schema/live.h"
+#include "schema/metric_packs.h"
 #include "schema/pipeline.h"
 
 namespace dlog::node {
@@ -105,6 +107,19 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
             may_use_view_state(state, policy, caller, operation, input));
 }
 
+/// Packs have the ACLs of `dlog_metrics`, but that name may have passed to another topic.
+bool may_use_packs(const metadata::State& state, const access::Policy& policy,
+                   const access::Caller& caller, Operation operation, std::string_view name) {
+    if (operation != Operation::kRead || name != schema::kPackTopic) return true;
+    const metadata::TopicPtr packs = state.topic(name);
+    if (packs == nullptr || is_cluster_administrator(state, policy, caller)) return true;
+    const metadata::TopicPtr source = state.topic(schema::kPackedTopic);
+    if (source == nullptr) return false;
+    const auto origin = metadata::copy_origin_of(source->catalog.first_name, source->configs);
+    return setting_text(*packs, schema::kPackSourceSetting) ==
+           metadata::topic_id_hex(origin ? origin->topic_id : source->id);
+}
+
 }  // namespace
 
 bool acts_as(const metadata::State& state, const access::Caller& caller,
@@ -121,7 +136,8 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
     if (!id) {
         return rules.may(policy, caller, operation, ResourceType::kTopic, name) &&
                may_use_view_state(state, policy, caller, operation, name) &&
-               may_use_pipeline(state, policy, caller, operation, name);
+               may_use_pipeline(state, policy, caller, operation, name) &&
+               may_use_packs(state, policy, caller, operation, name);
     }
     const metadata::TopicPtr topic = state.topic(*id);
     // The request then fails because the topic is unknown, which a client can retry.

@@ -133,6 +133,7 @@ class Creator {
     Task<Result<void>> attempt(Job* job, Step step);
     Task<Result<void>> attempt_all(Step step);
     Task<Result<void>> save_job(Job* job);
+    Task<Result<void>> save_packs(Job* job);
     void leave_out(const std::string& topic, const Error& error);
     void note_deleted(const std::string& name);
     Result<void> remove_failed();
@@ -574,7 +575,19 @@ Task<Result<void>> Creator::attempt_all(Step step) {
 }
 
 Task<Result<void>> Creator::save_job(Job* job) {
-    return save_partition(&saving_, job->topic, job->saved, job->range.end, job->range.cut);
+    if (transfer::is_pack_topic(*job->topic)) co_return {};
+    co_return co_await save_partition(&saving_, job->topic, job->saved, job->range.end,
+                                      job->range.cut);
+}
+
+/// Packing may advance the log start offset of `dlog_metrics` until that is saved. The packs are
+/// therefore saved afterwards, and up to their present end instead of the snapshot.
+Task<Result<void>> Creator::save_packs(Job* job) {
+    if (!transfer::is_pack_topic(*job->topic)) co_return {};
+    DLOG_CO_TRY(co_await find_own_range(job));
+    job->saved->index.clear();
+    job->saved->cut.reset();
+    co_return co_await save_partition(&saving_, job->topic, job->saved, job->range.end, {});
 }
 
 void Creator::leave_out(const std::string& topic, const Error& error) {
@@ -706,6 +719,7 @@ Task<Result<void>> Creator::save_records() {
     Background progress;
     progress.start(at_.ports.spawn, keep_progress());
     auto saved = co_await attempt_all(&Creator::save_job);
+    if (saved) saved = co_await attempt_all(&Creator::save_packs);
     if (saved) saved = co_await check_topics();
     if (saved) saved = co_await save_state();
     stopping_.raise();

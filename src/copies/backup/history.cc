@@ -115,7 +115,9 @@ std::vector<std::string> select_versions(Manifest& manifest, std::optional<Times
         const TopicDefinition& version =
             version_at(topic.history, is_later ? kHybridTimeMax : last);
         const bool is_expired = !is_later && version.catalog->time > last;
-        const bool was_visible = version.catalog->is_visible && (keeps_later || !is_later);
+        // Records of that time may have moved to a pack topic that was created later.
+        const bool is_kept = keeps_later || !is_later || transfer::is_pack_topic(version);
+        const bool was_visible = version.catalog->is_visible && is_kept;
         const bool stays = was_visible && names.insert(version.name).second;
         if (is_expired) inexact.push_back(version.name);
         if (!stays || version.name != topic.definition.name) changed.insert(topic.definition.name);

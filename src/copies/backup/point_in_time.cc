@@ -173,6 +173,8 @@ class EndingSearch {
         const SavedPartition& saved = *partitions_[i].saved;
         const auto& [history, cut, next_time] = cuts_[i];
         endings_[i] = whole_ending(saved);
+        // Readers select packs by the offsets of their source.
+        if (transfer::is_pack_topic(partitions_[i].topic->definition)) co_return {};
         if (needs_record_time(i)) {
             RecordTimeFinder finder(saved, *point_.time);
             DLOG_CO_TRY(co_await scan_segments(at_, &saved, &finder));

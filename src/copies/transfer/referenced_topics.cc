@@ -5,6 +5,7 @@
 #include "base/sql_lexer.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
+#include "schema/metric_packs.h"
 #include "schema/sequence.h"
 #include "transfer/describe_configs.h"
 
@@ -46,8 +47,14 @@ std::vector<std::string> attached_topics(const std::string& topic) {
             schema::errors_topic_of(topic), schema::state_topic_of(topic)};
 }
 
+bool is_pack_topic(const TopicDefinition& definition) {
+    return definition.name == schema::kPackTopic &&
+           definition.settings.contains(schema::kPackSourceSetting);
+}
+
 bool is_part_of(const TopicDefinition& needed, const std::string& topic) {
     if (std::ranges::count(attached_topics(topic), needed.name) > 0) return true;
+    if (is_pack_topic(needed)) return topic == schema::kPackedTopic;
     const auto sequence =
         schema::parse_sequence(value_in(needed.settings, schema::kSequenceSetting));
     return sequence && sequence->owner_table == topic;

@@ -21,10 +21,14 @@ namespace dlog::transfer {
 /// late-record topic. They need not exist.
 [[nodiscard]] std::vector<std::string> attached_topics(const std::string& topic);
 
+/// Whether the topic has the packed samples of `dlog_metrics`. A copy of it must not end earlier
+/// than at the pack that precedes the log start offset of that topic. Later packs are harmless.
+[[nodiscard]] bool is_pack_topic(const TopicDefinition& definition);
+
 /// Returns true if `needed`, a dependency of `topic`, belongs to it: it is one of its
-/// `attached_topics`, or the sequence of one of its columns. Other dependencies must not be
-/// selected automatically, because a topic's owner can name any topic in its settings, without a
-/// privilege on it.
+/// `attached_topics`, its pack topic, or the sequence of one of its columns. Other dependencies
+/// must not be selected automatically, because a topic's owner can name any topic in its settings,
+/// without a privilege on it.
 [[nodiscard]] bool is_part_of(const TopicDefinition& needed, const std::string& topic);
 
 /// Returns the names in the FROM clauses of a query. Some may be those of its own subqueries.

@@ -16,6 +16,7 @@
 #include "schema/columns.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
+#include "schema/metric_packs.h"
 #include "schema/pipeline.h"
 #include "schema/sequence.h"
 #include "transfer/catalog.h"
@@ -197,6 +198,7 @@ std::vector<std::string> needed_topics(const TopicDefinition& definition) {
         if (!pipeline->function.empty())
             topics.push_back(schema::function_topic_of(pipeline->function));
     }
+    if (definition.name == schema::kPackedTopic) topics.emplace_back(schema::kPackTopic);
     sort_unique(topics);
     std::erase(topics, definition.name);
     return topics;

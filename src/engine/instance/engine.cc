@@ -14,6 +14,7 @@
 #include "commands/copied_rows.h"
 #include "commands/ddl_statement.h"
 #include "commands/index_statement.h"
+#include "commands/metric_samples.h"
 #include "contract/engine.h"
 #include "documents/document_plans.h"
 #include "documents/member_statement.h"
@@ -320,6 +321,7 @@ class DuckEngine : public contract::Engine {
         add_search_scan_function(database);
         add_import_functions(database);
         add_external_scan(database);
+        add_metric_samples(database);
         add_offered_function(database);
         add_with_rows_function(database);
         add_sequence_functions(database);

@@ -51,6 +51,8 @@ void add_contents(duckdb::LogicalOperator& plan, QueryContents& contents) {
         const std::string& name = plan.Cast<duckdb::LogicalGet>().function.name;
         // A refresh can see only the query's inputs, so the catalog would be incomplete.
         if (name == "dlog_catalog") reject("a live query cannot read the catalog");
+        if (name == "metric_samples" || name == "dlog_packed_rows")
+            reject("a live query cannot read packed samples");
         const bool is_scan = name == kScanName || name == kKeyedScanName;
         contents.scan_count += is_scan ? 1 : 0;
         contents.is_timed |=

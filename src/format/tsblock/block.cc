@@ -5,8 +5,6 @@ namespace {
 
 /// The directory's position, the time range and the magic bytes.
 constexpr std::size_t kTrailerBytes = 3 * sizeof(std::int64_t) + kBlockMagic.size();
-/// Much more than a writer buffers.
-constexpr std::size_t kPageBytesMax = std::size_t{256} << 20;
 
 TimeRange take_times(FieldReader& in) {
     const std::int64_t first_ms = in.signed_number();
@@ -42,7 +40,7 @@ std::optional<std::vector<Page>> find_pages(ByteView block, PageType type, TimeR
 
 std::optional<ByteView> PageReader::decompress(ByteView compressed, Bytes& storage) {
     const auto plain = codec::decompress_all(decompressor_, codec::Compression::kZstd, compressed,
-                                             kPageBytesMax, storage);
+                                             page_bytes_max_, storage);
     return plain ? std::optional(*plain) : std::nullopt;
 }
 

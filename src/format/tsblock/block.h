@@ -74,6 +74,10 @@ struct Entry {
 /// Reads one page at a time, and reuses its buffers. Each call fails if the page is malformed.
 class PageReader {
   public:
+    /// The default limit for a decompressed page, which is much more than a writer buffers.
+    static constexpr std::size_t kPageBytesMax = std::size_t{256} << 20;
+
+    void limit_pages(std::size_t bytes_max) { page_bytes_max_ = bytes_max; }
     /// The entries are valid until the next call.
     [[nodiscard]] std::optional<std::span<const Entry>> open(const Page& page);
     /// `entry` must be of the open page. The result is null on failure, and is valid until the next
@@ -83,6 +87,7 @@ class PageReader {
   private:
     [[nodiscard]] std::optional<ByteView> decompress(ByteView compressed, Bytes& storage);
 
+    std::size_t page_bytes_max_ = kPageBytesMax;
     codec::Decompressor decompressor_;
     Bytes entry_storage_;
     Bytes chunk_storage_;

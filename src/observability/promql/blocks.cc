@@ -196,8 +196,9 @@ Result<std::size_t> BlockReader::add_samples(const tsblock::Columns& samples,
                (!skips || (selection.window_end_ms - ms) % selection.step_ms < selection.window_ms);
     };
     const auto value_at = [&](std::size_t i) {
+        // A pack keeps -0, which SQL reads as 0.
         if (has_floats(samples.kind))
-            return std::isnan(samples.floats[i]) ? std::nan("") : samples.floats[i];
+            return std::isnan(samples.floats[i]) ? std::nan("") : samples.floats[i] + 0.0;
         return samples.kind == Kind::kStale ? kAbsent : histogram_reference(i);
     };
     const auto first = std::ranges::find_if(samples.times_ms, is_wanted);

@@ -31,6 +31,8 @@ class BlockReader {
   public:
     explicit BlockReader(const api::Source& source) : source_(source) {}
 
+    void limit_pages(std::size_t bytes_max) { pages_.limit_pages(bytes_max); }
+
     /// Returns the number of samples added.
     [[nodiscard]] Result<std::size_t> select(ByteView block, const Selection& selection,
                                              SeriesSet& into);

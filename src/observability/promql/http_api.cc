@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
 #include "histograms/json.h"
@@ -171,6 +172,25 @@ class Handler {
 
   private:
     std::optional<Result<void>> route() {
+        constexpr int kAttemptsMax = 4;
+        const std::string start = body_;
+        for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+            const std::optional<Result<void>> done = route_once();
+            if (!done || !*done) return done;
+            const Result<bool> has_advanced = samples_.packs().advance();
+            if (!has_advanced) return std::unexpected(has_advanced.error());
+            if (samples_.packs().has_gap()) notes_.warnings.emplace(packs::kGapText);
+            if (!*has_advanced) return done;
+            body_ = start;
+            notes_ = {};
+            held_bytes_ = exemplar_count_ = 0;
+        }
+        return contract::fail(sqlstate::kSerializationFailure,
+                              "the samples were being packed during the request",
+                              "Send the request again.");
+    }
+
+    std::optional<Result<void>> route_once() {
         DLOG_ASSERT(request_.path.starts_with(kPrefix), request_.path);
         std::string_view path = std::string_view(request_.path).substr(kPrefix.size());
         if (path == "query") return instant_query();
@@ -456,17 +476,21 @@ class Handler {
     }
 
     Result<void> read_exemplars(const Selection& wanted, Exemplars& into) {
+        DLOG_TRY_ASSIGN(const std::string relation,
+                        samples_.packs().relation(packs::kHasExemplars,
+                                                  {wanted.first_ms, wanted.last_ms + kLookbackMs}));
+        SampleTable table(source_);
+        table.read_from(relation);
         // An exemplar is stored with the next sample of its series, so read past the end of the
         // time range.
         Selection rows = wanted;
         rows.last_ms += kLookbackMs;
-        DLOG_TRY_ASSIGN(const std::string condition, SampleTable(source_).condition(rows));
+        DLOG_TRY_ASSIGN(const std::string condition, table.condition(rows));
         const std::string sql =
             "SELECT name::TEXT, labels::TEXT, (e->>'timestamp')::TEXT, (e->>'value')::TEXT, "
             "(e->'labels')::TEXT FROM (SELECT name, labels, "
             "unnest(json_extract(exemplars, '$[*]')) AS e FROM " +
-            std::string(kSampleTopic) + " WHERE exemplars IS NOT NULL AND " + condition +
-            ") AS found";
+            relation + " WHERE exemplars IS NOT NULL AND " + condition + ") AS found";
         const auto take = [&](const contract::Chunk& chunk) -> Result<void> {
             for (std::size_t row = 0; row < chunk.row_count; ++row) {
                 DLOG_TRY(api::check_cancelled(source_));

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "contract/block_store.h"
 #include "contract/log.h"
+#include "promql/packed_samples.h"
 #include "promql/sample_table.h"
 
 namespace dlog::promql {
@@ -61,6 +62,8 @@ class SampleCache {
 
     /// The size of the blocks in memory.
     [[nodiscard]] std::size_t bytes() const;
+    /// It may use another `bytes_max`.
+    [[nodiscard]] PackCache& packs() { return packs_; }
 
   private:
     struct Partition;
@@ -105,6 +108,7 @@ class SampleCache {
     std::int64_t piece_max_;
     Timestamp paused_until_ = {};
     Timestamp files_paused_until_ = {};
+    PackCache packs_{bytes_max_};
 };
 
 /// The cache that all sessions of a SQL engine share.

@@ -27,11 +27,6 @@ constexpr std::size_t kLabelConditionsMax = 8;
 /// Memory limit for the cache of series keys seen by one statement.
 constexpr std::size_t kKnownBytesMax = 16 << 20;
 
-std::string statement(std::string_view columns, std::string_view condition) {
-    return "SELECT " + std::string(columns) + " FROM " + std::string(kSampleTopic) + " WHERE " +
-           std::string(condition);
-}
-
 std::string time_condition(std::int64_t first_ms, std::int64_t last_ms) {
     const auto us_of = [](std::int64_t ms) {
         return std::clamp(ms, api::kEarliestUs / 1000, api::kLatestUs / 1000) * 1000;
@@ -103,6 +98,11 @@ Result<void> take_sum_at(const contract::Chunk& chunk, std::size_t row,
 std::optional<Labels> labels_of(std::string_view name, std::string_view json) {
     if (name.empty()) return std::nullopt;
     return Labels::from_json(name, json.empty() ? "{}" : json);
+}
+
+std::string SampleTable::statement(std::string_view columns, std::string_view condition) const {
+    return "SELECT " + std::string(columns) + " FROM " + relation_ + " WHERE " +
+           std::string(condition);
 }
 
 std::string SampleTable::range_condition(const Selection& selection) const {

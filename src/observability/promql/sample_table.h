@@ -60,6 +60,9 @@ class SampleTable {
                          std::optional<Offsets> part = {})
         : source_(source), topic_(std::move(topic)), part_(part) {}
 
+    /// Replaces the table by a FROM item with its columns and `_timestamp`.
+    void read_from(std::string relation) { relation_ = std::move(relation); }
+
     /// Returns the number of samples added.
     [[nodiscard]] Result<std::size_t> select(const Selection& selection, SeriesSet& into);
     /// Calls `take` at least once for each series that has a sample in the selection.
@@ -81,6 +84,7 @@ class SampleTable {
     [[nodiscard]] Result<std::string> condition(const Selection& selection);
 
   private:
+    [[nodiscard]] std::string statement(std::string_view columns, std::string_view condition) const;
     /// Returns `name`, or "NULL" if the topic is from an earlier version and lacks that column.
     [[nodiscard]] std::string column(std::string_view name) const {
         return std::string(topic_ && topic_->find_field(name) != nullptr ? name : "NULL");
@@ -100,6 +104,7 @@ class SampleTable {
     api::Source& source_;
     const contract::TopicPtr topic_;
     const std::optional<Offsets> part_;
+    std::string relation_{kSampleTopic};
 };
 
 /// Returns the labels of a row, or nothing if the row is not a valid series.

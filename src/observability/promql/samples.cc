@@ -24,6 +24,10 @@ Result<void> Samples::update_cover(const Selection& selection) {
 
 Result<void> Samples::each_source(const Selection& selection, const ReadBlock& read_block,
                                   const ReadTable& read_table) {
+    // A pack is less trusted than the cache's own blocks.
+    blocks_.limit_pages(packs::kPageBytesMax);
+    DLOG_TRY(packs_.each_source(selection, read_block, read_table));
+    blocks_.limit_pages(tsblock::PageReader::kPageBytesMax);
     DLOG_TRY(update_cover(selection));
     if (cover_) {
         for (const contract::BlockPtr& block : cover_->blocks) DLOG_TRY(read_block(block->bytes));
@@ -57,7 +61,11 @@ Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
     if (selection.keeps_deltas || into.delta_series().empty()) return {};
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
     SampleTable table(request_.source, topic);
+    DLOG_TRY_ASSIGN(std::string relation,
+                    packs_.relation(packs::kHasDeltas, {INT64_MIN, selection.first_ms}));
+    table.read_from(std::move(relation));
     DLOG_TRY(accumulate_deltas(selection, table, into));
+    if (packs_.is_whole()) return {};
     if (topic == nullptr) return {};
     DLOG_TRY_ASSIGN(const contract::TopicCuts cuts, request_.log.ranges({&topic, 1}));
     into.has_partial_totals =

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "contract/log.h"
 #include "promql/blocks.h"
+#include "promql/packed_samples.h"
 #include "promql/sample_cache.h"
 #include "promql/sample_table.h"
 #include "promql/storage.h"
@@ -29,7 +30,9 @@ class Samples final : public Storage {
 
     /// `source` and `log` belong to the requesting user. If `cache` is null, all reads use SQL.
     Samples(api::Source& source, contract::Log& log, SharedSampleCache* cache, Timestamp now)
-        : request_{log, source, now}, cache_(cache), blocks_(source) {}
+        : request_{log, source, now}, cache_(cache), blocks_(source), packs_(source, log, cache) {}
+
+    [[nodiscard]] PackedSamples& packs() { return packs_; }
 
     Result<void> select(const Selection& selection, SeriesSet& into) override;
     bool is_cancelled() const override { return request_.source.is_cancelled(); }
@@ -55,6 +58,7 @@ class Samples final : public Storage {
     SampleCache::Request request_;
     SharedSampleCache* cache_;
     BlockReader blocks_;
+    PackedSamples packs_;
     /// Serves all selections that begin at `covered_ms_` or later.
     std::optional<Cover> cover_;
     std::int64_t covered_ms_ = 0;

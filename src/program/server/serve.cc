@@ -33,6 +33,7 @@
 #include "objects/open.h"
 #include "observe/topic_metrics.h"
 #include "otlp/service.h"
+#include "packer/packer.h"
 #include "pipelines/service.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
@@ -233,6 +234,7 @@ class Server {
           telemetry_(*node_.cores()[0], make_otlp_config(settings), security_.otlp,
                      [this] { return node_.is_ready(); }),
           alerts_(*node_.cores()[0], sql_, telemetry_.store(), std::move(security_.alerts)),
+          packer_(*node_.cores()[0]),
           pipelines_(pipelines::add_service(*node_.cores()[0],
                                             pipeline_settings(settings, cores_[0], launcher))),
           console_(*node_.cores()[0], process_cpu_time),
@@ -262,6 +264,7 @@ class Server {
         publisher_.serve();
         telemetry_.start();
         alerts_.start();
+        packer_.start();
         pipelines_.serve();
         if (security_.http) console_.start();
         if (observer_ != nullptr) observer_->start();
@@ -364,6 +367,7 @@ class Server {
     publisher::Publisher& publisher_;
     otlp::Service telemetry_;
     alerts::Service alerts_;
+    packer::Packer packer_;
     pipelines::Service& pipelines_;
     console::Console console_;
     const std::unique_ptr<observe::Observer> observer_;  ///< null without `observe`

@@ -27,6 +27,20 @@ static_assert(static_cast<unsigned>(kDescribeTokens) < 16, "Rules::Operations ha
 constexpr std::string_view kMirrorJournalPrefix = "__mirror.";
 constexpr std::string_view kRegistryTopicName = "_schemas";
 
+/// The packed samples of `dlog_metrics` have no ACLs of their own, but those of that topic.
+constexpr std::string_view kMetricsTopicName = "dlog_metrics";
+
+bool is_pack_topic(ResourceType type, std::string_view name) {
+    return type == ResourceType::kTopic && name == "dlog_metrics__packs";
+}
+
+/// A change of the packs can both add and remove samples, so it needs these privileges too.
+std::span<const Operation> also_needed_for_packs(Operation operation) {
+    static constexpr Operation kChanges[] = {kWrite, kDelete};
+    if (operation == kRead || operation == kDescribe || operation == kDescribeConfigs) return {};
+    return kChanges;
+}
+
 constexpr Operation kEach[] = {kAll,
                                kRead,
                                kWrite,
@@ -456,6 +470,7 @@ bool Rules::may(const Policy& policy, const Caller& caller, Operation operation,
     const Reason reason = without_rules(policy, caller);
     if (const auto fixed = may_use_reserved(reason, operation, type, name)) return *fixed;
     if (reason != Reason::kNoRule) return true;
+    if (is_pack_topic(type, name)) return verdict(policy, caller, operation, type, name).is_allowed;
     const Grant grant = grant_on(caller, type, name);
     return !grant.denying(operation) && grant.allowing(operation);
 }
@@ -467,7 +482,10 @@ std::int32_t Rules::authorized_operations(const Policy& policy, const Caller& ca
     const Grant grant = is_all ? Grant() : grant_on(caller, type, name);
     std::int32_t bits = 0;
     for (const Operation operation : operations_on(type)) {
-        const bool is_granted = is_all || (!grant.denying(operation) && grant.allowing(operation));
+        const bool is_granted =
+            is_pack_topic(type, name)
+                ? may(policy, caller, operation, type, name)
+                : is_all || (!grant.denying(operation) && grant.allowing(operation));
         if (may_use_reserved(reason, operation, type, name).value_or(is_granted)) {
             bits |= bit(operation);
         }
@@ -480,6 +498,13 @@ Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation ope
     const Reason reason = without_rules(policy, caller);
     if (!may_use_reserved(reason, operation, type, name).value_or(true)) return {};
     if (reason != Reason::kNoRule) return {.is_allowed = true, .reason = reason};
+    if (is_pack_topic(type, name)) {
+        for (const Operation other : also_needed_for_packs(operation)) {
+            Verdict one = verdict(policy, caller, other, type, kMetricsTopicName);
+            if (!one.is_allowed) return one;
+        }
+        return verdict(policy, caller, operation, type, kMetricsTopicName);
+    }
     Verdict verdict;
     const auto weigh = [&](std::string_view principal, PatternType pattern_type,
                            std::string_view pattern, std::string_view host, const Grant& grant,

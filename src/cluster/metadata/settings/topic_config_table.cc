@@ -208,6 +208,14 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
           "CreateTime keeps the producer's timestamps; LogAppendTime uses the time of the append.",
           kNoMinimum, kNoMaximum, "CreateTime|LogAppendTime"},
      .synonyms = {{"log.message.timestamp.type"}}},
+    {.definition = {"metrics.pack.after.ms", kLong, "-1",
+                    "For dlog_metrics: the age at which records move to dlog_metrics__packs, where "
+                    "PromQL and metric_samples() read them; -1 for never.",
+                    -1},
+     .synonyms = {}},
+    {.definition = {"metrics.pack.source", kString, "",
+                    "The id of the topic whose packed samples this topic holds. Set by the node."},
+     .synonyms = {}},
     {.definition = {"min.cleanable.dirty.ratio", kDouble, "0.5",
                     "With compaction: a partition is compacted once this fraction of its closed "
                     "segments is uncompacted.",

@@ -1,0 +1,78 @@
+/// The samples that have moved from `dlog_metrics` to its packs (docs/promql.md#packed-samples).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/api.h"
+#include "base/lru.h"
+#include "contract/log.h"
+#include "packs/pack_index.h"
+#include "promql/sample_table.h"
+
+namespace dlog::promql {
+
+class SharedSampleCache;
+
+/// What an engine keeps in memory about the packs. It has no files.
+struct PackCache {
+    explicit PackCache(std::size_t bytes_max) : recent(bytes_max) {}
+
+    packs::PackIndex index;
+    /// Keyed by the index's generation and the pack's offset.
+    Lru<packs::PackBytes> recent;
+};
+
+/// Reads the packs for one request. Its functions must be called before the request reads
+/// `dlog_metrics`, and `advance` after it.
+class PackedSamples {
+  public:
+    /// `cache` may be null.
+    PackedSamples(api::Source& source, contract::Log& log, SharedSampleCache* cache)
+        : source_(source), log_(log), cache_(cache) {}
+
+    /// Passes each packed source of the selection's samples to one of the functions.
+    [[nodiscard]] Result<void> each_source(
+        const Selection& selection, const std::function<Result<void>(ByteView)>& read_block,
+        const std::function<Result<void>(SampleTable&)>& read_table);
+    /// Returns a FROM item with the rows of `dlog_metrics`, and with at least those packed rows in
+    /// `times` that have deltas or exemplars, as `flag` says.
+    [[nodiscard]] Result<std::string> relation(packs::Flag flag, tsblock::TimeRange times);
+
+    /// Returns true if records that the request may have needed were packed while it ran. It must
+    /// then run again, because a statement skips deleted records.
+    [[nodiscard]] Result<bool> advance();
+    /// After `relation` for all times: whether the packs have every record that the topic has lost.
+    [[nodiscard]] bool is_whole() const { return !chain_.links.empty() && chain_.is_whole; }
+    [[nodiscard]] bool has_gap() const { return chain_.has_gap; }
+
+  private:
+    [[nodiscard]] Result<void> find_cuts();
+    [[nodiscard]] Result<void> find_chain(std::int64_t first_ms);
+    [[nodiscard]] Result<packs::PackBytes> read(std::int64_t offset);
+    /// Returns a call of the table function for the packs that have one of `flags`, if any has.
+    [[nodiscard]] std::optional<std::string> rows(std::string_view part, unsigned flags,
+                                                  tsblock::TimeRange times) const;
+
+    api::Source& source_;
+    contract::Log& log_;
+    SharedSampleCache* cache_;
+    /// Replaces the shared index if that is not available.
+    packs::PackIndex own_index_;
+    /// Set if `chain_` is from the shared index.
+    std::optional<std::uint64_t> generation_;
+    contract::TopicPtr topic_;
+    /// Null if there are no packs. `cuts_` is then empty.
+    contract::TopicPtr packs_;
+    std::vector<contract::OffsetRange> cuts_;
+    /// `chain_` serves the selections that begin at this time or later.
+    std::optional<std::int64_t> first_ms_;
+    packs::Chain chain_;
+};
+
+}  // namespace dlog::promql
