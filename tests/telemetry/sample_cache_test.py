@@ -1,5 +1,6 @@
 """PromQL's cache of samples by series, and its files."""
 
+import concurrent.futures
 import json
 import random
 import shutil
@@ -296,6 +297,54 @@ def test_a_truncated_or_foreign_file_is_rebuilt():
             file.write_bytes(contents)
             assert both(node, AVERAGE) == ["1"]
             assert files(node)[0].read_bytes() != contents
+
+
+def crc32c(data: bytes) -> int:
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+@pytest.mark.full
+def test_an_undecodable_file_with_a_valid_checksum_is_rebuilt():
+    with Node() as node:
+        with connect(node) as sql:
+            create(sql)
+            insert_constant(sql, 2)
+        assert both(node, AVERAGE) == ["2"]
+        node.stop()
+        [file] = files(node)
+        intact = file.read_bytes()
+        broken = bytes(8) + intact[8:]
+        assert f"{crc32c(intact):08x}" in file.name
+        file.with_name(file.name.replace(f"{crc32c(intact):08x}", f"{crc32c(broken):08x}")).write_bytes(broken)
+        file.unlink()
+        node.start()
+        assert count(node) == (FILE_ROWS, FILE_ROWS)
+        assert [file.read_bytes() for file in files(node)] == [intact]
+
+
+@pytest.mark.parametrize("nocache", [pytest.param(0, marks=pytest.mark.full), 1])
+def test_a_request_sees_all_or_none_of_a_transaction(nocache):
+    """Each selector looks further back than the one before it, so each needs the cache or a statement again."""
+    query = " + ".join(f"sum(sum_over_time({name}[{i + 1}h]))" for i, name in enumerate("ab"))
+    with Node() as node, connect(node) as sql, concurrent.futures.ThreadPoolExecutor() as pool:
+        create(sql, partitions=2)
+
+        def write(first: int, end: int) -> None:
+            for second in range(NOW - end + 1, NOW - first + 1):
+                rows = f"(0, to_timestamp({second}), 'a', 1), (1, to_timestamp({second}), 'b', -1)"
+                sql.execute(f"INSERT INTO dlog_metrics (_partition, timestamp, name, value) VALUES {rows}")
+
+        write(0, 1)
+        writer, client = pool.submit(write, 1, 100), Client(node.http_port)
+        while not writer.done():
+            [series] = client.get("/api/v1/query", {"query": query, "time": NOW, "nocache": nocache})["data"]["result"]
+            assert series["value"][1] == "0"
+        writer.result()
 
 
 @pytest.mark.full

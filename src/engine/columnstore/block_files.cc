@@ -105,6 +105,16 @@ class BlockFiles final : public contract::ColumnMaintainer, public contract::Blo
                                                             .series = kSampleBlockSeries});
     }
 
+    void discard(const contract::BlockPtr& block) override {
+        ColumnFilePtr file;
+        {
+            const std::lock_guard lock(mutex_);
+            for (const auto& [stored, mapped] : mapped_)
+                if (mapped == block) file = stored.lock();
+        }
+        if (file != nullptr) store_->remove_corrupt(file);
+    }
+
   private:
     class NewFile final : public contract::NewBlock {
       public:

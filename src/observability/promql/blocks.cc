@@ -22,8 +22,7 @@ using tsblock::Kind;
 template <class Decoded>
 Result<Decoded> intact(Decoded decoded) {
     if (decoded) return decoded;
-    return contract::fail(sqlstate::kDataCorrupted, "a block of the sample cache is corrupt",
-                          "Bypass the cache with nocache=1. A restart verifies its files again.");
+    return contract::fail(sqlstate::kDataCorrupted, "a block of the sample cache is corrupt");
 }
 
 Kind kind_of(const SampleRow& row) {

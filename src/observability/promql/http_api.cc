@@ -158,7 +158,9 @@ class Handler {
           samples_(source, resources.log,
                    request.parameter("nocache") == "1" ? nullptr : resources.view, request.now) {}
 
-    api::Response answer() && {
+    [[nodiscard]] bool can_retry() const { return samples_.can_retry(); }
+
+    api::Response answer() {
         const std::optional<Result<void>> done = route();
         if (!done) return api::rejection(request_.path, 404, "unknown path");
         if (!*done) return api::failure(request_.path, done->error());
@@ -460,6 +462,7 @@ class Handler {
         // time range.
         Selection rows = wanted;
         rows.last_ms += kLookbackMs;
+        DLOG_TRY(samples_.take_snapshot());
         DLOG_TRY_ASSIGN(const std::string condition, SampleTable(source_).condition(rows));
         const std::string sql =
             "SELECT name::TEXT, labels::TEXT, (e->>'timestamp')::TEXT, (e->>'value')::TEXT, "
@@ -524,7 +527,16 @@ class Handler {
 }  // namespace
 
 api::Response answer(const api::Request& request, api::Source& source, const Resources& resources) {
-    return Handler(request, source, resources).answer();
+    // An attempt discards at most one corrupt block, so the last one must not depend on the cache.
+    constexpr int kCachedAttemptsMax = 2;
+    for (int attempt = 0; attempt < kCachedAttemptsMax; ++attempt) {
+        Handler handler(request, source, resources);
+        api::Response response = handler.answer();
+        if (!handler.can_retry()) return response;
+    }
+    Resources uncached = resources;
+    uncached.view = nullptr;
+    return Handler(request, source, uncached).answer();
 }
 
 }  // namespace dlog::promql

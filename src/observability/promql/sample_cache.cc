@@ -4,7 +4,8 @@
 // 2. Blocks that have lost a record are discarded.
 // 3. The gaps between the other blocks are packed into new blocks, within the request's budget.
 // 4. Adjacent small blocks are merged.
-// 5. The request reads the blocks whose time range overlaps its own, and the remaining gaps by SQL.
+// 5. Blocks that reach beyond the stable end of the request's snapshot are left out.
+// 6. The request reads the blocks whose time range overlaps its own, and the remaining gaps by SQL.
 #include "promql/sample_cache.h"
 
 #include <algorithm>
@@ -136,8 +137,7 @@ Result<std::optional<Cover>> SampleCache::cover(Request& request, std::int64_t f
         return std::nullopt;
     }
     // This fails if the user may not read the topic.
-    DLOG_TRY_ASSIGN(const contract::TopicCuts all, request.log.ranges({&topic, 1}));
-    const std::vector<contract::OffsetRange>& cuts = all.front();
+    DLOG_TRY_ASSIGN(const auto cuts, request.snapshot.latest_cuts(request.log, topic));
     set_topic(topic, cuts.size());
     DLOG_TRY_ASSIGN(const auto start, find_start(request.log, cuts, first_ms));
 
@@ -159,15 +159,25 @@ Result<std::optional<Cover>> SampleCache::cover(Request& request, std::int64_t f
     Cover cover;
     for (std::size_t i = 0; i < cuts.size(); ++i) {
         Partition& partition = partitions[i];
-        // A transaction that is open now may commit records after the stable end.
-        const Result<void> filled =
-            fill(request, partition, std::min(ends[i], cuts[i].stable_end()));
+        const contract::OffsetRange seen = request.snapshot.cut(i);
+        // A transaction that the snapshot excludes may commit records after the stable end.
+        const std::int64_t stable_end = std::min(seen.stable_end(), cuts[i].stable_end());
+        // Statements read the snapshot, so they cannot build a block of a later leader epoch.
+        const Result<void> filled = seen.epoch == cuts[i].epoch
+                                        ? fill(request, partition, std::min(ends[i], stable_end))
+                                        : Result<void>();
         if (!filled && !back_off(filled.error(), request.now))
             return std::unexpected(filled.error());
+        erase_overlapping(partition.blocks, stable_end, INT64_MAX);
         cover.blocks.insert(cover.blocks.end(), partition.blocks.begin(), partition.blocks.end());
-        for (const Offsets& gap : partition.gaps(cuts[i].end)) cover.gaps.push_back(gap);
+        for (const Offsets& gap : partition.gaps(seen.end)) cover.gaps.push_back(gap);
     }
     return cover;
+}
+
+void SampleCache::discard(const BlockPtr& block) {
+    for (std::vector<BlockPtr>& blocks : in_memory_) std::erase(blocks, block);
+    if (files_ != nullptr) files_->discard(block);
 }
 
 std::size_t SampleCache::bytes() const {
@@ -282,11 +292,14 @@ Result<void> SampleCache::merge(Request& request, Partition& partition) {
     // The blocks in memory before `from` were not validated.
     if (found.empty() || found.front()->mark.end <= partition.from) return {};
     const std::vector<BlockPtr> inputs(found.begin(), found.end());
-    return build(
-        request, partition, {partition.number, inputs.front()->first, inputs.back()->mark.end},
-        [&](contract::NewBlock& out) {
-            return merge_blocks(inputs, request.source, std::min(bytes_max_, kPackBytesMax), out);
-        });
+    const Offsets offsets{partition.number, inputs.front()->first, inputs.back()->mark.end};
+    const Result<void> merged = build(request, partition, offsets, [&](contract::NewBlock& out) {
+        return merge_blocks(inputs, request.source, std::min(bytes_max_, kPackBytesMax), out);
+    });
+    if (merged || merged.error().sqlstate != sqlstate::kDataCorrupted) return merged;
+    for (const BlockPtr& input : inputs) discard(input);
+    erase_overlapping(partition.blocks, offsets.first, offsets.end);
+    return {};
 }
 
 Result<void> SampleCache::build(Request& request, Partition& partition, const Offsets& offsets,

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "contract/block_store.h"
 #include "contract/log.h"
+#include "promql/sample_snapshot.h"
 #include "promql/sample_table.h"
 
 namespace dlog::promql {
@@ -52,12 +53,16 @@ class SampleCache {
         Timestamp now;
         std::int64_t packed_offsets = 0;
         std::size_t packed_samples = 0;
+        SampleSnapshot snapshot = {};
     };
 
-    /// Covers the samples from `first_ms` on, and prefers to pack those up to `last_ms`. Returns
-    /// nothing if the topic cannot be cached. Fails if the user may not read it.
+    /// Covers the request's snapshot from `first_ms` on, and prefers to pack up to `last_ms`.
+    /// Returns nothing if the topic cannot be cached. Fails if the user may not read it.
     [[nodiscard]] Result<std::optional<Cover>> cover(Request& request, std::int64_t first_ms,
                                                      std::int64_t last_ms);
+
+    /// Removes a block that cannot be decoded. The next `cover` builds it again.
+    void discard(const contract::BlockPtr& block);
 
     /// The size of the blocks in memory.
     [[nodiscard]] std::size_t bytes() const;

@@ -54,6 +54,19 @@ class TestingFiles final : public contract::BlockStore {
         return file;
     }
 
+    void discard(const contract::BlockPtr& block) override {
+        for (auto& [partition, files] : blocks)
+            std::erase_if(files, [&](const auto& entry) { return entry.second == block; });
+    }
+
+    /// Replaces the file that begins at `first` in partition 0 by one that cannot be decoded.
+    void corrupt(std::int64_t first) {
+        auto file = std::make_shared<File>();
+        file->first = first;
+        file->mark = blocks[0].at(first)->mark;
+        blocks[0][first] = file;
+    }
+
   private:
     struct File : contract::Block {
         std::vector<std::uint8_t> storage;
@@ -87,7 +100,7 @@ class Fixture final : public api::Source, public SharedSampleCache {
     contract::TestingLog log;
     TestingFiles files;
     std::optional<SampleCache> cache;
-    /// Those of the last query.
+    /// The sample counts of the last call of `select`.
     Samples::Counts counts;
     /// The next statement fails after this many rows.
     int rows_left = -1;
@@ -326,6 +339,47 @@ TEST_CASE("the samples of an open transaction appear when it commits") {
     test.log.commit(7);
     CHECK(test.values() == Values{1, 2});
     CHECK(test.counts.from_view == 2);
+}
+
+TEST_CASE("a selector that looks further back does not see a later block") {
+    Fixture test;
+    test.write_minutes(40);
+    Samples samples(test, test.log, &test, {kNow});
+    const auto count_from = [&](std::int64_t first_ms) {
+        SeriesSet found(SIZE_MAX);
+        REQUIRE(samples.select({Filter(), first_ms, INT64_MAX}, found));
+        return std::move(found).finish().at(0).points.size();
+    };
+    CHECK(count_from(kNow) == 1);
+    test.write(kNow + 1, 41);
+    SUBCASE("that another request has built") {
+        REQUIRE(test.values().size() == 41);
+    }
+    SUBCASE("and builds none") {}
+    CHECK(count_from(0) == 40);
+    CHECK(test.values().size() == 41);
+}
+
+TEST_CASE("a block that cannot be decoded is built again") {
+    Fixture test;
+    test.write_minutes(20);
+    REQUIRE(test.values().size() == 20);
+    test.files.corrupt(0);
+    std::size_t count = 20;
+    SUBCASE("after a read") {
+        CHECK(!test.select(0, INT64_MAX, kNow));
+    }
+    SUBCASE("after a merge") {
+        for (; count < 60; ++count) test.write(kNow + static_cast<std::int64_t>(count), 1);
+        SampleCache::Request request{test.log, test, {kNow}};
+        for (const std::int64_t first : {20, 40}) {
+            auto file = test.files.create(*test.topic(), 0, first, {first + 10, test.cut(0).epoch});
+            REQUIRE(file->finish());
+        }
+        CHECK(test.cache->cover(request, 0, INT64_MAX).value()->blocks.empty());
+    }
+    CHECK(test.values().size() == count);
+    CHECK(test.counts.into_view == count);
 }
 
 /// Writes mostly current samples, and sometimes deletes records or disturbs the cache.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "promql/deltas.h"
 
 namespace dlog::promql {
@@ -22,14 +23,33 @@ Result<void> Samples::update_cover(const Selection& selection) {
     return {};
 }
 
+Result<void> Samples::take_snapshot() {
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    return request_.snapshot.take(request_.log, topic);
+}
+
+Result<void> Samples::read_or_discard(const contract::BlockPtr& block,
+                                      const ReadBlock& read_block) {
+    const Result<void> read = read_block(block->bytes);
+    if (read || read.error().sqlstate != sqlstate::kDataCorrupted) return read;
+    has_discarded_ = true;
+    DLOG_TRY(cache_->with_lock(request_.source, [&](SampleCache& cache) {
+        cache.discard(block);
+        return Result<void>();
+    }));
+    return read;
+}
+
 Result<void> Samples::each_source(const Selection& selection, const ReadBlock& read_block,
                                   const ReadTable& read_table) {
     DLOG_TRY(update_cover(selection));
     if (cover_) {
-        for (const contract::BlockPtr& block : cover_->blocks) DLOG_TRY(read_block(block->bytes));
+        for (const contract::BlockPtr& block : cover_->blocks)
+            DLOG_TRY(read_or_discard(block, read_block));
         if (cover_->gaps.empty()) return {};
     }
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    DLOG_TRY(request_.snapshot.take(request_.log, topic));
     if (!cover_ || cover_->blocks.empty()) {
         SampleTable table(request_.source, topic);
         return read_table(table);
@@ -59,9 +79,10 @@ Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
     SampleTable table(request_.source, topic);
     DLOG_TRY(accumulate_deltas(selection, table, into));
     if (topic == nullptr) return {};
-    DLOG_TRY_ASSIGN(const contract::TopicCuts cuts, request_.log.ranges({&topic, 1}));
+    // Retention may have advanced since the snapshot.
+    DLOG_TRY_ASSIGN(const auto cuts, request_.snapshot.latest_cuts(request_.log, topic));
     into.has_partial_totals =
-        std::ranges::any_of(cuts.front(), [](const auto& range) { return range.first > 0; });
+        std::ranges::any_of(cuts, [](const auto& range) { return range.first > 0; });
     return {};
 }
 

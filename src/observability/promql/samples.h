@@ -40,6 +40,13 @@ class Samples final : public Storage {
     [[nodiscard]] Result<void> each_label(const Selection& selection, std::string_view name,
                                           const TakeText& take);
 
+    /// Call it before a statement on the sample table that this class does not run.
+    [[nodiscard]] Result<void> take_snapshot();
+    /// True if a call has failed for a reason that a new request will not meet.
+    [[nodiscard]] bool can_retry() const {
+        return has_discarded_ || request_.snapshot.is_outdated();
+    }
+
     [[nodiscard]] Counts counts() const { return {from_view_, from_sql_, request_.packed_samples}; }
 
   private:
@@ -50,6 +57,9 @@ class Samples final : public Storage {
     [[nodiscard]] Result<void> each_source(const Selection& selection, const ReadBlock& read_block,
                                            const ReadTable& read_table);
     [[nodiscard]] Result<void> update_cover(const Selection& selection);
+    /// Removes the block from the cache if it cannot be decoded.
+    [[nodiscard]] Result<void> read_or_discard(const contract::BlockPtr& block,
+                                               const ReadBlock& read_block);
     [[nodiscard]] ReadTable series_reader(const Selection& selection, const TakeLabels& take);
 
     SampleCache::Request request_;
@@ -60,6 +70,7 @@ class Samples final : public Storage {
     std::int64_t covered_ms_ = 0;
     std::size_t from_view_ = 0;
     std::size_t from_sql_ = 0;
+    bool has_discarded_ = false;
 };
 
 }  // namespace dlog::promql

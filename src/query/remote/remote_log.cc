@@ -307,8 +307,22 @@ void RemoteLog::note_read(std::span<const contract::TopicPtr> topics,
         read_[topic->id] = {metadata_version, topic->version};
 }
 
+void RemoteLog::pin(std::string topic_id, std::vector<contract::OffsetRange> cuts) {
+    const std::lock_guard lock(mutex_);
+    pinned_[std::move(topic_id)] = std::move(cuts);
+    has_pins_ = true;
+}
+
 contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges(
     std::span<const contract::TopicPtr> topics) {
+    if (has_pins_ && topics.size() == 1) {
+        const std::lock_guard lock(mutex_);
+        if (const auto pinned = pinned_.find(topics[0]->id); pinned != pinned_.end()) {
+            contract::TopicCuts cuts{pinned->second};
+            cuts[0].resize(static_cast<std::size_t>(topics[0]->partition_count));
+            return cuts;
+        }
+    }
     if (auto shown = pages_.ranges(topics); shown && has_read(topics)) {
         apply_start_offsets(topics, *shown);
         return *std::move(shown);

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "contract/cut_pins.h"
 #include "contract/log.h"
 #include "ipc/messages/log.h"
 #include "remote/node_link.h"
@@ -25,7 +26,7 @@ namespace dlog::remote {
 
 /// Sends requests to the node, which knows the session's user and enforces privileges. Thread-safe;
 /// calls block. `link` must outlive this object and everything it returns.
-class RemoteLog final : public contract::Log {
+class RemoteLog final : public contract::Log, public contract::CutPins {
   public:
     /// Without `waits`, the log has no locks.
     RemoteLog(NodeLink& link, std::int64_t session, NodePages pages,
@@ -90,6 +91,7 @@ class RemoteLog final : public contract::Log {
     void forget_topics() override { trust_topics(-1); }
     contract::Node* node() override { return node_.get(); }
     contract::Objects* objects() override { return &objects_; }
+    void pin(std::string topic_id, std::vector<contract::OffsetRange> cuts) override;
 
   private:
     /// Adds `topics` to the request, and sends it to the node.
@@ -147,6 +149,8 @@ class RemoteLog final : public contract::Log {
     std::optional<std::pair<std::int64_t, std::vector<contract::TopicPtr>>> listed_;
     /// For each topic id, the versions of the metadata and of the definition at its last cut.
     std::map<std::string, std::pair<std::int64_t, std::int64_t>> read_;
+    std::map<std::string, std::vector<contract::OffsetRange>> pinned_;  ///< keyed by topic id
+    std::atomic<bool> has_pins_ = false;
 };
 
 }  // namespace dlog::remote

@@ -49,6 +49,8 @@ class BlockStore {
     [[nodiscard]] virtual std::unique_ptr<NewBlock> create(const Topic& topic,
                                                            std::int32_t partition,
                                                            std::int64_t first, ReadMark mark) = 0;
+    /// Removes a block that cannot be decoded. Ignores a block that is not in the store.
+    virtual void discard(const BlockPtr& block) = 0;
 };
 
 }  // namespace dlog::contract
