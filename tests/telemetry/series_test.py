@@ -228,5 +228,11 @@ def test_a_total_that_may_lack_deleted_deltas_is_reported(tmp_path):
         assert warnings("paid_total") == ""
         dlog(node, "topic", "erase", "dlog_metrics", "--partition", "0", "--before", "1")
         assert "retention has deleted" in warnings("paid_total")
+        assert "retention has deleted" in warnings("paid_total[1m]")
+        send(node, counter("paid", point(now, 1, asInt=7)))
+        for function, expected in ("increase", 12), ("rate", 6), ("irate", 7):
+            query = f"{function}(paid_total[2s])"
+            response = Client(node.http_port).get("/api/v1/query", {"query": query, "time": now})
+            assert [float(series["value"][1]) for series in response["data"]["result"]] == [expected]
         assert warnings("increase(paid_total[1m])") == warnings("irate(paid_total[1m])") == ""
         eventually(lambda: [rule["health"] for rule in rules_of(node.http_port)], "a rule fails", equals=["err", "ok"])

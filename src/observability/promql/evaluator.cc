@@ -432,6 +432,7 @@ class Evaluator {
         DLOG_TRY_ASSIGN(const Filter filter, filter_of(range));
         SeriesSet found(context_.free_bytes());
         DLOG_TRY(storage_.select(selection_of(filter, windows, 0, 1), found));
+        if (found.has_partial_totals) context_.warn(range, std::string(kPartialTotals));
         std::vector<Series> all = std::move(found).finish();
         remove_stale_markers(all);
         for (Series& series : all) {
