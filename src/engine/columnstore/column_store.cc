@@ -120,9 +120,10 @@ ColumnStore::ColumnStore(std::string dir, std::int64_t bytes_max, MeasureDisk me
         if (text.contains(columnar::kUnfinishedMark)) std::filesystem::remove(entry, ignored);
         if (auto name = columnar::parse_file_name(text)) names.push_back(*std::move(name));
     }
-    // Each file replaces the shorter ones that it overlaps.
+    // Each file replaces the shorter ones that it overlaps. A clustered file also replaces the
+    // file that it was sorted from, which an Iceberg snapshot may have kept on disk.
     std::ranges::sort(names, {}, [](const FileName& name) {
-        return std::tuple(name.sorted_by, name.offsets.size(), name.epoch);
+        return std::tuple(name.sorted_by, name.offsets.size(), name.epoch, name.clustering != 0);
     });
     for (FileName& name : names) add(std::make_shared<ColumnFile>(dir_, std::move(name)));
 }
