@@ -8,9 +8,11 @@ import confluent_kafka.admin
 import duckdb
 import pyarrow.parquet
 import pytest
-from node import Node
+from dlog_command import dlog
+from node import Node, children_of, is_column_builder
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import NoSuchTableError
+from resource_usage import peak_mb
 from sql_clients import connect
 from waiting import eventually
 
@@ -155,6 +157,38 @@ def test_clustering_sorts_files_and_scans_keep_the_order_of_the_log(node):
         set_clustering("")
         wait_for_order(["_offset"], first=1000)
         assert not any(map(is_clustered, files(node)))
+
+
+@pytest.mark.full
+def test_a_restart_keeps_a_clustered_file_and_not_its_input(node):
+    with connect(node) as sql:
+        # The order of a directory is arbitrary, so one partition might pass by chance.
+        settings = "partitions = 6, columns = 'always', \"clustering.columns\" = 'shop'"
+        sql.execute(f"CREATE TABLE t (n BIGINT, shop INT) WITH ({settings})")
+        sql.execute(f"INSERT INTO t (_partition, n, shop) SELECT i % 6, i, i % 7 FROM range({6 * GROUP}) AS r(i)")
+    eventually(lambda: sum(map(is_clustered, files(node))), "all files are clustered", equals=6)
+    node.stop()
+    clustered = sorted(filter(is_clustered, files(node)))
+    stamps = [path.stat().st_mtime_ns for path in clustered]
+    for path in clustered:
+        path.with_name(re.sub(r"-\w{8}(\.\w{8}\.parquet)$", r"\1", path.name)).write_bytes(path.read_bytes())
+    node.start()
+    with connect(node) as sql:
+        assert sql.execute("SELECT sum(shop) FROM t").fetchone()[0] > 0
+    assert [path.stat().st_mtime_ns for path in clustered] == stamps
+
+
+@pytest.mark.full
+def test_the_builder_sorts_a_large_file_within_the_memory_limit(tmp_path):
+    memory_bytes = 640 << 20
+    with Node(tmp_path, {"sql-columns-cpu-percent": "100", "sql-memory-bytes": str(memory_bytes)}) as node:
+        with connect(node) as sql:
+            sql.execute("CREATE TABLE t (n BIGINT, shop TEXT) WITH (partitions = 1, columns = 'never')")
+            sql.execute(f"INSERT INTO t SELECT i, i % 500 || repeat('x', 2000) FROM range({3 * GROUP}) AS r(i)")
+        dlog(node, "topic", "alter", "t", "--config", "columns=always", "--config", "clustering.columns=shop")
+        eventually(lambda: any(map(is_clustered, files(node))), "the file is clustered", wait_s=300)
+        (builder,) = filter(is_column_builder, children_of(node.pid))
+        assert peak_mb(builder) * 1e6 < memory_bytes
 
 
 @pytest.mark.full

@@ -1,6 +1,9 @@
 #include "instance/column_builder.h"
 
+#include <algorithm>
 #include <string>
+
+#include <duckdb/storage/buffer_manager.hpp>
 
 #include "base/sqlstate.h"
 #include "columnar/build_request.h"
@@ -59,6 +62,39 @@ bool is_target_current(const columnar::FileName& target, const contract::Topic& 
     return may_have_files(topic) && target.columns == hash_of_columns(topic);
 }
 
+/// Lowers the memory limit of the whole process while it exists.
+class LowerMemoryLimit {
+  public:
+    LowerMemoryLimit(duckdb::ClientContext& context, duckdb::idx_t bytes)
+        : buffers_(duckdb::BufferManager::GetBufferManager(context)),
+          earlier_bytes_(buffers_.GetMaxMemory()) {
+        buffers_.SetMemoryLimit(std::min(bytes, earlier_bytes_));
+    }
+    LowerMemoryLimit(const LowerMemoryLimit&) = delete;
+    LowerMemoryLimit& operator=(const LowerMemoryLimit&) = delete;
+    ~LowerMemoryLimit() { buffers_.SetMemoryLimit(earlier_bytes_); }
+
+  private:
+    duckdb::BufferManager& buffers_;
+    const duckdb::idx_t earlier_bytes_;
+};
+
+/// The sort of a clustered file would fill any limit before it spills, and the builder's memory
+/// comes on top of the engines'. The builder runs one job at a time, so no other is affected.
+BuiltFile merge_in_builder(const ColumnWriter& writer, const std::vector<ColumnFilePtr>& inputs,
+                           std::size_t memory_bytes) {
+    // With less, the sort spills the same blocks repeatedly, and takes three times as long.
+    constexpr std::size_t kSortBytesMin = std::size_t{384} << 20;
+    try {
+        const LowerMemoryLimit limit(writer.context, std::max(memory_bytes / 2, kSortBytesMin));
+        return writer.merge(inputs);
+    } catch (const std::exception& thrown) {
+        if (duckdb::ErrorData(thrown).Type() != duckdb::ExceptionType::OUT_OF_MEMORY) throw;
+    }
+    // Very wide rows need more.
+    return writer.merge(inputs);
+}
+
 }  // namespace
 
 BuiltFile ColumnBuilder::build(const ColumnJob& job, ColumnStore& store, contract::Log& log,
@@ -77,7 +113,9 @@ BuiltFile ColumnBuilder::build(const ColumnJob& job, ColumnStore& store, contrac
                              .group_rows = options_.column_group_rows,
                              .pause = pause};
     if (job.inputs.empty()) return maker.make(log);
-    return job.target.sorted_by == 0 ? maker.merge(job.inputs) : maker.sort(*job.inputs.front());
+    if (job.target.sorted_by != 0) return maker.sort(*job.inputs.front());
+    return options_.is_builder ? merge_in_builder(maker, job.inputs, options_.memory_bytes)
+                               : maker.merge(job.inputs);
 }
 
 std::unique_ptr<contract::TableCopy> ColumnBuilder::serve(std::string_view request,
