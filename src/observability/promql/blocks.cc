@@ -52,8 +52,10 @@ class Packer {
     Packer(std::size_t bytes_max, contract::NewBlock& out) : bytes_max_(bytes_max), out_(out) {}
 
     Result<void> add(const SampleRow& row) {
-        // The rows of a clustered file arrive by series.
-        if (last_ == nullptr || !row.has_key(last_->first)) last_ = find(row);
+        // In a clustered file, a series follows itself. In the log, scrapes repeat their order.
+        KnownSeries::value_type*& next = last_ != nullptr ? last_->second.next : last_;
+        if (next == nullptr || !row.has_key(next->first)) next = find(row);
+        last_ = next;
         Known& known = last_->second;
         if (known.labels) {
             Buffer*& series = known.by_kind[std::to_underlying(kind_of(row))];
@@ -81,6 +83,8 @@ class Packer {
     struct Known {
         std::optional<Labels> labels;  ///< empty if the rows are not a valid series
         std::array<Buffer*, tsblock::kKindCount> by_kind = {};
+        /// The series of the row that followed this one's last row.
+        std::pair<const std::string, Known>* next = nullptr;
     };
     using KnownSeries = std::unordered_map<std::string, Known>;
 
@@ -159,16 +163,31 @@ Result<void> merge_blocks(std::span<const contract::BlockPtr> inputs, const api:
     return std::move(packer).finish();
 }
 
+Result<std::span<const tsblock::Entry>> BlockReader::entries_of(const tsblock::Page& page,
+                                                                const LabelBloom::Wanted& wanted) {
+    const bool is_filtered = filters_ != nullptr && !wanted.empty();
+    const std::uint64_t key = is_filtered ? PageFilters::key_of(page) : 0;
+    const std::optional<LabelBloom> labels = is_filtered ? filters_->find(key) : std::nullopt;
+    if (labels && !labels->may_match(wanted)) {
+        ++skipped_pages_;
+        return {};
+    }
+    DLOG_TRY_ASSIGN(const auto entries, intact(pages_.open(page)));
+    if (is_filtered && !labels) filters_->insert(key, LabelBloom(*entries));
+    return *entries;
+}
+
 Result<void> BlockReader::each_chunk(
     ByteView block, const Selection& selection,
     const std::function<Result<void>(const tsblock::Entry&)>& take) {
     const Filter& filter = selection.filter;
     const tsblock::TimeRange times = times_of(selection);
+    const LabelBloom::Wanted wanted = LabelBloom::wanted_by(filter);
     const auto take_page = [&](const tsblock::Page& page) -> Result<void> {
-        DLOG_TRY_ASSIGN(const auto entries, intact(pages_.open(page)));
+        DLOG_TRY_ASSIGN(const auto entries, entries_of(page, wanted));
         std::string_view name;
         bool name_passes = false;
-        for (const tsblock::Entry& entry : *entries) {
+        for (const tsblock::Entry& entry : entries) {
             if (std::exchange(name, entry.name) != entry.name)
                 name_passes = filter.passes_name(name);
             if (!name_passes || !entry.times.overlaps(times)) continue;

@@ -10,6 +10,7 @@
 
 #include "api/api.h"
 #include "contract/block_store.h"
+#include "promql/page_filters.h"
 #include "promql/sample_table.h"
 #include "promql/storage.h"
 #include "tsblock/block.h"
@@ -43,7 +44,14 @@ class BlockReader {
     [[nodiscard]] Result<bool> each_label(ByteView block, const Selection& selection,
                                           std::string_view name, const TakeText& take);
 
+    /// Without filters, every page of a metric is decompressed. `filters` may be null.
+    void use_filters(PageFilters* filters) { filters_ = filters; }
+    [[nodiscard]] std::size_t skipped_pages() const { return skipped_pages_; }
+
   private:
+    /// Opens the page, or returns no entries if its filter proves that no series is `wanted`.
+    [[nodiscard]] Result<std::span<const tsblock::Entry>> entries_of(
+        const tsblock::Page& page, const LabelBloom::Wanted& wanted);
     /// Calls `take` for the matching chunks that overlap the selection, with `labels_` set.
     [[nodiscard]] Result<void> each_chunk(
         ByteView block, const Selection& selection,
@@ -55,6 +63,8 @@ class BlockReader {
     tsblock::PageReader pages_;
     Labels labels_;
     std::vector<Point> points_;
+    PageFilters* filters_ = nullptr;
+    std::size_t skipped_pages_ = 0;
 };
 
 }  // namespace dlog::promql

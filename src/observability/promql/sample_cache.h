@@ -112,6 +112,8 @@ class SampleCache {
     Timestamp files_paused_until_ = {};
 };
 
+class PageFilters;
+
 /// The cache that all sessions of a SQL engine share.
 class SharedSampleCache {
   public:
@@ -119,6 +121,8 @@ class SharedSampleCache {
     /// Calls `use` under the cache's lock. Skips the call if waiting for the lock times out.
     [[nodiscard]] virtual Result<void> with_lock(
         const api::Source& source, const std::function<Result<void>(SampleCache&)>& use) = 0;
+    /// May be null.
+    [[nodiscard]] virtual PageFilters* page_filters() { return nullptr; }
 };
 
 }  // namespace dlog::promql

@@ -12,6 +12,7 @@ namespace dlog::promql {
 
 Result<void> Samples::update_cover(const Selection& selection) {
     if (cache_ == nullptr || (cover_ && covered_ms_ <= selection.first_ms)) return {};
+    blocks_.use_filters(cache_->page_filters());
     cover_.reset();
     covered_ms_ = selection.first_ms;
     const auto use = [&](SampleCache& cache) -> Result<void> {

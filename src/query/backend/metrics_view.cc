@@ -1,10 +1,27 @@
 #include "backend/metrics_view.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "base/result.h"
 
 namespace dlog::backend {
+
+PageFilterTable::PageFilterTable(std::size_t bytes_max)
+    : slot_count_(std::max<std::size_t>(bytes_max / sizeof(Slot), 1)) {}
+
+std::optional<promql::LabelBloom> PageFilterTable::find(std::uint64_t key) {
+    const std::lock_guard lock(mutex_);
+    if (slots_.empty()) return std::nullopt;
+    const Slot& slot = slots_[key % slot_count_];
+    return slot.key == key ? slot.labels : std::nullopt;
+}
+
+void PageFilterTable::insert(std::uint64_t key, const promql::LabelBloom& labels) {
+    const std::lock_guard lock(mutex_);
+    slots_.resize(slot_count_);
+    slots_[key % slot_count_] = {key, labels};
+}
 
 contract::Result<void> MetricsView::with_lock(
     const api::Source& source,

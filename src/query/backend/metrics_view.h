@@ -2,27 +2,53 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
+#include <vector>
 
 #include "api/api.h"
 #include "contract/block_store.h"
+#include "promql/page_filters.h"
 #include "promql/sample_cache.h"
 
 namespace dlog::backend {
 
+/// A table of fixed size, in which a new filter replaces the one that had its slot.
+class PageFilterTable final : public promql::PageFilters {
+  public:
+    explicit PageFilterTable(std::size_t bytes_max);
+
+    std::optional<promql::LabelBloom> find(std::uint64_t key) override;
+    void insert(std::uint64_t key, const promql::LabelBloom& labels) override;
+
+  private:
+    struct Slot {
+        std::uint64_t key = 0;
+        std::optional<promql::LabelBloom> labels;
+    };
+
+    const std::size_t slot_count_;
+    std::mutex mutex_;
+    std::vector<Slot> slots_;  ///< empty before the first `insert`
+};
+
 /// Thread-safe. Allocates no memory before the first query.
 class MetricsView final : public promql::SharedSampleCache {
   public:
-    MetricsView(std::size_t bytes_max, contract::BlockStore* files) : cache_(bytes_max, files) {}
+    MetricsView(std::size_t bytes_max, contract::BlockStore* files)
+        : cache_(bytes_max, files), filters_(bytes_max / 32) {}
 
     contract::Result<void> with_lock(
         const api::Source& source,
         const std::function<contract::Result<void>(promql::SampleCache&)>& use) override;
+    promql::PageFilters* page_filters() override { return &filters_; }
 
   private:
     std::timed_mutex mutex_;
     promql::SampleCache cache_;
+    PageFilterTable filters_;
 };
 
 }  // namespace dlog::backend

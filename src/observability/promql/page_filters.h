@@ -1,0 +1,45 @@
+/// Bloom filters of the labels in the pages of sample blocks. A selector of one host uses them to
+/// skip the pages of the other hosts without decompressing them.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "promql/matcher.h"
+#include "tsblock/block.h"
+
+namespace dlog::promql {
+
+/// A set of label names with their values, which may report a label that it lacks.
+class LabelBloom {
+  public:
+    /// For each usable matcher, the hashes of labels of which a matching series has one.
+    using Wanted = std::vector<std::vector<std::uint64_t>>;
+    /// The result is empty if no matcher other than that of the metric name lists its values.
+    [[nodiscard]] static Wanted wanted_by(const Filter& filter);
+
+    LabelBloom() = default;
+    explicit LabelBloom(std::span<const tsblock::Entry> entries);
+
+    [[nodiscard]] bool may_match(const Wanted& wanted) const;
+
+  private:
+    /// A page has up to about 100 distinct labels, which gives 9% false positives.
+    std::array<std::uint64_t, 8> words_ = {};
+};
+
+/// Remembers the filters of some pages. Thread-safe.
+class PageFilters {
+  public:
+    virtual ~PageFilters() = default;
+
+    /// The key is a hash of the page's contents, so a filter never needs to be invalidated.
+    [[nodiscard]] static std::uint64_t key_of(const tsblock::Page& page);
+    [[nodiscard]] virtual std::optional<LabelBloom> find(std::uint64_t key) = 0;
+    virtual void insert(std::uint64_t key, const LabelBloom& labels) = 0;
+};
+
+}  // namespace dlog::promql
