@@ -37,6 +37,9 @@ constexpr std::int64_t kCopyWaitMs = 60'000;
 constexpr std::int64_t kVisitPauseMinMs = 500;
 constexpr std::int64_t kPauseMaxMs = 4'000;
 constexpr std::int64_t kFailedPauseMaxMs = 300'000;
+/// About the memory in which a row of `dlog_metrics` is sorted. It limits a clustered file to 1.5
+/// million rows, because a sort that spills most of its rows takes several times as long.
+constexpr std::int64_t kSortedRowBytes = 360;
 
 /// Whether all records of the topic belong in column files, however rarely they are read.
 bool needs_all_records(const contract::Topic& topic) {
@@ -286,8 +289,11 @@ class Refresher final : public contract::ColumnMaintainer {
                                   const std::vector<ColumnFilePtr>& files) {
         const contract::Topic& topic = *place.visits.topic;
         const bool wants_all = place.visits.wanted.is_all;
-        const auto known =
+        auto known =
             known_files(files, place.visits.wanted.columns, place.visits.wanted.clustering);
+        if (place.visits.wanted.clustering != 0)
+            for (columnar::KnownFile& file : known)
+                file.bytes = std::max(file.bytes, file.offsets.size() * kSortedRowBytes);
         const std::vector<OffsetSpan> wanted =
             wants_all ? std::vector{place.offsets()}
                       : store_->read_at_least(topic.id, place.partition, kReadsForFile);
