@@ -12,6 +12,8 @@
 #include "base/time.h"
 #include "contract/block_store.h"
 #include "contract/log.h"
+#include "promql/packed_samples.h"
+#include "promql/sample_snapshot.h"
 #include "promql/sample_table.h"
 
 namespace dlog::promql {
@@ -52,15 +54,21 @@ class SampleCache {
         Timestamp now;
         std::int64_t packed_offsets = 0;
         std::size_t packed_samples = 0;
+        SampleSnapshot snapshot = {};
     };
 
-    /// Covers the samples from `first_ms` on, and prefers to pack those up to `last_ms`. Returns
-    /// nothing if the topic cannot be cached. Fails if the user may not read it.
+    /// Covers the request's snapshot from `first_ms` on, and prefers to pack up to `last_ms`.
+    /// Returns nothing if the topic cannot be cached. Fails if the user may not read it.
     [[nodiscard]] Result<std::optional<Cover>> cover(Request& request, std::int64_t first_ms,
                                                      std::int64_t last_ms);
 
+    /// Removes a block that cannot be decoded. The next `cover` builds it again.
+    void discard(const contract::BlockPtr& block);
+
     /// The size of the blocks in memory.
     [[nodiscard]] std::size_t bytes() const;
+    /// It may use another `bytes_max`.
+    [[nodiscard]] PackCache& packs() { return packs_; }
 
   private:
     struct Partition;
@@ -105,7 +113,10 @@ class SampleCache {
     std::int64_t piece_max_;
     Timestamp paused_until_ = {};
     Timestamp files_paused_until_ = {};
+    PackCache packs_{bytes_max_};
 };
+
+class PageFilters;
 
 /// The cache that all sessions of a SQL engine share.
 class SharedSampleCache {
@@ -114,6 +125,8 @@ class SharedSampleCache {
     /// Calls `use` under the cache's lock. Skips the call if waiting for the lock times out.
     [[nodiscard]] virtual Result<void> with_lock(
         const api::Source& source, const std::function<Result<void>(SampleCache&)>& use) = 0;
+    /// May be null.
+    [[nodiscard]] virtual PageFilters* page_filters() { return nullptr; }
 };
 
 }  // namespace dlog::promql

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "contract/log.h"
 #include "promql/blocks.h"
+#include "promql/packed_samples.h"
 #include "promql/sample_cache.h"
 #include "promql/sample_table.h"
 #include "promql/storage.h"
@@ -29,7 +30,9 @@ class Samples final : public Storage {
 
     /// `source` and `log` belong to the requesting user. If `cache` is null, all reads use SQL.
     Samples(api::Source& source, contract::Log& log, SharedSampleCache* cache, Timestamp now)
-        : request_{log, source, now}, cache_(cache), blocks_(source) {}
+        : request_{log, source, now}, cache_(cache), blocks_(source), packs_(source, log, cache) {}
+
+    [[nodiscard]] PackedSamples& packs() { return packs_; }
 
     Result<void> select(const Selection& selection, SeriesSet& into) override;
     bool is_cancelled() const override { return request_.source.is_cancelled(); }
@@ -39,6 +42,13 @@ class Samples final : public Storage {
     /// of their label names if `name` is empty.
     [[nodiscard]] Result<void> each_label(const Selection& selection, std::string_view name,
                                           const TakeText& take);
+
+    /// Call it before a statement on the sample table that this class does not run.
+    [[nodiscard]] Result<void> take_snapshot();
+    /// True if a call has failed for a reason that a new request will not meet.
+    [[nodiscard]] bool can_retry() const {
+        return has_discarded_ || request_.snapshot.is_outdated();
+    }
 
     [[nodiscard]] Counts counts() const { return {from_view_, from_sql_, request_.packed_samples}; }
 
@@ -50,16 +60,21 @@ class Samples final : public Storage {
     [[nodiscard]] Result<void> each_source(const Selection& selection, const ReadBlock& read_block,
                                            const ReadTable& read_table);
     [[nodiscard]] Result<void> update_cover(const Selection& selection);
+    /// Removes the block from the cache if it cannot be decoded.
+    [[nodiscard]] Result<void> read_or_discard(const contract::BlockPtr& block,
+                                               const ReadBlock& read_block);
     [[nodiscard]] ReadTable series_reader(const Selection& selection, const TakeLabels& take);
 
     SampleCache::Request request_;
     SharedSampleCache* cache_;
     BlockReader blocks_;
+    PackedSamples packs_;
     /// Serves all selections that begin at `covered_ms_` or later.
     std::optional<Cover> cover_;
     std::int64_t covered_ms_ = 0;
     std::size_t from_view_ = 0;
     std::size_t from_sql_ = 0;
+    bool has_discarded_ = false;
 };
 
 }  // namespace dlog::promql
