@@ -186,6 +186,21 @@ def test_a_lookup_is_described_like_its_plan(sql, kind):
         compare(sql, f"SELECT {output} FROM TABLE WHERE {NUMBER} = 7", table)
 
 
+def test_a_prepared_lookup_reads_a_new_table_that_has_no_row_ids(node, sql):
+    with connect(node) as owner:
+        for has_row_ids in True, False:
+            owner.execute("DROP TABLE IF EXISTS replaced")
+            owner.execute("CREATE TABLE replaced (id INT, doc JSON)")
+            if has_row_ids:
+                owner.execute("ALTER TABLE replaced SET WITH ROWID")
+            owner.execute("CREATE INDEX replaced_name ON replaced ((doc->>'name'))")
+            owner.execute("""INSERT INTO replaced VALUES (1, '{"name": "a"}'), (2, '{"name": "a"}'), (3, '{}')""")
+            before = lookups(sql)
+            found = sql.execute("SELECT id FROM replaced WHERE doc->>'name' = %s", ["a"], prepare=True)
+            assert sorted(found) == [(1,), (2,)]
+            assert lookups(sql) == before + has_row_ids
+
+
 def test_a_lookup_fails_on_the_same_rows_as_a_scan(sql):
     create(sql, "irregular", 300)
     add_indexes(sql, "irregular")

@@ -519,7 +519,8 @@ std::optional<DirectResult> PointStatement::run(ClientContext& context,
     if (!most || most->IsNull() || most->GetValue<std::int64_t>() < 1) return std::nullopt;
     if (member) {
         const auto value = value_as(context, member->value, member->type, parameters);
-        if (!value || value->IsNull()) return std::nullopt;
+        // `fields` does not tell whether a table without a primary key has row ids.
+        if (!value || value->IsNull() || !is_keyed(*from)) return std::nullopt;
         return find_by_member(context, from->Cast<KeyedTable>(), *value,
                               static_cast<std::size_t>(most->GetValue<std::int64_t>()));
     }
