@@ -163,3 +163,34 @@ def test_a_deadlock_of_advisory_locks_on_two_nodes_is_detected(tmp_path, session
         assert result_of(second) == "error 40P01"
         run(second, "ROLLBACK")
         assert not result_of(first).startswith("error")
+
+
+@pytest.mark.full
+def test_autocommit_updates_through_different_nodes_respect_locks_and_all_count(tmp_path, session):
+    rows, rounds = 3, 15
+    update = "UPDATE counted SET n = n + 1 WHERE id = {}".format
+
+    def add(node):
+        with connect(node) as connection:
+            for row in list(range(rows)) * rounds:
+                assert connection.execute(update(row)).rowcount == 1
+
+    with NodeCluster(tmp_path) as cluster:
+        nodes = list(cluster.nodes.values())
+        holder = session(nodes[0])
+        run(holder, "CREATE TABLE counted (id INT PRIMARY KEY, n INT) WITH (partitions = 3)")
+        run(holder, f"INSERT INTO counted SELECT range, 0 FROM range({rows})")
+        for node in nodes:
+            # For two of the nodes, the row's lock and its partition are on another one.
+            writer, before = session(node), node.metric(LOCKING_COMMITS)
+            run(writer, update(0))
+            assert node.metric(LOCKING_COMMITS) == before + 1
+            for lock in "SELECT n FROM counted WHERE id = 0 FOR SHARE NOWAIT", "LOCK TABLE counted NOWAIT":
+                assert not run(holder, f"BEGIN; {lock}").startswith("error")
+                assert run(writer, update(0), expects_wait=True) == WAITS
+                assert run(holder, "COMMIT") == "COMMIT"
+                assert not result_of(writer).startswith("error")
+        with concurrent.futures.ThreadPoolExecutor(2 * len(nodes)) as threads:
+            list(threads.map(add, nodes * 2))
+        assert run(holder, "SELECT sum(n) FROM counted") == str(len(nodes) * (3 + 2 * rows * rounds))
+        assert [node.metric("dlog_sql_locks_held") for node in nodes] == [0] * len(nodes)
