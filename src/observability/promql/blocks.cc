@@ -166,7 +166,7 @@ Result<void> merge_blocks(std::span<const contract::BlockPtr> inputs, const api:
 Result<std::span<const tsblock::Entry>> BlockReader::entries_of(const tsblock::Page& page,
                                                                 const LabelBloom::Wanted& wanted) {
     const bool is_filtered = filters_ != nullptr && !wanted.empty();
-    const std::uint64_t key = is_filtered ? PageFilters::key_of(page) : 0;
+    const PageFilters::Key key = is_filtered ? filters_->key_of(page) : PageFilters::Key();
     const std::optional<LabelBloom> labels = is_filtered ? filters_->find(key) : std::nullopt;
     if (labels && !labels->may_match(wanted)) {
         ++skipped_pages_;

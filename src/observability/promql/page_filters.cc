@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/siphash.h"
 #include "tsblock/fields.h"
 
 namespace dlog::promql {
@@ -59,8 +60,8 @@ bool LabelBloom::may_match(const Wanted& wanted) const {
         wanted, [&](const auto& hashes) { return std::ranges::any_of(hashes, may_have); });
 }
 
-std::uint64_t PageFilters::key_of(const tsblock::Page& page) {
-    return std::hash<std::string_view>()(as_text(page.entries));
+PageFilters::Key PageFilters::key_of(const tsblock::Page& page) const {
+    return SipHash<1, 3>::wide(page.entries, secret_.first, secret_.second);
 }
 
 }  // namespace dlog::promql

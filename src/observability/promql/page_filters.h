@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "promql/matcher.h"
@@ -34,12 +35,20 @@ class LabelBloom {
 /// Remembers the filters of some pages. Thread-safe.
 class PageFilters {
   public:
+    using Key = std::pair<std::uint64_t, std::uint64_t>;
+
+    /// `secret` must be random. A writer who could make two pages collide would hide the samples
+    /// of one of them.
+    explicit PageFilters(Key secret) : secret_(std::move(secret)) {}
     virtual ~PageFilters() = default;
 
     /// The key is a hash of the page's contents, so a filter never needs to be invalidated.
-    [[nodiscard]] static std::uint64_t key_of(const tsblock::Page& page);
-    [[nodiscard]] virtual std::optional<LabelBloom> find(std::uint64_t key) = 0;
-    virtual void insert(std::uint64_t key, const LabelBloom& labels) = 0;
+    [[nodiscard]] Key key_of(const tsblock::Page& page) const;
+    [[nodiscard]] virtual std::optional<LabelBloom> find(const Key& key) = 0;
+    virtual void insert(const Key& key, const LabelBloom& labels) = 0;
+
+  private:
+    const Key secret_;
 };
 
 }  // namespace dlog::promql

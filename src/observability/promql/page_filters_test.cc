@@ -15,12 +15,14 @@ namespace dlog::promql {
 namespace {
 
 struct AllPageFilters final : PageFilters {
-    std::optional<LabelBloom> find(std::uint64_t key) override {
+    using PageFilters::PageFilters;
+
+    std::optional<LabelBloom> find(const Key& key) override {
         return filters.contains(key) ? std::optional(filters[key]) : std::nullopt;
     }
-    void insert(std::uint64_t key, const LabelBloom& labels) override { filters[key] = labels; }
+    void insert(const Key& key, const LabelBloom& labels) override { filters[key] = labels; }
 
-    std::map<std::uint64_t, LabelBloom> filters;
+    std::map<Key, LabelBloom> filters;
 };
 
 struct NoStatements final : api::Source {
@@ -64,7 +66,7 @@ Filter random_label_filter(Random& random) {
 TEST_CASE("page filters skip only pages without a matching series") {
     Random random(1);
     const NoStatements source;
-    AllPageFilters filters;
+    AllPageFilters filters({1, 2});
     BlockReader plain(source);
     BlockReader filtered(source);
     filtered.use_filters(&filters);
@@ -84,6 +86,12 @@ TEST_CASE("page filters skip only pages without a matching series") {
         REQUIRE(series_by(filtered) == series_by(plain));
     }
     CHECK(filtered.skipped_pages() > 100);
+}
+
+TEST_CASE("the key of a page depends on the secret") {
+    tsblock::Page page;
+    page.entries = as_bytes("entries");
+    CHECK(AllPageFilters({1, 2}).key_of(page) != AllPageFilters({1, 3}).key_of(page));
 }
 
 }  // namespace

@@ -2,25 +2,38 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <random>
 
 #include "base/result.h"
 
 namespace dlog::backend {
 
-PageFilterTable::PageFilterTable(std::size_t bytes_max)
-    : slot_count_(std::max<std::size_t>(bytes_max / sizeof(Slot), 1)) {}
+namespace {
 
-std::optional<promql::LabelBloom> PageFilterTable::find(std::uint64_t key) {
+promql::PageFilters::Key random_filter_secret() {
+    std::random_device device;
+    std::uniform_int_distribution<std::uint64_t> any;
+    return {any(device), any(device)};
+}
+
+}  // namespace
+
+PageFilterTable::PageFilterTable(std::size_t bytes_max)
+    : PageFilters(random_filter_secret()),
+      slot_count_(std::max<std::size_t>(bytes_max / sizeof(Slot), 1)) {}
+
+std::optional<promql::LabelBloom> PageFilterTable::find(const Key& key) {
     const std::lock_guard lock(mutex_);
     if (slots_.empty()) return std::nullopt;
-    const Slot& slot = slots_[key % slot_count_];
+    const Slot& slot = slots_[key.first % slot_count_];
     return slot.key == key ? slot.labels : std::nullopt;
 }
 
-void PageFilterTable::insert(std::uint64_t key, const promql::LabelBloom& labels) {
+void PageFilterTable::insert(const Key& key, const promql::LabelBloom& labels) {
     const std::lock_guard lock(mutex_);
     slots_.resize(slot_count_);
-    slots_[key % slot_count_] = {key, labels};
+    slots_[key.first % slot_count_] = {key, labels};
 }
 
 contract::Result<void> MetricsView::with_lock(

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -20,12 +19,12 @@ class PageFilterTable final : public promql::PageFilters {
   public:
     explicit PageFilterTable(std::size_t bytes_max);
 
-    std::optional<promql::LabelBloom> find(std::uint64_t key) override;
-    void insert(std::uint64_t key, const promql::LabelBloom& labels) override;
+    std::optional<promql::LabelBloom> find(const Key& key) override;
+    void insert(const Key& key, const promql::LabelBloom& labels) override;
 
   private:
     struct Slot {
-        std::uint64_t key = 0;
+        Key key;
         std::optional<promql::LabelBloom> labels;
     };
 
