@@ -348,6 +348,28 @@ def test_a_request_sees_all_or_none_of_a_transaction(nocache):
 
 
 @pytest.mark.full
+def test_a_request_sees_all_or_none_of_a_transaction_that_truncates():
+    query = {"query": "sum(sum_over_time(a[1h])) + sum(sum_over_time(b[2h]))", "time": NOW}
+    with Node() as node, connect(node) as sql, concurrent.futures.ThreadPoolExecutor() as pool:
+        create(sql)
+
+        def replace(first: int, end: int) -> None:
+            for value in range(first, end):
+                rows = f"(to_timestamp({NOW}), 'a', {value}), (to_timestamp({NOW}), 'b', -{value})"
+                sql.execute(f"TRUNCATE dlog_metrics; INSERT INTO dlog_metrics (timestamp, name, value) VALUES {rows}")
+
+        replace(1, 2)
+        writer, client = pool.submit(replace, 2, 100), Client(node.http_port)
+        while not writer.done():
+            answer = client.ask("/api/v1/query", query)
+            # Each attempt of a request may meet another TRUNCATE.
+            if answer.status != 422:
+                assert [series["value"][1] for series in json.loads(answer.text)["data"]["result"]] == ["0"]
+        writer.result()
+        assert client.get("/api/v1/query", query)["data"]["result"][0]["value"][1] == "0"
+
+
+@pytest.mark.full
 def test_a_schema_with_the_name_of_a_user_does_not_reach_the_cache():
     with Node() as node:
         with connect(node) as sql:

@@ -360,6 +360,17 @@ TEST_CASE("a selector that looks further back does not see a later block") {
     CHECK(test.values().size() == 41);
 }
 
+TEST_CASE("a TRUNCATE outdates the snapshot of a request") {
+    Fixture test;
+    test.write_minutes(2);
+    SampleSnapshot snapshot;
+    REQUIRE(snapshot.take(test.log, test.topic()));
+    const auto truncated = std::make_shared<contract::Topic>(*test.topic());
+    truncated->start_offsets = {2, 0};
+    CHECK(!snapshot.latest_cuts(test.log, truncated));
+    CHECK(snapshot.is_outdated());
+}
+
 TEST_CASE("a block that cannot be decoded is built again") {
     Fixture test;
     test.write_minutes(20);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,7 +12,8 @@
 namespace dlog::promql {
 
 /// The first call of `take` or `latest_cuts` takes the snapshot, and pins it in the log for the
-/// request's statements. Both fail with 40001 if `topic` is not the topic of the first call.
+/// request's statements. Both fail with 40001 if `topic` is not the topic of the first call, or has
+/// been truncated since.
 class SampleSnapshot {
   public:
     /// `topic` may be null.
@@ -24,11 +26,12 @@ class SampleSnapshot {
     [[nodiscard]] contract::OffsetRange cut(std::size_t partition) const {
         return partition < cuts_.size() ? cuts_[partition] : contract::OffsetRange();
     }
-    /// True if the topic was created, dropped or replaced during the request.
+    /// True if the topic was created, dropped, replaced or truncated during the request.
     [[nodiscard]] bool is_outdated() const { return is_outdated_; }
 
   private:
     std::optional<std::string> topic_id_;  ///< an empty string if the topic did not exist
+    std::vector<std::int64_t> start_offsets_;
     std::vector<contract::OffsetRange> cuts_;
     bool is_outdated_ = false;
 };

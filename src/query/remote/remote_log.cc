@@ -313,6 +313,11 @@ void RemoteLog::pin(std::string topic_id, std::vector<contract::OffsetRange> cut
     has_pins_ = true;
 }
 
+void RemoteLog::unpin(const std::string& topic_id) {
+    const std::lock_guard lock(mutex_);
+    pinned_.erase(topic_id);
+}
+
 contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ranges(
     std::span<const contract::TopicPtr> topics) {
     if (has_pins_ && topics.size() == 1) {

@@ -92,6 +92,7 @@ class RemoteLog final : public contract::Log, public contract::CutPins {
     contract::Node* node() override { return node_.get(); }
     contract::Objects* objects() override { return &objects_; }
     void pin(std::string topic_id, std::vector<contract::OffsetRange> cuts) override;
+    void unpin(const std::string& topic_id) override;
 
   private:
     /// Adds `topics` to the request, and sends it to the node.
