@@ -11,7 +11,7 @@ from confluent_kafka import Producer
 from node import Node
 from readers import Client, add_readers, dlog, fill, time_text
 from sql_clients import connect
-from waiting import eventually
+from waiting import PATIENCE_S, eventually
 
 COLUMNS = (
     "timestamp TIMESTAMPTZ, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN, exemplars JSON, histogram JSON,"
@@ -185,7 +185,20 @@ def test_encrypted_samples_are_not_cached():
             return Client(node.http_port).get("/api/v1/query", query)["data"]["stats"]["samples"]
 
         assert stats() == {"fromView": 0, "fromSql": FILE_ROWS, "intoView": 0}
-        dlog(node, "forget", "dlog_metrics", "--key", "k0")
+
+        def query_until_the_engine_is_replaced() -> None:
+            while "that it read were erased" not in node.log:
+                stats()
+
+        # The engine is terminated during one of these requests, which must not fail.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            reader = pool.submit(query_until_the_engine_is_replaced)
+            try:
+                dlog(node, "forget", "dlog_metrics", "--key", "k0")
+                reader.result(timeout=PATIENCE_S)
+            except BaseException:
+                node.stop()
+                raise
         eventually(stats, "the samples are gone", equals={"fromView": 0, "fromSql": FILE_ROWS // 2, "intoView": 0})
         assert files(node) == []
 

@@ -15,6 +15,7 @@
 #include "port/clock.h"
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_session.h"
+#include "supervisor/erasure_restart.h"
 #include "supervisor/privileges.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/shared_services.h"
@@ -180,7 +181,7 @@ void EngineLane::SecretWatch::fired() {
     for (const auto& [topic, count] : lane_.secrets_) {
         if (keyrings.erasure_count(topic) == count) continue;
         // Killing the process also discards its in-memory copies of the values.
-        return lane_.kill("encrypted values that it read were erased");
+        return lane_.kill(std::string(kErasureReason));
     }
     port::Clock& clock = lane_.core_.ports.clock;
     clock.arm(*this, clock.now() + kSecretInterval);

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "http/request_head.h"
 #include "port/clock.h"
+#include "supervisor/erasure_restart.h"
 #include "web/json_response.h"
 #include "web/response_stream.h"
 #include "wire/frames.h"
@@ -23,6 +24,7 @@ namespace {
 constexpr std::size_t kFormBytesMax = 1 << 20;
 /// The default of Prometheus' --query.timeout.
 constexpr Duration kTimeLimit = seconds(120);
+constexpr int kApiAttemptsMax = 3;
 
 /// Runs the request until its response starts. If the engine produces none, the error is the
 /// response to send.
@@ -32,14 +34,19 @@ port::Task<std::expected<std::unique_ptr<ResponseStream>, api::Response>> run_re
     const std::string path = request.path;
     const auto asked = api::parse_duration_or_seconds(request.parameter("timeout"));
     const Duration limit = asked && asked->ns > 0 ? std::min(*asked, kTimeLimit) : kTimeLimit;
-    wire::ApiRequest kind{.request = std::move(request), .time_limit = limit};
-    auto session = co_await service->connect(*home, std::move(caller), std::move(kind));
-    if (!session) co_return std::unexpected(api::failure(path, session.error()));
-    auto stream =
-        std::make_unique<ResponseStream>(*home, *std::move(session), std::move(gone), std::nullopt);
-    const auto begun = co_await stream->begin();
-    if (!begun) co_return std::unexpected(api::failure(path, begun.error()));
-    co_return stream;
+    const wire::ApiRequest kind{.request = std::move(request), .time_limit = limit};
+    for (int attempt = 1;; ++attempt) {
+        auto session = co_await service->connect(*home, caller, kind);
+        if (!session) co_return std::unexpected(api::failure(path, session.error()));
+        auto stream =
+            std::make_unique<ResponseStream>(*home, *std::move(session), gone, std::nullopt);
+        const auto begun = co_await stream->begin();
+        if (begun) co_return stream;
+        // The APIs only read, so a request can run again. After a crash it does not, because it
+        // may be the cause.
+        if (!supervisor::is_erasure_restart(begun.error()) || attempt == kApiAttemptsMax)
+            co_return std::unexpected(api::failure(path, begun.error()));
+    }
 }
 
 http::Response response_of(std::string_view path, api::Response made) {
