@@ -11,7 +11,7 @@ from confluent_kafka import Producer
 from node import Node
 from readers import Client, add_readers, dlog, fill, time_text
 from sql_clients import connect
-from waiting import eventually
+from waiting import PATIENCE_S, eventually
 
 COLUMNS = (
     "timestamp TIMESTAMPTZ, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN, exemplars JSON, histogram JSON,"
@@ -185,7 +185,20 @@ def test_encrypted_samples_are_not_cached():
             return Client(node.http_port).get("/api/v1/query", query)["data"]["stats"]["samples"]
 
         assert stats() == {"fromView": 0, "fromSql": FILE_ROWS, "intoView": 0}
-        dlog(node, "forget", "dlog_metrics", "--key", "k0")
+
+        def query_until_the_engine_is_replaced() -> None:
+            while "that it read were erased" not in node.log:
+                stats()
+
+        # The engine is terminated during one of these requests, which must not fail.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            reader = pool.submit(query_until_the_engine_is_replaced)
+            try:
+                dlog(node, "forget", "dlog_metrics", "--key", "k0")
+                reader.result(timeout=PATIENCE_S)
+            except BaseException:
+                node.stop()
+                raise
         eventually(stats, "the samples are gone", equals={"fromView": 0, "fromSql": FILE_ROWS // 2, "intoView": 0})
         assert files(node) == []
 
@@ -345,6 +358,28 @@ def test_a_request_sees_all_or_none_of_a_transaction(nocache):
             [series] = client.get("/api/v1/query", {"query": query, "time": NOW, "nocache": nocache})["data"]["result"]
             assert series["value"][1] == "0"
         writer.result()
+
+
+@pytest.mark.full
+def test_a_request_sees_all_or_none_of_a_transaction_that_truncates():
+    query = {"query": "sum(sum_over_time(a[1h])) + sum(sum_over_time(b[2h]))", "time": NOW}
+    with Node() as node, connect(node) as sql, concurrent.futures.ThreadPoolExecutor() as pool:
+        create(sql)
+
+        def replace(first: int, end: int) -> None:
+            for value in range(first, end):
+                rows = f"(to_timestamp({NOW}), 'a', {value}), (to_timestamp({NOW}), 'b', -{value})"
+                sql.execute(f"TRUNCATE dlog_metrics; INSERT INTO dlog_metrics (timestamp, name, value) VALUES {rows}")
+
+        replace(1, 2)
+        writer, client = pool.submit(replace, 2, 100), Client(node.http_port)
+        while not writer.done():
+            answer = client.ask("/api/v1/query", query)
+            # Each attempt of a request may meet another TRUNCATE.
+            if answer.status != 422:
+                assert [series["value"][1] for series in json.loads(answer.text)["data"]["result"]] == ["0"]
+        writer.result()
+        assert client.get("/api/v1/query", query)["data"]["result"][0]["value"][1] == "0"
 
 
 @pytest.mark.full
