@@ -37,12 +37,49 @@ RESULTS = {
     "SELECT id FROM a WHERE EXISTS (SELECT k AS n FROM b WHERE k = n UNION SELECT 1 WHERE false) ORDER BY 1": "1;3",
     "SELECT (SELECT -k AS k FROM b WHERE k > 0 ORDER BY k LIMIT 1)": "-10",
     "SELECT (SELECT -k AS k FROM b WHERE k > 0 UNION SELECT 0 ORDER BY k LIMIT 1)": "-10",
+    # A name that is also an alias, but has only one meaning.
+    "SELECT (SELECT -k AS n FROM b GROUP BY n ORDER BY n LIMIT 1) FROM a WHERE id = 1": "-10",
+    "SELECT ARRAY(SELECT -k AS n FROM b ORDER BY n) FROM a WHERE id = 1": "{-10,-1}",
+    "SELECT s.* FROM a, LATERAL (SELECT -k AS id, id || 'x' FROM b WHERE k = n) s ORDER BY 1": "-10|1x;-1|7x",
+    "SELECT s.* FROM a, LATERAL (SELECT k AS n, (SELECT max(n) FROM a) FROM b WHERE k = 1) s WHERE id = 1": "1|10",
+    "CREATE FUNCTION g(n INT) RETURNS BIGINT LANGUAGE sql AS 'SELECT n FROM (SELECT sum(n) AS n FROM a) s'": "",
+    "SELECT g(1)": "20",
+    "SELECT column1, col1 FROM (VALUES (1)) v, (SELECT 2 AS col1) s": "1|2",
+    "CREATE VIEW v (x, y) AS VALUES (1, 2)": "",
+    "CREATE VIEW w AS SELECT * FROM (VALUES (1)) v, (SELECT count(*) FROM a) s": "",
+    "SELECT y, column1, count FROM v, w": "2|1|3",
     # Keywords with a precision, and options of columns.
     "SELECT CURRENT_TIMESTAMP(3) = now()::TIMESTAMPTZ(3), LOCALTIMESTAMP(0) = now()::TIMESTAMP(0)": "t|t",
     "SELECT LOCALTIME(1) = LOCALTIME::TIME(1), CURRENT_TIME(2) = CURRENT_TIME::TIMETZ(2)": "t|t",
     "CREATE TABLE c (id INT PRIMARY KEY, at TIMESTAMPTZ DEFAULT CURRENT_TIMESTAMP(0))": "",
     "INSERT INTO c (id) VALUES (1) RETURNING at = now()::TIMESTAMPTZ(0)": "t",
     "ALTER TABLE c ALTER at SET (n_distinct = -0.02), ALTER at RESET (n_distinct)": "",
+}
+
+# PostgreSQL reads the outer column, and DuckDB would read the alias.
+AMBIGUOUS = [
+    "SELECT s.* FROM a, LATERAL (SELECT k AS n, n + 1 FROM b) s",
+    "SELECT s.* FROM a, LATERAL (SELECT k AS n, (SELECT n + 1) FROM b) s",
+    "SELECT s.* FROM a, LATERAL (SELECT b.*, k AS n FROM b WHERE k = n) s",
+    "SELECT s.* FROM a, LATERAL (SELECT k AS n, rank() OVER (ORDER BY k * n) FROM b) s JOIN b ON true",
+    "SELECT id FROM a WHERE (1, 2) IN (SELECT k AS n, n + 1 FROM b)",
+    "SELECT (SELECT k AS n FROM b WHERE k = n ORDER BY n LIMIT 1) FROM a",
+    "SELECT (SELECT max(k) AS n FROM b HAVING max(k) = n) FROM a",
+    "SELECT (SELECT k AS n FROM b ORDER BY abs(k - n) LIMIT 1) FROM a",
+    "SELECT (SELECT k AS n FROM b WHERE k = n UNION SELECT 0 ORDER BY 1 LIMIT 1) FROM a",
+    "SELECT (SELECT count(*) FROM b c, (SELECT k AS n FROM b WHERE k = n) s) FROM a",
+    "SELECT (SELECT (WITH w AS (SELECT k AS n, n + 1 AS m FROM b) SELECT max(m) FROM w)) FROM a",
+    "UPDATE a SET n = (SELECT max(k) AS n FROM b HAVING max(k) = n)",
+    "DELETE FROM a WHERE EXISTS (SELECT max(k) AS n FROM b HAVING max(k) = n)",
+    "CREATE FUNCTION f(n INT) RETURNS INT LANGUAGE sql AS 'SELECT m FROM (SELECT 1 AS n, n + 1 AS m) s'",
+]
+
+# PostgreSQL rejects these references to aliases. They hide no column that the subquery may read.
+ALIAS_RESULTS = {
+    "SELECT s.* FROM a, LATERAL (SELECT k AS m, m + n FROM b WHERE k = 1) s WHERE id = 1": "1|11",
+    "SELECT (SELECT max(k) AS m FROM b HAVING m > n) FROM a ORDER BY id": "NULL;10;10",
+    "SELECT s.*, 0 AS collateral FROM a, (SELECT k AS n, n + 1 FROM b WHERE n = 1) s WHERE id = 1": "1|2|0",
+    "SELECT s.* FROM a, (SELECT k AS n FROM b WHERE n = 1) s, LATERAL (SELECT a.id AS i) l WHERE i = 1": "1",
 }
 
 
@@ -54,6 +91,20 @@ def results_of(connection: psycopg.Connection) -> dict[str, str]:
 def test_each_statement_has_the_result_that_it_has_on_postgresql():
     with Node() as node, connect(node) as sql:
         assert results_of(sql) == RESULTS
+
+
+def test_an_alias_that_would_hide_an_outer_column_is_rejected():
+    expected = dict.fromkeys(AMBIGUOUS, "error 42702") | ALIAS_RESULTS
+    with Node() as node, connect(node) as sql:
+        sql.execute(TABLES)
+        assert {statement: answer(sql, statement) for statement in expected} == expected
+
+
+def test_the_names_in_the_views_of_earlier_versions_remain_valid():
+    with Node() as node, connect(node) as sql:
+        sql.execute(TABLES)
+        assert answer(sql, 'SELECT "count_star()", s."max(n)" FROM (SELECT count(*), max(n) FROM a) s') == "3|10"
+        assert answer(sql, 'SELECT col0, "col1" FROM (VALUES (1, 2)) v') == "1|2"
 
 
 @pytest.mark.full

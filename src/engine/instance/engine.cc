@@ -72,6 +72,7 @@
 #include "tables/table_expressions.h"
 #include "tables/time_travel.h"
 #include "tables/written_rows.h"
+#include "translate/hidden_columns.h"
 #include "translate/row_comparisons.h"
 #include "translate/set_functions.h"
 #include "translate/statement_rules.h"
@@ -303,6 +304,7 @@ class DuckEngine : public contract::Engine {
         connection.context->RunFunctionInTransaction([&] {
             add_builtins(*connection.context);
             add_integer_series(*connection.context);
+            add_hidden_column_check(*connection.context);
             add_enum_type(*connection.context);
             add_domain_function(*connection.context, log_of, generation_of);
         });

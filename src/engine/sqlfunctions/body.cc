@@ -21,6 +21,7 @@
 #include "tables/transaction.h"
 #include "translate/column_names.h"
 #include "translate/dependencies.h"
+#include "translate/hidden_columns.h"
 #include "translate/operand_types.h"
 #include "translate/parsing.h"
 
@@ -168,6 +169,8 @@ duckdb::unique_ptr<duckdb::SelectStatement> translated_body(duckdb::ClientContex
     check_table_case(context, body, parsed.sql.for_parser());
     resolve_names(context, body);
     parsed.sql.translate(body);
+    for (const routines::Parameter& input : routine.inputs())
+        if (!input.name.empty()) expect_no_hidden_parameter(body, input.name);
     infer_literal_types(body);
     if (may_have_windows(text)) expand_windows(context, body);
     detach_from_caller(body);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -23,6 +24,7 @@
 #include "functions/builtin.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
+#include "translate/hidden_columns.h"
 #include "translate/postgres_calls.h"
 #include "translate/row_constructors.h"
 #include "translate/set_functions.h"
@@ -36,6 +38,41 @@ using duckdb::ExpressionClass;
 using duckdb::QueryNodeType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
+
+/// DuckDB's names for unnamed outputs that a statement refers to. Such an output keeps its name,
+/// because the views that earlier versions stored have these names in place of `*`.
+class NativeNames {
+  public:
+    explicit NativeNames(std::string_view text) {
+        for (SqlReader reader(text); !reader.is_at_end();) {
+            const std::optional<std::string> name = reader.take_name();
+            if (!name) {
+                reader.skip();
+                continue;
+            }
+            if (name->find_first_of("([. ") != std::string::npos) expressions_.insert(*name);
+            has_col_ = has_col_ || is_numbered(*name, "col");
+            has_column_ = has_column_ || is_numbered(*name, "column");
+        }
+    }
+
+    [[nodiscard]] bool has(const duckdb::ParsedExpression& output) const {
+        return !expressions_.empty() && expressions_.contains(output.GetName());
+    }
+    /// Beside `column1`, a name such as `col1` is taken for a table's column.
+    [[nodiscard]] bool has_values_column() const { return has_col_ && !has_column_; }
+
+  private:
+    static bool is_numbered(std::string_view name, std::string_view prefix) {
+        return name.size() > prefix.size() &&
+               equal_ignoring_case(name.substr(0, prefix.size()), prefix) &&
+               name.find_first_not_of("0123456789", prefix.size()) == std::string_view::npos;
+    }
+
+    duckdb::case_insensitive_set_t expressions_;
+    bool has_col_ = false;
+    bool has_column_ = false;
+};
 
 /// Translates all expressions of a statement, innermost first.
 class Translator {
@@ -90,12 +127,18 @@ class Translator {
             make_literal_exact(literal.value);
             return translate_bit_string(literal, text_);
         }
-        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
-            return name_value(expression->Cast<duckdb::ColumnRefExpression>());
+        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) {
+            auto& column = expression->Cast<duckdb::ColumnRefExpression>();
+            name_value(column);
+            if (!column.IsQualified() && is_visible_alias(column.column_names[0]))
+                alias_uses_.insert(column.column_names[0]);
+            return;
+        }
         const std::size_t beside = std::exchange(growth_, 1);
         ++depth_;
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
-            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node, true);
+            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node,
+                             Outer::kVisible);
         const Place inner = child_context(*expression, place);
         const ParsedPtr* const filter =
             expression->GetExpressionClass() == ExpressionClass::FUNCTION
@@ -121,6 +164,14 @@ class Translator {
     /// The column aliases of a derived table, as in `(SELECT ...) AS t(a, b)`.
     using ColumnAliases = duckdb::vector<std::string>;
 
+    /// Whether PostgreSQL would let the visited query refer to an outer one.
+    enum class Outer : std::uint8_t {
+        kNone,
+        kVisible,
+        /// Yes, but not to the left side of its join, which DuckDB would search first.
+        kBehindJoin,
+    };
+
     void visit(ParsedArguments& expressions) {
         for (ParsedPtr& expression : expressions) visit(expression);
     }
@@ -138,13 +189,18 @@ class Translator {
             if (aliases != nullptr && is_named(output)) taken.insert(output->GetName());
         bool has_position = true;
         for (ParsedPtr& output : outputs) {
+            if (&output != outputs.data()) show_alias(**(&output - 1));
             const std::string name = is_named(output) ? "" : column_name(*output);
             const std::size_t before = change_count_;
-            visit(output, Place::kOutput);
+            if (is_array_sort_key(*output))
+                visit_key(output);
+            else
+                visit(output, Place::kOutput);
             has_position = has_position && aliases != nullptr && !may_expand(*output);
             const bool is_changed = change_count_ > before;
             if (name.empty() || name == "regexp_full_match") continue;
             if (!is_changed && (aliases == nullptr || taken.contains(name))) continue;
+            if (!is_changed && native_names().has(*output)) continue;
             call_keyword(output, name);
             // Unlike a positional alias, an output's alias hides an outer column from its query.
             const bool may_hide =
@@ -154,6 +210,23 @@ class Translator {
             else if (!may_hide || aliases != nullptr)
                 output->SetAlias(name);
         }
+        if (!outputs.empty()) show_alias(*outputs.back());
+    }
+
+    /// A key of ORDER BY, GROUP BY or DISTINCT ON that is only a name may refer to an output.
+    void visit_key(ParsedPtr& key) {
+        if (key->GetExpressionClass() != ExpressionClass::COLUMN_REF) return visit(key);
+        name_value(key->Cast<duckdb::ColumnRefExpression>());
+    }
+
+    void show_alias(const duckdb::ParsedExpression& output) {
+        if (outer_ != Outer::kNone && output.HasAlias())
+            visible_aliases_.back().insert(output.GetAlias());
+    }
+
+    [[nodiscard]] bool is_visible_alias(const std::string& name) const {
+        return std::ranges::any_of(visible_aliases_,
+                                   [&](const auto& aliases) { return aliases.contains(name); });
     }
 
     /// In ORDER BY and DISTINCT ON, the name of an output hides an input column (PostgreSQL 15
@@ -221,27 +294,30 @@ class Translator {
                has_part(output, [&](const auto& part) { return part.Equals(column); });
     }
 
-    /// DuckDB makes the right side of every join lateral, and its parser drops the keyword.
     template <class Part>
-    void visit_correlated(Part& part, bool sees_outer_query) {
-        const bool outer = std::exchange(may_be_correlated_, true);
-        const bool had_outer_query = has_outer_query_;
-        has_outer_query_ = has_outer_query_ || sees_outer_query;
+    void visit_correlated(Part& part, Outer outer) {
+        const bool was_correlated = std::exchange(may_be_correlated_, true);
+        std::swap(outer_, outer);
         visit(part);
-        may_be_correlated_ = outer;
-        has_outer_query_ = had_outer_query;
+        may_be_correlated_ = was_correlated;
+        outer_ = outer;
     }
 
-    bool has_lateral() {
-        if (!has_lateral_) has_lateral_ = lower_ascii(text_).contains("lateral");
-        return *has_lateral_;
+    void visit_derived(duckdb::SubqueryRef& table) {
+        const Outer outer = outer_;
+        if (may_be_correlated_ && outer != Outer::kVisible) {
+            if (!lateral_tables_) lateral_tables_.emplace(text_);
+            if (lateral_tables_->contains(*table.subquery)) outer_ = Outer::kVisible;
+        }
+        visit(*table.subquery->node, &table.column_name_alias);
+        outer_ = outer;
     }
 
     /// In WHERE, DuckDB prefers an output's alias to a column of an outer query, which makes
     /// `(SELECT u.id AS user_id FROM u WHERE u.id = user_id)` uncorrelated. Such an alias is
     /// removed or made positional, unless another clause may need it.
     void uncover_outer_columns(duckdb::SelectNode& select, ColumnAliases* aliases) {
-        if (!has_outer_query_ || !select.where_clause ||
+        if (outer_ != Outer::kVisible || !select.where_clause ||
             std::ranges::none_of(select.select_list,
                                  [](const auto& one) { return one->HasAlias(); }))
             return;
@@ -266,18 +342,24 @@ class Translator {
             if (!hiding.contains(output->GetAlias())) continue;
             if (aliases != nullptr)
                 name_last({select.select_list.data(), &output + 1}, output->GetAlias(), *aliases);
+            visible_aliases_.back().erase(output->GetAlias());
             output->ClearAlias();
             ++change_count_;
         }
     }
 
     /// DuckDB names the columns of VALUES `col0`, `col1` and so on.
-    static void name_values(const duckdb::SelectNode& select, ColumnAliases& aliases) {
-        if (!select.from_table || select.from_table->type != TableReferenceType::EXPRESSION_LIST)
+    void name_values(const duckdb::SelectNode& select, ColumnAliases& aliases) {
+        if (!select.from_table || select.from_table->type != TableReferenceType::EXPRESSION_LIST ||
+            native_names().has_values_column())
             return;
         const auto& rows = select.from_table->Cast<duckdb::ExpressionListRef>().values;
         while (aliases.size() < rows.at(0).size())
             aliases.push_back("column" + std::to_string(aliases.size() + 1));
+    }
+
+    const NativeNames& native_names() {
+        return native_names_ ? *native_names_ : native_names_.emplace(text_);
     }
 
     /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide. Without an
@@ -329,13 +411,15 @@ class Translator {
     void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr,
                bool keeps_aliases = false) {
         const std::size_t outer_count = value_tables_.size();
+        std::set<std::string> outer_uses = std::exchange(alias_uses_, {});
+        visible_aliases_.emplace_back();
         visit(query.cte_map);
         if (query.type == QueryNodeType::SELECT_NODE) {
             auto& select = query.Cast<duckdb::SelectNode>();
             visit(select.from_table);
             name_sorted_outputs(select);
             visit_outputs(select.select_list, aliases);
-            visit(select.groups.group_expressions);
+            for (ParsedPtr& key : select.groups.group_expressions) visit_key(key);
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);
@@ -355,7 +439,12 @@ class Translator {
             visit(*recursive.right);
         }
         duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
-            query, [this](ParsedPtr& expression) { visit(expression); });
+            query, [this](ParsedPtr& key) { visit_key(key); });
+        for (const std::string& name : alias_uses_)
+            if (query.type == QueryNodeType::SELECT_NODE && is_visible_alias(name))
+                expect_no_hidden_column(query.Cast<duckdb::SelectNode>(), name);
+        visible_aliases_.pop_back();
+        alias_uses_ = std::move(outer_uses);
         value_tables_.resize(outer_count);
     }
 
@@ -365,12 +454,12 @@ class Translator {
             case TableReferenceType::JOIN: {
                 auto& join = table->Cast<duckdb::JoinRef>();
                 visit(join.left);
-                visit_correlated(join.right, has_lateral());
+                // DuckDB makes the right side of every join lateral.
+                visit_correlated(join.right, outer_ == Outer::kNone ? outer_ : Outer::kBehindJoin);
                 return visit(join.condition, Place::kFilter);
             }
             case TableReferenceType::SUBQUERY:
-                return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node,
-                             &table->column_name_alias);
+                return visit_derived(table->Cast<duckdb::SubqueryRef>());
             case TableReferenceType::EXPRESSION_LIST:
                 for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
                 return;
@@ -487,9 +576,13 @@ class Translator {
     std::vector<std::string> value_tables_;
     std::size_t change_count_ = 0;
     bool may_be_correlated_ = false;
-    /// Whether PostgreSQL, too, would let the visited query refer to an outer one.
-    bool has_outer_query_ = false;
-    std::optional<bool> has_lateral_;
+    Outer outer_ = Outer::kNone;
+    std::optional<LateralTables> lateral_tables_;
+    std::optional<NativeNames> native_names_;
+    /// For the visited query and each one around it, the aliases that could hide an outer column.
+    std::vector<duckdb::case_insensitive_set_t> visible_aliases_;
+    /// The names in the visited query that DuckDB may bind to one of these aliases.
+    std::set<std::string> alias_uses_;
     /// The largest factor by which rewriting has enlarged an expression visited so far at this
     /// level.
     std::size_t growth_ = 1;
