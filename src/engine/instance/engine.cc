@@ -74,6 +74,7 @@
 #include "tables/table_expressions.h"
 #include "tables/time_travel.h"
 #include "tables/written_rows.h"
+#include "translate/hidden_columns.h"
 #include "translate/optimizer_limits.h"
 #include "translate/replaced_functions.h"
 #include "translate/row_comparisons.h"
@@ -321,6 +322,7 @@ class DuckEngine : public contract::Engine {
             add_builtins(*connection.context);
             add_integer_series(*connection.context);
             add_pushdown_barrier(*connection.context);
+            add_hidden_column_check(*connection.context);
             add_enum_type(*connection.context);
             add_domain_function(*connection.context, log_of, generation_of);
         });
