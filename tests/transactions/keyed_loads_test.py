@@ -185,6 +185,45 @@ def test_a_load_that_does_not_fit_in_memory_can_be_read_but_not_changed(sql):
 
 
 @pytest.mark.full
+def test_repeated_lookups_move_a_load_to_memory_if_it_fits(sql):
+    def look_up(times: int) -> None:
+        for key in range(times):
+            assert sql.execute("SELECT id FROM t WHERE id = %s", (key,)).fetchall() == [(key,)]
+
+    with sql.transaction(force_rollback=True):
+        count = insert_wide(sql, 0, 20)
+        look_up(1)
+        with sql.transaction(force_rollback=True):
+            insert_wide(sql, count, 32)
+            look_up(5)
+        look_up(1)
+        # Only a load that follows rows in the write set must fit in memory.
+        with pytest.raises(errors.OutOfMemory, match="uncommitted rows"), sql.transaction():
+            insert_wide(sql, count, 32)
+        assert summary(sql) == (count, count, count - 1)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("read", ["SELECT * FROM t WHERE id = 5", "SELECT * FROM t WHERE id = -1 FOR UPDATE"])
+def test_a_load_that_does_not_fit_in_memory_commits_after_a_read_by_key(sql, read):
+    sql.execute("INSERT INTO t VALUES (-1, '')")
+    sql.execute("BEGIN ISOLATION LEVEL SERIALIZABLE")
+    sql.execute(read)
+    count = insert_wide(sql, 0, 52)
+    sql.execute("COMMIT")
+    assert summary(sql) == (count + 1, count + 1, count - 1)
+
+
+@pytest.mark.full
+def test_a_load_that_does_not_fit_in_memory_is_searched_by_an_indexed_member(sql):
+    sql.execute("ALTER TABLE t ADD doc JSONB; CREATE INDEX ON t ((doc->>'name'))")
+    with sql.transaction(force_rollback=True):
+        rows = "SELECT i, repeat(md5(i::TEXT), 125), json_object('name', 'n' || i) FROM range(13000) AS r(i)"
+        sql.execute(f"INSERT INTO t {rows}")
+        assert sql.execute("SELECT id FROM t WHERE doc->>'name' = 'n7'").fetchall() == [(7,)]
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("level", ["READ COMMITTED", "SERIALIZABLE"])
 def test_a_rollback_returns_the_memory_of_a_load(sql, level):
     sql.execute(f"BEGIN ISOLATION LEVEL {level}")

@@ -7,6 +7,7 @@
 #include "base/parse_number.h"
 #include "base/sorted.h"
 #include "builtins/json_parts.h"
+#include "duck/spilled_inserts.h"
 #include "rowstore/store_snapshots.h"
 #include "tables/read_validation.h"
 #include "tables/transaction.h"
@@ -101,6 +102,7 @@ MembersFound find_members(duckdb::ClientContext& context, const MemberSearch& se
                           const RowLookup::Use& use) {
     KeyedTable& table = search.table;
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
+    if (transaction.spilled().prefers_scan(*table.topic())) return MembersFound::kNone;
     transaction.checks().note_read(table.topic());
     const std::vector<StoreAt> views = snapshot_stores(context, table, search.at);
     const Changes& changes = transaction.changes(table.topic());

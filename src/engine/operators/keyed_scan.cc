@@ -409,6 +409,34 @@ struct FoundSchemas : duckdb::ClientContextState {
 };
 constexpr std::size_t kFoundSchemasMax = 256;
 
+/// Counts a transaction's lookups by key in loads that queries scan in place.
+struct LoadLookups : duckdb::ClientContextState {
+    void TransactionBegin(duckdb::MetaTransaction& /*transaction*/,
+                          ClientContext& /*context*/) override {
+        count = 0;
+    }
+
+    std::size_t count = 0;
+};
+constexpr std::size_t kScannedLookupsMax = 4;
+
+/// Whether a lookup by key must scan a spilled load. Each scan decodes all rows, so repeated
+/// lookups move the load to the write set if it fits there.
+bool must_scan_load(ClientContext& context, LogTransaction& transaction,
+                    const contract::TopicPtr& topic) {
+    if (!transaction.spilled().prefers_scan(*topic)) return false;
+    const auto lookups = context.registered_state->GetOrCreate<LoadLookups>("dlog_load_lookups");
+    if (++lookups->count <= kScannedLookupsMax) return true;
+    try {
+        transaction.changes(topic);
+        return false;
+    } catch (const duckdb::Exception&) {
+        // A load that does not fit has not moved.
+        if (transaction.spilled().prefers_scan(*topic)) return true;
+        throw;
+    }
+}
+
 /// Makes a deep copy, which stays valid after the data that `rows` references is freed.
 duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::idx_t row,
                                                const std::vector<duckdb::idx_t>& columns) {
@@ -506,7 +534,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::idx_t>& columns, bool will_lock) {
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     const contract::TopicPtr& topic = table.topic();
-    if (transaction.spilled().prefers_scan(*topic)) return {.is_known = false};
+    if (must_scan_load(context, transaction, topic)) return {.is_known = false};
     const std::string text = record_key_of(table, key);
     const std::int32_t home = home_of(*topic, text);
     const bool is_autocommit = context.transaction.IsAutoCommit();

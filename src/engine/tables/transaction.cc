@@ -566,9 +566,9 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
     ReadValidation& checks = state_->checks;
     const auto written_over = [&](const contract::Topic& topic,
                                   const std::string& key) -> std::optional<std::int64_t> {
-        const auto changed = state_->changes.find(topic.id);
-        const RowChange* const change =
-            changed == state_->changes.end() ? nullptr : changes(changed->second.first).find(key);
+        // A large load stays spilled. It replaces no row, and a key that was read is validated.
+        const auto* const own = spilled().prefers_scan(topic) ? nullptr : find_changes(topic.id);
+        const RowChange* const change = own == nullptr ? nullptr : changes(own->first).find(key);
         if (change == nullptr || (!change->value && change->expected == contract::kNoRecord))
             return std::nullopt;
         return change->expected;
