@@ -167,7 +167,6 @@ def test_packing_changes_no_result(seed, rounds):
 def test_only_old_records_are_packed_and_the_cache_keeps_no_copy():
     with Node() as node:
         send_regular(node, 0, 20_000)
-        assert re.search(r"metrics.pack.after.ms\W+21600000", dlog(node, "topic", "describe", TOPIC))
         send(node, [{"name": "up", "gauge": {"dataPoints": [point(time.time() + 1800, asInt=1)]}}])
         assert count(node) == 20_000 and list(node.data.rglob("*.segment"))
         set_age(node, 100)

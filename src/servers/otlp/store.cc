@@ -18,7 +18,6 @@
 #include "protocol/error_code.h"
 #include "protocol/messages/produce.h"
 #include "schema/columns.h"
-#include "schema/metric_packs.h"
 #include "web/user_client.h"
 
 namespace dlog::otlp {
@@ -129,11 +128,6 @@ port::Task<client::Result<void>> Store::make_topic(Table table, bool is_verified
     for (auto& [name, value] : settings_of(table)) {
         topic.configs.emplace_back(std::move(name), std::move(value));
     }
-    // Only a new topic is packed by default, because SQL and Kafka clients then see fewer records.
-    constexpr std::int64_t kPackAfterMs = 6 * 3'600'000;
-    if (table == Table::kMetrics && !is_verified &&
-        core_.view->state().feature_level() >= metadata::kPackedSamplesLevel)
-        topic.configs.emplace_back(schema::kPackAfterSetting, std::to_string(kPackAfterMs));
     if (co_await control::ensure_topic(core_, std::move(topic))) co_return {};
     co_return unexpected(client::broker_error(
         ErrorCode::kLeaderNotAvailable,
