@@ -83,12 +83,13 @@ def metrics(run: Comparison, hours: float) -> None:
     run.measure("dashboard of all hosts", dashboard(FLEET_PANELS))
     # Queries add files to DLog's directory, and none to Prometheus'.
     unpacked, in_blocks = bytes_in(ours.data) / count, run.totals[DISK][1] * 1e6 / count
-    run.record("disk per sample before packing, bytes", unpacked, in_blocks)
+    run.record(SAMPLE_DISK, unpacked, in_blocks)
 
     dlog(store.server, "topic", "alter", "dlog_metrics", "--config", "metrics.pack.after.ms=0")
     eventually(lambda: store.server.metric("dlog_packer_records_total"), "all samples are packed", equals=count,
-               ignoring=TypeError, interval_s=1)
+               ignoring=TypeError, interval_s=1, wait_s=1800)
     packed = bytes_in(ours.data / "topics" / "dlog_metrics__packs") / count
     run.record("disk per packed sample, bytes", packed, in_blocks)
-    run.record(SAMPLE_DISK, packed + unpacked * UNPACKED_H / RETENTION_H, in_blocks)
+    mixed = packed + unpacked * UNPACKED_H / RETENTION_H
+    run.record("disk per sample if packed after 6 hours, bytes", mixed, in_blocks)
     run.measure("dashboard of one host, packed", dashboard(HOST_PANELS))

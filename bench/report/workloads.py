@@ -78,9 +78,9 @@ WORKLOADS = {
         "The samples are those of `./dev bench telemetry`: 64 synthetic hosts, every 15 seconds, by remote write. "
         "A dashboard covers the whole period in 360 steps. Prometheus does not sync each request, so DLog's topic "
         "has `write.caching=true`. Prometheus' disk space is that of its blocks, without the write-ahead log. DLog's "
-        "disk space before packing includes its sample cache, which the first query builds. That work counts as cold "
-        "CPU, and not as the load's. All samples are then packed at once, instead of after 6 hours. Both sizes are "
-        "measured, but disk per sample is **computed** from them for a retention period of 15 days: the packed size, "
+        "disk space includes its sample cache, which the first query builds. That work counts as cold CPU, and not as "
+        "the load's. Packing is off by default. At the end, it is turned on and all samples are packed at once. The "
+        "size if packed after 6 hours is **computed** for a retention period of 15 days: the packed size, "
         "plus the size before packing for 14 of the 360 hours, which is the longest that a record stays on disk.",
         (Target("dashboard of one host", 2), Target(SAMPLE_DISK, 1)),
     ),
