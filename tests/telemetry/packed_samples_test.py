@@ -107,9 +107,14 @@ def set_age(node: Node, ms: int) -> None:
     dlog(node, "topic", "alter", TOPIC, "--config", f"metrics.pack.after.ms={ms}")
 
 
+def wait_for_unpacked(node: Node, expected: int) -> None:
+    """The statement fails if its records are packed while it runs."""
+    eventually(lambda: rows(node, TOPIC), "packing is done", equals=expected, interval_s=0.2, ignoring=AssertionError)
+
+
 def pack(node: Node) -> None:
     set_age(node, 0)
-    eventually(lambda: rows(node, TOPIC), "all records are packed", equals=0, interval_s=0.2)
+    wait_for_unpacked(node, 0)
     set_age(node, -1)
 
 
@@ -123,6 +128,25 @@ def authenticating_node() -> Node:
 
 def topics(node: Node) -> list[str]:
     return dlog(node, "topic", "list").split()
+
+
+def newest_backup(saved) -> str:
+    return max(re.findall(r"\d{8}-\d{6}-\d{3}-\w+", dlog_at(None, "backup", "list", saved)))
+
+
+def assert_packs_are_missing(node: Node) -> None:
+    response = Client(node.http_port).get("/api/v1/query", {"query": "count_over_time(up[1d])"})
+    assert "the packed samples are missing" in response["warnings"][0]
+    with connect(node) as sql, pytest.raises(psycopg.Error, match="the packed samples are missing"):
+        sql.execute("SELECT count(*) FROM metric_samples()")
+
+
+def first_pack(node: Node) -> bytes:
+    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "g"})
+    consumer.assign([TopicPartition(PACKS, 0, 0)])
+    value = consumer.poll(PATIENCE_S).value()
+    consumer.close()
+    return value
 
 
 @pytest.mark.parametrize("seed, rounds", [(1, 2), pytest.param(2, 6, marks=pytest.mark.full)])
@@ -170,7 +194,7 @@ def test_only_old_records_are_packed_and_the_cache_keeps_no_copy():
         send(node, [{"name": "up", "gauge": {"dataPoints": [point(time.time() + 1800, asInt=1)]}}])
         assert count(node) == 20_000 and list(node.data.rglob("*.segment"))
         set_age(node, 100)
-        eventually(lambda: rows(node, TOPIC), equals=1)
+        wait_for_unpacked(node, 1)
         eventually(lambda: list(node.data.rglob("*.segment")), "the cache's files are removed", equals=[])
         assert (count(node), rows(node)) == (20_000, 20_001)
         dlog(node, "topic", "alter", TOPIC, "--config", "retention.ms=999999999")
@@ -192,7 +216,7 @@ def test_only_committed_records_are_packed():
                 end()
         send_regular(node, 10, 10)
         set_age(node, 0)
-        eventually(lambda: rows(node, TOPIC), "the records before the open transaction are packed", equals=10)
+        wait_for_unpacked(node, 10)
         assert count(node) == rows(node) == 21
         producer.commit_transaction()
         pack(node)
@@ -226,16 +250,13 @@ def test_packs_that_are_not_followed_by_a_deletion_are_ignored():
     with Node() as node:
         send_regular(node, 0, 100)
         pack(node)
-        consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "g"})
-        consumer.assign([TopicPartition(PACKS, 0, 0)])
-        first = consumer.poll(PATIENCE_S)
-        consumer.close()
+        first = first_pack(node)
         send_regular(node, 100, 20)
         # The first and the end offset follow the magic bytes, the two ids and the partition.
-        assert first.value()[75:77] == bytes([0, 100])
+        assert first[75:77] == bytes([0, 100])
         producer = Producer({"bootstrap.servers": node.bootstrap})
         for offsets in (0, 100), (0, 50), (100, 110), (100, 120), (100, 127):
-            producer.produce(PACKS, first.value()[:75] + bytes(offsets) + first.value()[77:])
+            producer.produce(PACKS, first[:75] + bytes(offsets) + first[77:])
         assert producer.flush(PATIENCE_S) == 0
         assert count(node) == rows(node) == 120
         pack(node)
@@ -296,6 +317,87 @@ def test_truncate_and_drop_cover_the_packs(tmp_path):
 
 
 @pytest.mark.full
+def test_truncated_packs_are_deleted_after_the_history_period():
+    with Node(settings={"metadata-log-segment-bytes": str(8 << 20)}) as node:
+        send_regular(node, 0, 100)
+        pack(node)
+        first = first_pack(node)
+        dlog(node, "sql", "-c", f"TRUNCATE {TOPIC}")
+        send_regular(node, 100, 10)
+        pack(node)
+        assert rows(node, f"{PACKS} WHERE _offset = 0") == 1
+        # The shortest history period is five minutes, but large definitions displace the oldest ones earlier.
+        with connect(node) as sql:
+            for number in range(60):
+                sql.execute(f"COMMENT ON TABLE {TOPIC} IS '{number} {'x' * 16_000}'")
+        eventually(lambda: rows(node, f"{PACKS} WHERE _offset = 0"), "the pack is deleted", equals=0, ignoring=AssertionError)
+        assert count(node) == rows(node) == 10
+
+        # The packer has passed the snapshot of a TRUNCATE that was not committed yet.
+        producer = Producer({"bootstrap.servers": node.bootstrap})
+        producer.produce(PACKS, first[:75] + bytes([0, 110]) + first[77:])
+        assert producer.flush(PATIENCE_S) == 0
+        assert "before and after a TRUNCATE" in Client(node.http_port).ask("/api/v1/query", {"query": "up[1d]"}).text
+        dlog(node, "sql", "-c", f"TRUNCATE {TOPIC}")
+        assert count(node) == rows(node) == 0
+
+
+@pytest.mark.full
+def test_an_erasure_is_not_partial_and_deleted_packs_are_reported():
+    with Node() as node:
+        send_regular(node, 0, 100)
+        pack(node)
+        send_regular(node, 100, 10)
+        erase = ["topic", "erase", TOPIC, "--partition", "0", "--before", "105"]
+        assert f"delete {PACKS} first" in dlog_at(node.bootstrap, *erase, code=1)
+        with connect(node) as sql, pytest.raises(psycopg.errors.FeatureNotSupported):
+            sql.execute(f"DELETE FROM {TOPIC} WHERE name = 'up'")
+        dlog(node, "topic", "delete", PACKS)
+        dlog(node, *erase)
+        set_age(node, 0)
+        node.wait_for_log("its packs are missing")
+        assert_packs_are_missing(node)
+        dlog(node, "topic", "alter", TOPIC, "--delete-config", "metrics.pack.source")
+        pack(node)
+        assert count(node) == rows(node) == 5
+
+
+@pytest.mark.full
+def test_a_mirror_has_the_packs_or_reports_their_absence():
+    with Node() as node, Node() as other:
+        mirror = ["mirror", "--from", node.bootstrap, "--to", other.bootstrap, "--once"]
+        send_regular(node, 0, 100)
+        pack(node)
+        send_regular(node, 100, 10)
+        dlog_at(None, *mirror, "--exclude", PACKS)
+        assert_packs_are_missing(other)
+        dlog_at(None, *mirror)
+        assert count(other) == rows(other) == 110
+        send_regular(node, 110, 5)
+        pack(node)
+        send_regular(node, 115, 5)
+        # The mirror reports the records that were packed before it could copy them.
+        dlog_at(None, *mirror, code=1)
+        assert count(other) == rows(other) == 120
+
+
+@pytest.mark.full
+def test_a_backup_during_packing_has_each_sample_once(tmp_path):
+    with Node() as node:
+        send_regular(node, 0, 1)
+        set_age(node, 0)
+        total = 1
+        while eventually(lambda: node.metric("dlog_packer_records_total") + 1, ignoring=TypeError) < 10_000:
+            send_regular(node, total, 3000)
+            total += 3000
+            dlog(node, "backup", "create", tmp_path / str(total))
+        for expected in sorted(int(saved.name) for saved in tmp_path.iterdir())[-4:]:
+            with Node() as other:
+                dlog(other, "backup", "restore", tmp_path / str(expected))
+                assert count(other) == rows(other) == expected
+
+
+@pytest.mark.full
 def test_a_restore_has_each_sample_once(tmp_path):
     saved = tmp_path / "saved"
     with Node() as node:
@@ -315,7 +417,7 @@ def test_a_restore_has_each_sample_once(tmp_path):
             pack(other)
             assert count(other) == rows(other) == 350
 
-        older = re.findall(r"\d{8}-\d{6}-\d{3}-\w+", dlog_at(None, "backup", "list", saved))
+        older = newest_backup(saved)
         pack(node)
         dlog(node, "backup", "create", saved)
         dlog_at(None, "backup", "verify", saved)
@@ -323,9 +425,14 @@ def test_a_restore_has_each_sample_once(tmp_path):
             dlog(other, "backup", "restore", saved)
             assert count(other) == rows(other) == 300
         with Node() as other:
+            point = ["--to", moment.isoformat(timespec="milliseconds"), "--backup", newest_backup(saved)]
+            output = dlog_at(other.bootstrap, "backup", "restore", saved, TOPIC, *point, code=1)
+            assert "may also have samples that were written after that time" in output
+        with Node() as other:
             # The packs come from an earlier backup, so they end before the log start offset.
             dlog_at(other.bootstrap, "backup", "restore", saved, TOPIC, "--exclude", PACKS, code=1)
-            dlog(other, "backup", "restore", saved, PACKS, "--backup", max(older))
+            assert_packs_are_missing(other)
+            dlog(other, "backup", "restore", saved, PACKS, "--backup", older)
             response = Client(other.http_port).get("/api/v1/query", {"query": "count_over_time(up[1d])"})
             assert "some packed samples are missing" in response["warnings"][0]
             with connect(other) as sql, pytest.raises(psycopg.Error, match="some packed samples are missing"):

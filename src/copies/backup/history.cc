@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/hybrid_conversions.h"
 #include "schema/constraints.h"
+#include "schema/metric_packs.h"
 #include "transfer/referenced_topics.h"
 
 namespace dlog::backup {
@@ -126,7 +127,10 @@ std::vector<std::string> select_versions(Manifest& manifest, std::optional<Times
             continue;
         }
         if (manifest.incomplete.contains(topic.definition.name)) incomplete.insert(version.name);
+        // A topic that was first packed later needs its packs too.
+        auto packed = topic.definition.settings.extract(std::string(schema::kPackSourceSetting));
         topic.definition = version;
+        topic.definition.settings.insert(std::move(packed));
         manifest.topics.push_back(std::move(topic));
     }
     forget_group_offsets(manifest, changed);

@@ -19,6 +19,7 @@
 #include "client/admin/access.h"
 #include "port/clock.h"
 #include "schema/live.h"
+#include "schema/metric_packs.h"
 #include "schema/pipeline.h"
 #include "schema/pipeline_copy.h"
 #include "transfer/access_plan.h"
@@ -742,7 +743,12 @@ void Restorer::note_surprises(const Plan& plan) {
                            "the cluster deletes them soon; restore with -c retention.ms=-1 to " +
                            "keep them");
     }
-    if (lacks_time) {
+    if (lacks_time && topic.settings.contains(schema::kPackSourceSetting)) {
+        if (transfer::is_pack_topic(topic)) return;
+        restored_.shortfalls.push_back(
+            topic.name + " may also have samples that were written after that time, because they " +
+            "were packed before the backup; restore an earlier backup with --backup to avoid them");
+    } else if (lacks_time) {
         restored_.shortfalls.push_back(topic.name +
                                        ": the records of that time were deleted before the backup");
     }

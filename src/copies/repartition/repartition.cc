@@ -23,6 +23,7 @@
 #include "repartition/source.h"
 #include "repartition/target.h"
 #include "schema/constraints.h"
+#include "schema/metric_packs.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"
 #include "transfer/topics.h"
@@ -99,6 +100,8 @@ Task<Result<transfer::TopicDefinition>> read_source(client::Cluster* cluster, co
     DLOG_CO_TRY_ASSIGN(auto found, co_await transfer::read_definitions(
                                        *cluster, std::vector(1, plan->from), deadline));
     if (found.empty()) co_return refused(plan->from + " has been deleted");
+    if (found.front().settings.contains(schema::kPackSourceSetting))
+        co_return refused(plan->from + " cannot be repartitioned: it has packed samples");
     if (const std::string fault = source_problem(found.front()); !fault.empty()) {
         co_return refused(plan->from + " cannot be repartitioned: " + fault);
     }

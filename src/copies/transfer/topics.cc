@@ -198,7 +198,9 @@ std::vector<std::string> needed_topics(const TopicDefinition& definition) {
         if (!pipeline->function.empty())
             topics.push_back(schema::function_topic_of(pipeline->function));
     }
-    if (definition.name == schema::kPackedTopic) topics.emplace_back(schema::kPackTopic);
+    if (definition.name == schema::kPackedTopic &&
+        definition.settings.contains(schema::kPackSourceSetting))
+        topics.emplace_back(schema::kPackTopic);
     sort_unique(topics);
     std::erase(topics, definition.name);
     return topics;

@@ -57,8 +57,19 @@ Result<Chain> PackIndex::find(contract::Log& log, const contract::TopicPtr& pack
             scan(log, {packs, 0, cut.part(mark_.end, cut.stable_end())}, mark_.end, is_cancelled));
     }
     Chain chain{.links = {}, .is_whole = true};
-    for (std::size_t i = 0; i < cuts.size(); ++i)
+    for (std::size_t i = 0; i < cuts.size(); ++i) {
+        const std::size_t count = chain.links.size();
         follow(source, static_cast<std::int32_t>(i), cuts[i].first, chain);
+        if (chain.links.size() == count || i >= source.start_offsets.size()) continue;
+        // A pack has no offsets, so its truncated records cannot be told from the others.
+        const Chain::Link& oldest = chain.links.back();
+        if (oldest.times.last_ms >= first_ms &&
+            entries_.at({oldest.partition, oldest.end}).first < source.start_offsets[i]) {
+            return contract::fail(sqlstate::kSnapshotTooOld,
+                                  "a pack has samples from both before and after a TRUNCATE",
+                                  "Truncate dlog_metrics again.");
+        }
+    }
     if (!chain.is_whole && cut.end == 0 && !source.origin_id.empty()) chain.has_gap = true;
     return chain;
 }

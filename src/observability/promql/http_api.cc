@@ -159,12 +159,17 @@ class Handler {
           samples_(source, resources.log,
                    request.parameter("nocache") == "1" ? nullptr : resources.view, request.now) {}
 
-    [[nodiscard]] bool can_retry() const { return samples_.can_retry(); }
+    [[nodiscard]] bool can_retry() const { return was_packed_ || samples_.can_retry(); }
 
     api::Response answer() {
         const std::optional<Result<void>> done = route();
         if (!done) return api::rejection(request_.path, 404, "unknown path");
+        // A statement fails if its records are packed before it has read them.
+        if (!*done && done->error().sqlstate == sqlstate::kSnapshotTooOld)
+            was_packed_ = samples_.packs().advance().has_value();
         if (!*done) return api::failure(request_.path, done->error());
+        if (const Result<void> checked = check_packs(); !checked)
+            return api::failure(request_.path, checked.error());
         if (!notes_.warnings.empty())
             body_ += R"(,"warnings":)" + json_array(notes_.warnings, json_string);
         if (!notes_.infos.empty()) body_ += R"(,"infos":)" + json_array(notes_.infos, json_string);
@@ -173,26 +178,19 @@ class Handler {
     }
 
   private:
-    std::optional<Result<void>> route() {
-        constexpr int kAttemptsMax = 4;
-        const std::string start = body_;
-        for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-            const std::optional<Result<void>> done = route_once();
-            if (!done || !*done) return done;
-            const Result<bool> has_advanced = samples_.packs().advance();
-            if (!has_advanced) return std::unexpected(has_advanced.error());
-            if (samples_.packs().has_gap()) notes_.warnings.emplace(packs::kGapText);
-            if (!*has_advanced) return done;
-            body_ = start;
-            notes_ = {};
-            held_bytes_ = exemplar_count_ = 0;
+    Result<void> check_packs() {
+        DLOG_TRY_ASSIGN(was_packed_, samples_.packs().advance());
+        if (was_packed_) {
+            return contract::fail(sqlstate::kSerializationFailure,
+                                  "the samples were being packed during the request",
+                                  "Send the request again.");
         }
-        return contract::fail(sqlstate::kSerializationFailure,
-                              "the samples were being packed during the request",
-                              "Send the request again.");
+        const std::string_view warning = samples_.packs().warning();
+        if (!warning.empty()) notes_.warnings.emplace(warning);
+        return {};
     }
 
-    std::optional<Result<void>> route_once() {
+    std::optional<Result<void>> route() {
         DLOG_ASSERT(request_.path.starts_with(kPrefix), request_.path);
         std::string_view path = std::string_view(request_.path).substr(kPrefix.size());
         if (path == "query") return instant_query();
@@ -542,6 +540,7 @@ class Handler {
     api::Source& source_;
     const std::size_t bytes_max_;
     Samples samples_;
+    bool was_packed_ = false;
     std::string body_ = R"({"status":"success","data":)";
     Notes notes_;
     std::size_t held_bytes_ = 0;
@@ -551,16 +550,16 @@ class Handler {
 }  // namespace
 
 api::Response answer(const api::Request& request, api::Source& source, const Resources& resources) {
-    // An attempt discards at most one corrupt block, so the last one must not depend on the cache.
+    // An attempt discards at most one corrupt block, so the last ones must not depend on the cache.
     constexpr int kCachedAttemptsMax = 2;
-    for (int attempt = 0; attempt < kCachedAttemptsMax; ++attempt) {
-        Handler handler(request, source, resources);
+    constexpr int kAttemptsMax = 5;
+    Resources used = resources;
+    for (int attempt = 1;; ++attempt) {
+        Handler handler(request, source, used);
         api::Response response = handler.answer();
-        if (!handler.can_retry()) return response;
+        if (!handler.can_retry() || attempt == kAttemptsMax) return response;
+        if (attempt == kCachedAttemptsMax) used.view = nullptr;
     }
-    Resources uncached = resources;
-    uncached.view = nullptr;
-    return Handler(request, source, uncached).answer();
 }
 
 }  // namespace dlog::promql

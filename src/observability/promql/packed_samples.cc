@@ -5,14 +5,20 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "contract/cut_pins.h"
 #include "promql/sample_cache.h"
 #include "schema/metric_packs.h"
 
 namespace dlog::promql {
 
-Result<void> PackedSamples::find_cuts() {
-    cuts_.clear();
-    DLOG_TRY_ASSIGN(packs_, log_.find(schema::kPackTopic));
+Result<void> PackedSamples::find_topics() {
+    packs_ = nullptr;
+    const Result<contract::TopicPtr> found = log_.find(schema::kPackTopic);
+    if (!found && found.error().sqlstate == sqlstate::kSnapshotTooOld) {
+        absence_ = found.error().message;
+        return {};
+    }
+    DLOG_TRY_ASSIGN(packs_, found);
     if (packs_ == nullptr) return {};
     DLOG_TRY_ASSIGN(topic_, log_.find(kSampleTopic));
     if (topic_ == nullptr || topic_->is_keyed() || !topic_->view.empty() ||
@@ -20,15 +26,16 @@ Result<void> PackedSamples::find_cuts() {
         packs_ = nullptr;
         return {};
     }
-    // Unlike `ranges`, this is never a snapshot that the request has taken before.
-    DLOG_TRY_ASSIGN(contract::SnapshotRanges all, log_.ranges_at({&topic_, 1}, std::nullopt));
-    cuts_ = std::move(all.ranges.front());
-    return {};
+    return snapshot_.take(log_, topic_);
 }
 
 Result<void> PackedSamples::find_chain(std::int64_t first_ms) {
     if (first_ms_ && *first_ms_ <= first_ms) return {};
-    if (!first_ms_) DLOG_TRY(find_cuts());
+    if (!first_ms_) {
+        DLOG_TRY(find_topics());
+        for (std::int32_t i = 0; packs_ != nullptr && i < topic_->partition_count; ++i)
+            cuts_.push_back(snapshot_.cut(static_cast<std::size_t>(i)));
+    }
     first_ms_ = first_ms;
     chain_ = {};
     generation_.reset();
@@ -121,16 +128,24 @@ Result<std::string> PackedSamples::relation(packs::Flag flag, tsblock::TimeRange
 
 Result<bool> PackedSamples::advance() {
     if (!first_ms_) return false;
-    const std::vector<contract::OffsetRange> before = cuts_;
-    DLOG_TRY(find_cuts());
+    DLOG_TRY(find_topics());
+    // The pack topic was deleted during the request.
+    if (packs_ == nullptr) return !cuts_.empty();
+    DLOG_TRY_ASSIGN(auto latest, snapshot_.latest_cuts(log_, topic_));
+    std::vector<contract::OffsetRange> before = std::exchange(cuts_, std::move(latest));
+    before.resize(cuts_.size());
     const auto first_of = &contract::OffsetRange::first;
     if (std::ranges::equal(before, cuts_, {}, first_of, first_of)) return false;
+    // The next attempt must not take its snapshot from the pins of this one.
+    if (auto* const pins = dynamic_cast<contract::CutPins*>(&log_)) pins->pin(topic_->id, cuts_);
+    // After a failover, records that were read from a pack may be in the log again.
+    if (!std::ranges::equal(before, cuts_, std::ranges::less_equal(), first_of, first_of))
+        return true;
     const std::int64_t first_ms = std::exchange(*first_ms_, INT64_MAX);
     DLOG_TRY(find_chain(first_ms));
     return std::ranges::any_of(chain_.links, [&](const packs::Chain::Link& link) {
-        const auto partition = static_cast<std::size_t>(link.partition);
         return link.times.last_ms >= first_ms &&
-               (partition >= before.size() || link.end > before[partition].first);
+               link.end > before[static_cast<std::size_t>(link.partition)].first;
     });
 }
 

@@ -13,6 +13,7 @@
 #include "base/lru.h"
 #include "contract/log.h"
 #include "packs/pack_index.h"
+#include "promql/sample_snapshot.h"
 #include "promql/sample_table.h"
 
 namespace dlog::promql {
@@ -28,13 +29,14 @@ struct PackCache {
     Lru<packs::PackBytes> recent;
 };
 
-/// Reads the packs for one request. Its functions must be called before the request reads
-/// `dlog_metrics`, and `advance` after it.
+/// Reads the packs that precede the log start offsets of a request's snapshot. Call `advance` after
+/// the request has read `dlog_metrics`.
 class PackedSamples {
   public:
     /// `cache` may be null.
-    PackedSamples(api::Source& source, contract::Log& log, SharedSampleCache* cache)
-        : source_(source), log_(log), cache_(cache) {}
+    PackedSamples(api::Source& source, contract::Log& log, SampleSnapshot& snapshot,
+                  SharedSampleCache* cache)
+        : source_(source), log_(log), snapshot_(snapshot), cache_(cache) {}
 
     /// Passes each packed source of the selection's samples to one of the functions.
     [[nodiscard]] Result<void> each_source(
@@ -45,14 +47,17 @@ class PackedSamples {
     [[nodiscard]] Result<std::string> relation(packs::Flag flag, tsblock::TimeRange times);
 
     /// Returns true if records that the request may have needed were packed while it ran. It must
-    /// then run again, because a statement skips deleted records.
+    /// then run again with new objects, because a statement skips deleted records.
     [[nodiscard]] Result<bool> advance();
     /// After `relation` for all times: whether the packs have every record that the topic has lost.
     [[nodiscard]] bool is_whole() const { return !chain_.links.empty() && chain_.is_whole; }
-    [[nodiscard]] bool has_gap() const { return chain_.has_gap; }
+    /// Says why some packs are missing, or is empty.
+    [[nodiscard]] std::string_view warning() const {
+        return chain_.has_gap ? packs::kGapText : std::string_view(absence_);
+    }
 
   private:
-    [[nodiscard]] Result<void> find_cuts();
+    [[nodiscard]] Result<void> find_topics();
     [[nodiscard]] Result<void> find_chain(std::int64_t first_ms);
     [[nodiscard]] Result<packs::PackBytes> read(std::int64_t offset);
     /// Returns a call of the table function for the packs that have one of `flags`, if any has.
@@ -61,6 +66,7 @@ class PackedSamples {
 
     api::Source& source_;
     contract::Log& log_;
+    SampleSnapshot& snapshot_;
     SharedSampleCache* cache_;
     /// Replaces the shared index if that is not available.
     packs::PackIndex own_index_;
@@ -70,6 +76,8 @@ class PackedSamples {
     /// Null if there are no packs. `cuts_` is then empty.
     contract::TopicPtr packs_;
     std::vector<contract::OffsetRange> cuts_;
+    /// Set if the topic was packed, but its pack topic is absent.
+    std::string absence_;
     /// `chain_` serves the selections that begin at this time or later.
     std::optional<std::int64_t> first_ms_;
     packs::Chain chain_;

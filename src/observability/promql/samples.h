@@ -30,7 +30,10 @@ class Samples final : public Storage {
 
     /// `source` and `log` belong to the requesting user. If `cache` is null, all reads use SQL.
     Samples(api::Source& source, contract::Log& log, SharedSampleCache* cache, Timestamp now)
-        : request_{log, source, now}, cache_(cache), blocks_(source), packs_(source, log, cache) {}
+        : request_{log, source, now},
+          cache_(cache),
+          blocks_(source),
+          packs_(source, log, request_.snapshot, cache) {}
 
     [[nodiscard]] PackedSamples& packs() { return packs_; }
 

@@ -93,6 +93,38 @@ Task<client::Result<void>> write_pack(client::Cluster* cluster, Timestamp time, 
     co_return {};
 }
 
+/// Returns the offset of the first record that is not a pack of offsets before `ends`, if any.
+client::Result<std::optional<Offset>> first_kept(const client::Fetched& fetched,
+                                                 const std::vector<Offset>& ends) {
+    for (client::RecordCursor cursor(fetched);;) {
+        DLOG_TRY_ASSIGN(const record::Record* const record, cursor.next());
+        if (record == nullptr) return std::nullopt;
+        const auto pack = packs::parse_pack(record->value.value_or(ByteView()));
+        if (!pack || pack->header.partition >= std::ssize(ends) ||
+            pack->header.end > ends[static_cast<std::size_t>(pack->header.partition)].value)
+            return record->offset;
+    }
+}
+
+/// Deletes the first packs, as far as they have only offsets before `ends`.
+Task<client::Result<void>> erase_packs(client::Cluster* cluster, std::string address,
+                                       std::vector<Offset> ends) {
+    DLOG_CO_TRY_ASSIGN(const auto start,
+                       co_await offsets_at(cluster, address, 1, client::kEarliestOffset));
+    DLOG_CO_TRY_ASSIGN(const auto end,
+                       co_await offsets_at(cluster, address, 1, client::kLatestOffset));
+    Offset next = start[0];
+    for (std::optional<Offset> kept; !kept && next < end[0];) {
+        DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
+                           co_await client::fetch_once(cluster, address, 0, next));
+        DLOG_CO_TRY_ASSIGN(kept, first_kept(fetched, ends));
+        next = kept.value_or(fetched.next_offset);
+    }
+    if (next == start[0]) co_return {};
+    co_return co_await client::delete_records(*cluster, address, 0, next,
+                                              cluster->default_deadline());
+}
+
 /// Returns the offset up to which the builder has the records.
 client::Result<Offset> add_fetched(const client::Fetched& fetched, Offset end,
                                    PackBuilder& builder) {
@@ -190,7 +222,7 @@ Task<void> Packer::visit() {
     if (!has_changed && (!age || home_.ports.clock.now() < term_->next_round)) co_return;
 
     port::StopSignal never_gone;
-    web::UserClient client(home_, {.is_owner = true}, never_gone, "dlog-packer");
+    web::UserClient client(home_, {.is_owner = true}, never_gone, schema::kPackerClientId);
     client::Result<void> done;
     if (has_changed) {
         done = co_await maintain(&client.cluster(), now);
@@ -217,6 +249,8 @@ Packer::Done Packer::maintain(client::Cluster* cluster, Topics topics) {
         // A source that was renamed or dropped may get its name back.
         for (const auto& [other_id, other] : view->topics())
             if (source_id_of(*other) == id) co_return {};
+        // A table that has replaced the source with its settings still refers to the packs.
+        if (source != nullptr && packed_id_of(*source) == id) co_return {};
         home_.ports.log.info("deleting the packs of a deleted topic", {{"topic", name}});
         DLOG_CO_TRY_ASSIGN(const auto deleted,
                            co_await client::delete_topics(*cluster, std::vector(1, name),
@@ -226,6 +260,12 @@ Packer::Done Packer::maintain(client::Cluster* cluster, Topics topics) {
     if (auto changes = missing_settings(*source, packs); !changes.empty()) {
         const client::ConfigTarget target{.name = name};
         DLOG_CO_TRY(co_await client::alter_settings(*cluster, target, std::move(changes), false,
+                                                    cluster->default_deadline()));
+    }
+    if (packed_id_of(*source).empty() && !source->config.is_copy) {
+        const client::ConfigTarget target{.name = source->topic->name};
+        std::vector<client::SettingChange> mark(1, {std::string(schema::kPackSourceSetting), id});
+        DLOG_CO_TRY(co_await client::alter_settings(*cluster, target, std::move(mark), false,
                                                     cluster->default_deadline()));
     }
     // A copy of the topic keeps its log start offsets, but does not know that TRUNCATE set them.
@@ -239,6 +279,13 @@ Packer::Done Packer::maintain(client::Cluster* cluster, Topics topics) {
         DLOG_CO_TRY(co_await write_pack(cluster, home_.ports.clock.wall_now(), bytes));
     }
     term_->truncated_ends = ends;
+    // Like the truncated records, their packs are deleted after the table's history period.
+    const std::vector<Offset>& expired = source->topic->catalog.oldest().start_offsets;
+    if (expired != term_->erased_ends) {
+        DLOG_CO_TRY(
+            co_await erase_packs(cluster, metadata::hidden_name(packs->topic->id), expired));
+        term_->erased_ends = expired;
+    }
     co_return {};
 }
 
@@ -329,7 +376,7 @@ bool Packer::may_delete(const Topics& before) const {
            now.source->topic->catalog.current.start_offsets ==
                before.source->topic->catalog.current.start_offsets &&
            pack_age_of(*now.source) == pack_age_of(*before.source) &&
-           missing_settings(*now.source, now.packs).empty() &&
+           !packed_id_of(*now.source).empty() && missing_settings(*now.source, now.packs).empty() &&
            obstacle_of(*now.view, *now.source, now.packs).empty();
 }
 

@@ -47,6 +47,8 @@ class Packer {
         /// latest TRUNCATE that has a pack.
         std::vector<Offset> seen_ends = {};
         std::vector<Offset> truncated_ends = {};
+        /// The offsets of the latest TRUNCATE whose packs are deleted.
+        std::vector<Offset> erased_ends = {};
         Instant next_round = {};
     };
 
@@ -56,7 +58,8 @@ class Packer {
     [[nodiscard]] bool leads(const Topics& topics) const;
     [[nodiscard]] port::Task<void> run(port::Gate::Hold hold);
     [[nodiscard]] port::Task<void> visit();
-    /// Alters or deletes the pack topic, and records each TRUNCATE in it.
+    /// Marks the source as packed, alters or deletes the pack topic, and applies each TRUNCATE to
+    /// it.
     [[nodiscard]] Done maintain(client::Cluster* cluster, Topics topics);
     [[nodiscard]] Done pack_all(client::Cluster* cluster, Topics topics, Duration age);
     /// Packs and deletes the partition's records from `first` on, up to at most `end`. Returns the

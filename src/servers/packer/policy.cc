@@ -83,8 +83,8 @@ std::string source_id_of(const node::TopicView& topic) {
     return metadata::topic_id_hex(origin ? origin->topic_id : topic.topic->id);
 }
 
-std::string packed_id_of(const node::TopicView& packs) {
-    return std::string(own_setting(packs, schema::kPackSourceSetting));
+std::string packed_id_of(const node::TopicView& topic) {
+    return std::string(own_setting(topic, schema::kPackSourceSetting));
 }
 
 std::vector<client::SettingChange> missing_settings(const node::TopicView& topic,
@@ -119,8 +119,12 @@ std::string obstacle_of(const node::MetadataSnapshot& view, const node::TopicVie
             schema::has_input(own_setting(*other, schema::kLiveInputsSetting), topic.topic->name))
             return "the live query " + other->topic->name + " reads it";
     }
-    if (packs == nullptr) return {};
     const std::string name(schema::kPackTopic);
+    const std::string packed_id = packed_id_of(topic);
+    // A new pack topic would conceal the loss, and take the name that a restore needs.
+    if (!packed_id.empty() && (packs == nullptr || packed_id != source_id_of(topic)))
+        return "its packs are missing: restore " + name + ", or delete metrics.pack.source";
+    if (packs == nullptr) return {};
     if (packed_id_of(*packs) != source_id_of(topic))
         return name + " belongs to another topic, which was renamed or can still be restored";
     if (packs->config.is_copy) return name + " is a mirror, or is being restored";

@@ -15,8 +15,8 @@ namespace dlog::packer {
 [[nodiscard]] std::optional<Duration> pack_age_of(const node::TopicView& topic);
 /// Returns the id by which packs name the topic. Its mirrors and restored copies have the same.
 [[nodiscard]] std::string source_id_of(const node::TopicView& topic);
-/// Returns the source id that the pack topic was created for, or an empty string.
-[[nodiscard]] std::string packed_id_of(const node::TopicView& packs);
+/// Returns the setting `metrics.pack.source` of either topic, or an empty string.
+[[nodiscard]] std::string packed_id_of(const node::TopicView& topic);
 
 /// Returns the settings that the pack topic lacks. If `packs` is null, that is all of them.
 [[nodiscard]] std::vector<client::SettingChange> missing_settings(const node::TopicView& topic,

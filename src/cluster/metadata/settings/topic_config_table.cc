@@ -214,7 +214,7 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     -1},
      .synonyms = {}},
     {.definition = {"metrics.pack.source", kString, "",
-                    "The id of the topic whose packed samples this topic holds. Set by the node."},
+                    "The id that ties dlog_metrics to its packs. Set by the node on both topics."},
      .synonyms = {}},
     {.definition = {"min.cleanable.dirty.ratio", kDouble, "0.5",
                     "With compaction: a partition is compacted once this fraction of its closed "

@@ -15,6 +15,7 @@
 #include "client/partition_text.h"
 #include "client/producer/producer.h"
 #include "record/reader.h"
+#include "schema/metric_packs.h"
 
 namespace dlog::cli {
 
@@ -108,10 +109,14 @@ port::Task<client::Result<void>> erase_key(Session& session, const ErasePlan* pl
 }
 
 port::Task<int> erase(Session& session, ErasePlan plan) {
-    const client::Result<void> erased =
+    client::Result<void> erased =
         plan.record ? co_await erase_key(session, &plan)
                     : co_await client::delete_records(session.cluster, plan.topic, plan.partition,
                                                       plan.before, session.deadline());
+    if (!erased && !plan.record && plan.topic == schema::kPackedTopic &&
+        erased.error().code == protocol::ErrorCode::kPolicyViolation) {
+        erased.error().detail += "; if it has packed samples, delete dlog_metrics__packs first";
+    }
     std::vector<Outcome> outcomes;
     outcomes.emplace_back(client::partition_text(plan.topic, plan.partition), erased);
     co_return report(outcomes, "erased", plan.is_json);

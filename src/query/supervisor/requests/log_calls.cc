@@ -16,6 +16,7 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "schema/external.h"
+#include "schema/metric_packs.h"
 #include "schema/object.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/commit_times.h"
@@ -77,6 +78,23 @@ std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
         if (!value.empty()) changes.back().value = as_text(value);
     }
     return changes;
+}
+
+/// Whether records of `dlog_metrics` have moved to packs that its readers cannot find.
+bool lacks_packs(const node::Core& core) {
+    const auto packed_id = [](const node::TopicView* topic) -> std::string_view {
+        if (topic == nullptr) return {};
+        const auto found = topic->topic->configs.find(schema::kPackSourceSetting);
+        return found == topic->topic->configs.end() ? std::string_view() : found->second;
+    };
+    if (core.view == nullptr) return false;
+    const node::TopicView* const source = core.view->find(schema::kPackedTopic);
+    const std::string_view id = packed_id(source);
+    if (id.empty()) return false;
+    const auto origin = metadata::copy_origin_of(source->first_name(), source->topic->configs);
+    return id != packed_id(core.view->find(schema::kPackTopic)) ||
+           id != metadata::topic_id_hex(origin ? origin->topic_id : source->topic->id) ||
+           metadata::model_of(source->topic->configs) == "table";
 }
 
 }  // namespace
@@ -161,6 +179,16 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindTopic question) {
     if (session_ != ipc::kMaintenanceSession && log_.is_changing(question.name)) {
         const contract::Result<void> settled = co_await log_.await_settled(question.name);
         if (!settled) co_return fail(call, settled.error());
+    }
+    if (question.name == schema::kPackTopic && question.time < 0 &&
+        log_.may_know(schema::kPackedTopic) && lacks_packs(core_)) {
+        co_return fail(
+            call,
+            {.sqlstate = sqlstate::kSnapshotTooOld,
+             .message = "the packed samples are missing: dlog_metrics__packs was deleted, was "
+                        "not copied, or belongs to another topic",
+             .hint = "Restore or mirror it, or delete the setting metrics.pack.source of "
+                     "dlog_metrics to continue without them."});
     }
     node::TopicView earlier;
     const auto find = [&]() -> contract::Result<ipc::TopicList> {
