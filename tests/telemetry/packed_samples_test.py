@@ -325,12 +325,13 @@ def test_truncated_packs_are_deleted_after_the_history_period():
         dlog(node, "sql", "-c", f"TRUNCATE {TOPIC}")
         send_regular(node, 100, 10)
         pack(node)
-        assert rows(node, f"{PACKS} WHERE _offset = 0") == 1
+        truncated = f"{PACKS} WHERE _offset = 0"
+        assert rows(node, truncated) == 1
         # The shortest history period is five minutes, but large definitions displace the oldest ones earlier.
         with connect(node) as sql:
             for number in range(60):
                 sql.execute(f"COMMENT ON TABLE {TOPIC} IS '{number} {'x' * 16_000}'")
-        eventually(lambda: rows(node, f"{PACKS} WHERE _offset = 0"), "the pack is deleted", equals=0, ignoring=AssertionError)
+        eventually(lambda: rows(node, truncated), "the pack is deleted", equals=0, ignoring=AssertionError)
         assert count(node) == rows(node) == 10
 
         # The packer has passed the snapshot of a TRUNCATE that was not committed yet.
