@@ -11,7 +11,6 @@
 #include "protocol/messages/delete_records.h"
 
 namespace dlog::kafka {
-
 namespace {
 
 using protocol::DeleteRecordsRequest;
