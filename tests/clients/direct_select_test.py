@@ -286,3 +286,13 @@ def test_a_cached_plan_does_not_outlive_a_privilege(tmp_path):
                 # The node also ends the session, which may happen first.
                 with pytest.raises((psycopg.errors.InsufficientPrivilege, psycopg.OperationalError)):
                     rows(cy, *statement)
+
+
+@pytest.mark.full
+def test_a_join_does_not_pause_while_it_waits_for_its_index(sql):
+    # The ordered index of this many rows is built after four scans.
+    sql.execute("CREATE TABLE accounts (id BIGINT PRIMARY KEY); INSERT INTO accounts SELECT range FROM range(450000)")
+    join = "SELECT a.id FROM picks p JOIN accounts a ON a.id = p.choice ORDER BY 1"
+    for _ in range(8):
+        rows(sql, join)
+    assert is_direct(sql, join)

@@ -32,6 +32,7 @@ constexpr std::size_t kDirectPlansMax = 64;
 constexpr std::size_t kDirectTextMax = 8 << 10;
 /// A plan that keeps declining is tried once in this many executions.
 constexpr unsigned kDirectSkipsMax = 32;
+constexpr unsigned kDirectDeclinesPerSkip = 16;
 
 /// Binding these functions depends only on their argument types and on `kBindingSettings`. Stored
 /// functions and macros cannot take their names.
@@ -132,9 +133,10 @@ struct CachedPlan {
     /// Null if the statement has no direct plan.
     std::unique_ptr<DirectPlan> plan;
     bool is_reused = false;
-    /// The executions to leave to DuckDB now, and after the next decline.
+    /// The executions to leave to DuckDB before the next attempt.
     unsigned skips_left = 0;
-    unsigned next_skips = 0;
+    /// The attempts in a row that have declined.
+    unsigned decline_count = 0;
 };
 
 /// The session's plans by statement text, so that an unnamed statement also finds its plan again.
@@ -261,11 +263,11 @@ std::optional<DirectResult> DirectSelect::run(ClientContext& context,
     for (const auto& [constant, position] : cached.plan->parameters)
         constant->value = duckdb::Value(constant->return_type);
     if (rows && rows->GetTypes() == select_.column_types) {
-        cached.next_skips = 0;
+        cached.decline_count = 0;
         return DirectResult{.rows = std::move(rows)};
     }
-    cached.skips_left = cached.next_skips;
-    cached.next_skips = std::min(2 * cached.next_skips + 1, kDirectSkipsMax);
+    // The pauses grow slowly, because only attempts count towards building a missing index.
+    cached.skips_left = std::min(cached.decline_count++ / kDirectDeclinesPerSkip, kDirectSkipsMax);
     return std::nullopt;
 }
 
