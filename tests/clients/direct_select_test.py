@@ -236,10 +236,12 @@ def test_a_cached_plan_reads_its_literals_in_the_current_style(sql, condition, s
 def test_a_plan_that_is_large_once_bound_is_not_cached(sql):
     def doubled(times: int) -> str:
         outputs = "".join(f", n{i} + n{i} AS n{i + 1}" for i in range(times))
+        # The size of each output is limited, but not their sum.
+        outputs += "".join(f", n{times} + {i}" for i in range(12))
         return f"SELECT id AS n0{outputs} FROM picks ORDER BY id LIMIT 1"
 
     assert is_direct(sql, doubled(3))
-    assert not is_direct(sql, doubled(11))
+    assert not is_direct(sql, doubled(8))
 
 
 def test_long_join_values_are_not_copied_into_a_condition(sql):
