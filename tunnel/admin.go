@@ -139,10 +139,18 @@ func defineRemove(flags *flag.FlagSet) action {
 	})
 }
 
+func defineOptions(flags *flag.FlagSet) *conf.Options {
+	options := &conf.Options{}
+	flags.BoolVar(&options.IsHybrid, "hybrid", false, "renew pre-shared keys with ML-KEM-1024, on one more UDP port")
+	flags.BoolVar(&options.IsObfuscated, "obfuscate", false, "use AmneziaWG's obfuscation, and pad packets")
+	flags.IntVar(&options.HopPorts, "hop-ports", 0, "hop between `N` consecutive UDP ports")
+	return options
+}
+
 func defineMesh(flags *flag.FlagSet) action {
 	directory := flags.String("output-dir", ".", "the `DIRECTORY` for the files NAME.conf")
 	networkText := flags.String("network", "10.78.0.0/24", "the `NETWORK` from which members get addresses, in order")
-	isHybrid := flags.Bool("hybrid", false, "require ML-KEM-1024; stock WireGuard then rejects the files")
+	options := defineOptions(flags)
 	return func(_ context.Context, operands []string) error {
 		network, err := conf.ParsePrefix(*networkText)
 		sites := make([]conf.Site, len(operands))
@@ -152,7 +160,7 @@ func defineMesh(flags *flag.FlagSet) action {
 		if err != nil {
 			return usageError{err}
 		}
-		configs, err := conf.Mesh(sites, network, *isHybrid, conf.NewKey)
+		configs, err := conf.Mesh(sites, network, *options, conf.NewKey)
 		if err != nil {
 			return usageError{err}
 		}

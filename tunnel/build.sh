@@ -5,8 +5,9 @@ set -euo pipefail
 mkdir -p "${1:?usage: build.sh DIRECTORY}"
 output=$(realpath "$1")
 cd "$(dirname "${BASH_SOURCE[0]}")"
-export CGO_ENABLED=0
-go build -buildvcs=false -ldflags='-s -w' -o "$output/dlog-tunnel$(go env GOEXE)" .
+# The set-up installs Go there if the machine's own is missing or too old.
+export CGO_ENABLED=0 PATH=$PWD/../.cache/go/bin:$PWD/../.venv/bin:$PATH
+go build -trimpath -buildvcs=false -ldflags='-s -w' -o "$output/dlog-tunnel$(go env GOEXE)" .
 
 shopt -s nullglob nocaseglob
 {

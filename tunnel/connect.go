@@ -41,10 +41,6 @@ type localPort struct {
 	net.Listener
 }
 
-func usesMLKEM(config conf.Config) bool {
-	return slices.ContainsFunc(config.Peers, func(peer conf.Peer) bool { return peer.Exchange.IsMLKEM() })
-}
-
 func defineConnect(flags *flag.FlagSet) action {
 	c, firstPorts := &client{brokers: map[string]int32{}}, map[conf.Protocol]*uint{}
 	for protocol, port := range conf.DefaultPorts {
@@ -64,7 +60,7 @@ func defineConnect(flags *flag.FlagSet) action {
 		if c.stack, err = link.NewStack(config.Address.Addr(), config.MTU, nil); err != nil {
 			return err
 		}
-		if c.link, err = link.Open(config.Interface, c.stack, usesMLKEM(config)); err != nil {
+		if c.link, err = link.Open(config, c.stack, false); err != nil {
 			return err
 		}
 		defer c.link.Close()

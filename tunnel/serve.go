@@ -117,7 +117,7 @@ func (g *gateway) run(ctx context.Context, cluster *cluster) error {
 		return err
 	}
 	// The port is bound before the registration, so that peers are not sent to a gateway that cannot start.
-	if g.link, err = link.Open(g.settings, stack, g.self.Hybrid); err != nil {
+	if g.link, err = link.Open(conf.Config{Interface: g.settings}, stack, g.self.Hybrid); err != nil {
 		return err
 	}
 	defer g.link.Close()

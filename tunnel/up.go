@@ -37,7 +37,7 @@ func defineUp(flags *flag.FlagSet) action {
 			return fmt.Errorf("cannot create the interface %s: %w; it needs CAP_NET_ADMIN, /dev/net/tun and a name of at "+
 				"most 15 bytes, but `dlog-tunnel connect` needs none of these", name, err)
 		}
-		tunnel, err := link.Open(config.Interface, device, usesMLKEM(config))
+		tunnel, err := link.Open(config, device, false)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,8 @@ const (
 	DefaultKeyLifetime = 180 * time.Second
 	// KeepaliveSeconds keeps a NAT mapping open, as recommended in wg(8).
 	KeepaliveSeconds = 25
-	serviceComment   = "# DLog-Service"
+	// Stock tools can ignore the settings with this prefix, and still connect.
+	commentPrefix = "# DLog-"
 )
 
 // Key is a private, public or pre-shared key. The zero value means no key.
@@ -91,6 +92,9 @@ type Interface struct {
 	ListenPort  uint16
 	MTU         int
 	KeyLifetime time.Duration
+	Obfuscation Obfuscation
+	Padding     int // Packets are padded to a multiple of this size, up to the MTU.
+	HopPorts    int // the number of consecutive ports from ListenPort
 }
 
 // Peer is a remote end. The first of AllowedIPs is its own address.
@@ -99,6 +103,7 @@ type Peer struct {
 	PublicKey, PresharedKey Key
 	AllowedIPs              []netip.Prefix
 	Endpoint                string
+	HopPorts                int    // the number of consecutive ports from that of Endpoint
 	Keepalive               uint16 // in seconds
 	Exchange                Exchange
 	KeyFile                 string // Rosenpass's key_out
@@ -125,8 +130,8 @@ func SplitEndpoint(endpoint string) (string, uint16, error) {
 	return host, uint16(port), nil
 }
 
-// Format returns the file's text. Stock tools accept it unless a peer has an Exchange: that line is deliberately not a
-// comment, so that they cannot run the tunnel without the exchange.
+// Format returns the file's text. Settings that the other end relies on, such as KeyExchange, are deliberately not
+// comments, so that stock tools reject the file instead of running the tunnel without them.
 func (c Config) Format() string {
 	var text strings.Builder
 	line := func(isSet bool, name string, value any) {
@@ -141,6 +146,11 @@ func (c Config) Format() string {
 	line(c.ListenPort != 0, "ListenPort", c.ListenPort)
 	line(true, "MTU", c.MTU)
 	line(c.KeyLifetime != 0 && c.KeyLifetime != DefaultKeyLifetime, "KeyLifetime", int(c.KeyLifetime.Seconds()))
+	for i, value := range c.Obfuscation {
+		line(value != "", ObfuscationNames[i], value)
+	}
+	line(c.Padding != 0, commentPrefix+"Padding", c.Padding)
+	line(c.HopPorts != 0, "HopPorts", c.HopPorts)
 	for _, peer := range c.Peers {
 		var allowed []string
 		for _, prefix := range peer.AllowedIPs {
@@ -152,10 +162,11 @@ func (c Config) Format() string {
 		line(peer.PresharedKey != Key{}, "PresharedKey", peer.PresharedKey)
 		line(true, "AllowedIPs", strings.Join(allowed, ", "))
 		line(peer.Endpoint != "", "Endpoint", peer.Endpoint)
+		line(peer.HopPorts != 0, commentPrefix+"HopPorts", peer.HopPorts)
 		line(peer.Keepalive != 0, "PersistentKeepalive", peer.Keepalive)
 		line(peer.Exchange != "", "KeyExchange", strings.TrimSpace(string(peer.Exchange)+" "+peer.KeyFile))
 		for _, service := range peer.Services {
-			line(true, serviceComment, fmt.Sprint(service.Protocol, " ", service.Address))
+			line(true, commentPrefix+"Service", fmt.Sprint(service.Protocol, " ", service.Address))
 		}
 	}
 	return text.String()
@@ -166,7 +177,7 @@ func Parse(text string) (Config, error) {
 	config := Config{Interface: Interface{MTU: DefaultMTU, KeyLifetime: DefaultKeyLifetime}}
 	var set func(name, value string) error
 	for index, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, serviceComment) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, commentPrefix) {
 			line, _, _ = strings.Cut(line, "#")
 		}
 		name, value, hasValue := strings.Cut(line, "=")
@@ -212,6 +223,9 @@ func ParsePrefix(text string) (netip.Prefix, error) {
 }
 
 func (i *Interface) set(name, value string) (err error) {
+	if isKnown, err := i.Obfuscation.set(name, value); isKnown {
+		return err
+	}
 	var parsed int
 	switch name {
 	case "privatekey":
@@ -229,8 +243,13 @@ func (i *Interface) set(name, value string) (err error) {
 	case "keylifetime":
 		parsed, err = number(value, 1, 3600)
 		i.KeyLifetime = time.Duration(parsed) * time.Second
+	case "hopports":
+		i.HopPorts, err = number(value, 0, HopPortsMax)
+	case "# dlog-padding":
+		i.Padding, err = number(value, 0, MTUMax)
 	default:
-		err = errors.New("[Interface] supports only PrivateKey, Address, ListenPort, MTU and KeyLifetime")
+		err = errors.New("[Interface] supports only PrivateKey, Address, ListenPort, MTU, KeyLifetime, HopPorts, " +
+			strings.Join(ObfuscationNames[:], ", "))
 	}
 	return err
 }
@@ -245,6 +264,8 @@ func (p *Peer) set(name, value string) (err error) {
 	case "endpoint":
 		p.Endpoint = value
 		_, _, err = SplitEndpoint(value)
+	case "# dlog-hopports":
+		p.HopPorts, err = number(value, 0, HopPortsMax)
 	case "persistentkeepalive":
 		var seconds int
 		seconds, err = number(strings.Replace(value, "off", "0", 1), 0, 65535)
@@ -262,7 +283,7 @@ func (p *Peer) set(name, value string) (err error) {
 		if !(p.Exchange.IsMLKEM() && rest == "" || p.Exchange == Rosenpass && rest != "") {
 			err = fmt.Errorf("KeyExchange must be %s, %s, or %s FILE", Initiator, Responder, Rosenpass)
 		}
-	case strings.ToLower(serviceComment):
+	case "# dlog-service":
 		address, _ := netip.ParseAddrPort(rest)
 		if DefaultPorts[Protocol(first)] == 0 || !address.Addr().Is4() {
 			return errors.New("expected kafka, postgres or http, followed by ADDRESS:PORT")
@@ -284,7 +305,7 @@ func (c Config) validate() error {
 			return fmt.Errorf("[Peer] number %d: %w", index+1, err)
 		}
 	}
-	return nil
+	return errors.Join(c.Obfuscation.validate(), CheckHopPorts(c.ListenPort, c.HopPorts))
 }
 
 func (c Config) validatePeer(peer Peer, earlier []Peer) error {
@@ -311,5 +332,6 @@ func (c Config) validatePeer(peer Peer, earlier []Peer) error {
 			}
 		}
 	}
-	return nil
+	_, port, _ := SplitEndpoint(peer.Endpoint)
+	return CheckHopPorts(port, peer.HopPorts)
 }

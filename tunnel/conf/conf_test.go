@@ -2,6 +2,7 @@ package conf
 
 import (
 	"encoding/hex"
+	"fmt"
 	"net/netip"
 	"reflect"
 	"strings"
@@ -17,7 +18,7 @@ func newMesh(t testing.TB, isHybrid bool, members ...string) ([]Config, error) {
 		}
 		sites = append(sites, site)
 	}
-	return Mesh(sites, netip.MustParsePrefix("10.78.0.0/29"), isHybrid, NewKey)
+	return Mesh(sites, netip.MustParsePrefix("10.78.0.0/29"), Options{isHybrid, true, 4}, NewKey)
 }
 
 func TestThePublicKeyIsThatOfRFC7748(t *testing.T) {
@@ -56,7 +57,7 @@ func TestEachPairOfAMeshAgreesAndItsFilesAreReadBack(t *testing.T) {
 func TestAnInvalidMeshIsRejected(t *testing.T) {
 	for members, reason := range map[string]string{
 		"a=h:1": "at least two", "a=h:1 a=h:2": "two members", "../a=h:1 b=h:2": "invalid member",
-		"a=h b=h:2": "invalid endpoint", "a=h:1,10.0.0.0/8 b=h:2": "overlaps",
+		"a=h:65533 b=h:2": "cannot hop", "a=h b=h:2": "invalid endpoint", "a=h:1,10.0.0.0/8 b=h:2": "overlaps",
 		"a=10.1.0.5:1,10.1.0.0/16 b=h:2":            "contains the endpoint",
 		"a=h:1 b=h:1 c=h:1 d=h:1 e=h:1 f=h:1 g=h:1": "too small",
 	} {
@@ -79,6 +80,10 @@ func TestAnInvalidFileIsRejectedWithoutShowingItsKeys(t *testing.T) {
 		"PresharedKey = " + private.String()[1:]:   "44 base64",
 		private.String():                           "supports only",
 		"PublicKey = " + private.Public().String(): "own key",
+		"[Interface]\nJmin = 9":                    "exceed Jmax",
+		"[Interface]\nH1 = 1-2-3":                  "LOW-HIGH",
+		"[Interface]\nHopPorts = 2":                "cannot hop",
+		"# DLog-HopPorts = 2":                      "cannot hop",
 		"KeyExchange = kyber":                      "KeyExchange must",
 		"KeyExchange = rosenpass":                  "KeyExchange must",
 		"KeyExchange = ml-kem-1024-initiator":      "needs an Endpoint",
@@ -92,6 +97,28 @@ func TestAnInvalidFileIsRejectedWithoutShowingItsKeys(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), reason) ||
 			strings.Contains(strings.ToLower(err.Error()), strings.ToLower(private.String()[1:20])) {
 			t.Errorf("%s: %v", added, err)
+		}
+	}
+}
+
+func TestObfuscatedMessagesCannotBeMistakenForEachOther(t *testing.T) {
+	for range 1000 {
+		var self Interface
+		self.Obfuscate(NewKey())
+		sizes, quarters := map[int]bool{}, map[int64]bool{}
+		for i, size := range []int{148, 92, 64} {
+			if prefix, _ := number(self.Obfuscation[3+i], 1, junkBytesMax); prefix%2 == 1 {
+				sizes[size+prefix] = true
+			}
+		}
+		for _, header := range self.Obfuscation[6:] {
+			var low, high int64
+			if fmt.Sscanf(header, "%d-%d", &low, &high); low > 4 && low < high && low>>30 == high>>30 {
+				quarters[low>>30] = true
+			}
+		}
+		if len(sizes) != 3 || len(quarters) != 4 {
+			t.Fatal(self.Obfuscation)
 		}
 	}
 }

@@ -43,14 +43,24 @@ func ParseSite(text string) (Site, error) {
 	return site, err
 }
 
+// Options are the additions to stock WireGuard that all members use.
+type Options struct {
+	IsHybrid, IsObfuscated bool
+	HopPorts               int
+}
+
 // Mesh returns a configuration for each site, in which all others are peers. The sites get the network's addresses in
 // order, and each pair gets its own pre-shared key.
-func Mesh(sites []Site, network netip.Prefix, isHybrid bool, newKey func() Key) ([]Config, error) {
+func Mesh(sites []Site, network netip.Prefix, options Options, newKey func() Key) ([]Config, error) {
 	if len(sites) < 2 {
 		return nil, errors.New("a mesh needs at least two members")
 	}
 	configs, peers := make([]Config, len(sites)), make([]Peer, len(sites))
 	address, taken := network.Masked().Addr(), []netip.Prefix{network}
+	var seed Key
+	if options.IsObfuscated {
+		seed = newKey()
+	}
 	for i, site := range sites {
 		if address = address.Next(); !network.Contains(address.Next()) {
 			return nil, fmt.Errorf("the network %v is too small for %d members", network, len(sites))
@@ -65,10 +75,15 @@ func Mesh(sites []Site, network netip.Prefix, isHybrid bool, newKey func() Key) 
 			taken = append(taken, route)
 		}
 		_, port, _ := SplitEndpoint(site.Endpoint)
+		if err := CheckHopPorts(port, options.HopPorts); err != nil {
+			return nil, err
+		}
 		own := netip.PrefixFrom(address, 32)
-		configs[i].Interface = Interface{PrivateKey: newKey(), Address: own, ListenPort: port, MTU: DefaultMTU}
+		configs[i].Interface = Interface{PrivateKey: newKey(), Address: own, ListenPort: port, MTU: DefaultMTU,
+			HopPorts: options.HopPorts}
+		configs[i].Obfuscate(seed)
 		peers[i] = Peer{Name: site.Name, PublicKey: configs[i].PrivateKey.Public(), Endpoint: site.Endpoint,
-			AllowedIPs: append([]netip.Prefix{own}, site.Routes...)}
+			AllowedIPs: append([]netip.Prefix{own}, site.Routes...), HopPorts: options.HopPorts}
 	}
 	for i := range sites {
 		for j := range i {
@@ -76,7 +91,7 @@ func Mesh(sites []Site, network netip.Prefix, isHybrid bool, newKey func() Key) 
 			earlier.PresharedKey, later.PresharedKey = shared, shared
 			// Only one end sends keepalives, because handshakes that cross each other cost a retry.
 			earlier.Keepalive = KeepaliveSeconds
-			if isHybrid {
+			if options.IsHybrid {
 				earlier.Exchange, later.Exchange = Initiator, Responder
 			}
 			configs[i].Peers, configs[j].Peers = append(configs[i].Peers, earlier), append(configs[j].Peers, later)

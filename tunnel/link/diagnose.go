@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dlog/tunnel/conf"
-	"golang.zx2c4.com/wireguard/device"
 )
 
 const ipHeaderBytes, icmpEchoRequest = 20, 8
@@ -20,7 +19,9 @@ const ipHeaderBytes, icmpEchoRequest = 20, 8
 func (l *Link) observe(format string, arguments ...any) {
 	// Anyone can provoke this message, so only a client records it, and only while it diagnoses that endpoint.
 	if format == "Received invalid response message from %s" {
-		l.badResponses.CompareAndSwap(arguments[0], false, true)
+		if p, found := l.diagnosed.Load(arguments[0]); found {
+			p.(*peer).hasBadResponse.Store(true)
+		}
 	}
 }
 
@@ -34,10 +35,10 @@ func (s symptoms) explain(self conf.Interface) error {
 	switch {
 	case s.hasHandshake && s.lacksKey:
 		return fmt.Errorf("the handshake with %v succeeded, but the key exchange did not: check that Address is the "+
-			"one in `dlog-tunnel list`", s.endpoint)
+			"one in `dlog tunnel list`", s.endpoint)
 	case s.hasHandshake:
 		return fmt.Errorf("the handshake with %v succeeded, but no packet returns: check that Address and AllowedIPs "+
-			"are those in `dlog-tunnel list`; this end has %v", s.endpoint, self.Address.Addr())
+			"are those in `dlog tunnel list`; this end has %v", s.endpoint, self.Address.Addr())
 	case s.hasBadResponse:
 		return fmt.Errorf("%v knows this peer, but has another pre-shared key: check PresharedKey and KeyExchange, and "+
 			"that no other machine uses this configuration", s.endpoint)
@@ -45,8 +46,8 @@ func (s symptoms) explain(self conf.Interface) error {
 		return fmt.Errorf("nothing listens on UDP %v: check Endpoint, and that the gateway is running", s.endpoint)
 	}
 	return fmt.Errorf("no handshake with UDP %v. WireGuard does not respond to a wrong key, so check that "+
-		"`dlog-tunnel list` has this peer's public key %v, the gateway's PublicKey and its Endpoint; that the peer is "+
-		"hybrid there only if it has a KeyExchange here; and that no firewall drops UDP",
+		"`dlog tunnel list` has this peer's public key %v; that this file matches `dlog tunnel show`, because a "+
+		"gateway's key or options may have changed; and that no firewall drops UDP",
 		s.endpoint, self.PrivateKey.Public())
 }
 
@@ -56,8 +57,9 @@ func (l *Link) Check(ctx context.Context, stack *Stack, address netip.Addr, time
 	l.mutex.Lock()
 	p := l.peers[address]
 	l.mutex.Unlock()
-	l.badResponses.Store(p.endpoint.String(), false)
-	l.badResponses.Store(p.controlEndpoint().String(), false)
+	for _, endpoint := range append(p.dataEndpoints(), p.controlEndpoint().String()) {
+		l.diagnosed.Store(endpoint, p)
+	}
 	socket, err := stack.pinger(address)
 	if err != nil {
 		return err
@@ -105,13 +107,12 @@ func (l *Link) examine(p *peer) symptoms {
 	if s.lacksKey && p.Exchange.IsMLKEM() {
 		s.endpoint, examined = p.controlEndpoint(), l.control
 	}
-	isBad, _ := l.badResponses.Load(s.endpoint.String())
-	s.hasBadResponse, s.hasHandshake = isBad == true, hasHandshake(examined, p.PublicKey)
+	s.hasBadResponse, s.hasHandshake = p.hasBadResponse.Load(), hasHandshake(examined, p.PublicKey)
 	s.isRefused = !s.hasHandshake && isRefused(s.endpoint)
 	return s
 }
 
-func hasHandshake(examined *device.Device, key conf.Key) bool {
+func hasHandshake(examined wireGuard, key conf.Key) bool {
 	state, _ := examined.IpcGet()
 	_, own, _ := strings.Cut(state, fmt.Sprintf("public_key=%x\n", key[:]))
 	_, seconds, found := strings.Cut(own, "last_handshake_time_sec=")

@@ -2,7 +2,7 @@
 //
 // A peer with a key exchange is configured in the data device only while it has a fresh key. No session without such a
 // key can therefore exist, and removing the peer from the device closes its tunnel. ML-KEM runs in a second device on
-// the next UDP port, which carries nothing else. Decision 0059 gives the reasons.
+// another UDP port, which carries nothing else. Decision 0059 gives the reasons.
 package link
 
 import (
@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dlog/tunnel/conf"
@@ -30,10 +31,11 @@ const resetGrace = 100 * time.Millisecond
 // Link is safe for concurrent use.
 type Link struct {
 	self          conf.Interface
-	data, control *device.Device
+	data, control wireGuard
+	hopping       *hoppingBind // It is nil without port hopping.
 	controlStack  *Stack
 	warnings      rate.Sometimes
-	badResponses  sync.Map // The keys are the endpoints whose handshake responses were invalid.
+	diagnosed     sync.Map // the *peer for each endpoint that Check has tested
 
 	mutex sync.Mutex
 	peers map[netip.Addr]*peer
@@ -48,24 +50,35 @@ type peer struct {
 	end      context.CancelFunc
 	expiry   *time.Timer
 	// exchanging serializes a responder's exchanges.
-	exchanging sync.Mutex
+	exchanging     sync.Mutex
+	hasBadResponse atomic.Bool
 }
 
 func (p *peer) String() string { return cmp.Or(p.Name, p.Address().String()) }
 
-// Open binds the UDP port on all interfaces, and with hasMLKEM also the next one. The link owns the packet device.
-func Open(self conf.Interface, packets tun.Device, hasMLKEM bool) (l *Link, err error) {
+// Open binds the UDP ports on all interfaces, and owns the packet device. It does not start config.Peers, but prepares
+// for their key exchange and port hopping. offersMLKEM prepares for peers that are not yet known.
+func Open(config conf.Config, packets tun.Device, offersMLKEM bool) (l *Link, err error) {
+	self, hops := config.Interface, config.HopPorts > 1
+	for _, each := range config.Peers {
+		offersMLKEM, hops = offersMLKEM || each.Exchange.IsMLKEM(), hops || each.HopPorts > 1
+	}
 	l = &Link{self: self, peers: map[netip.Addr]*peer{}, warnings: rate.Sometimes{Interval: time.Second}}
-	if l.data, err = l.newDevice(packets, self.ListenPort); err != nil || !hasMLKEM {
+	bind := conn.NewDefaultBind()
+	if hops {
+		l.hopping = newHoppingBind(self.HopPorts)
+		bind = l.hopping
+	}
+	if l.data, err = l.newDevice(packets, bind, self.ListenPort); err != nil || !offersMLKEM {
 		return l, err
 	}
 	port := self.ListenPort
 	if port != 0 {
-		port++
+		port = conf.ExchangePort(port, self.HopPorts)
 	}
 	// The smallest MTU keeps a wrong setting from being reported as a failed key exchange.
 	if l.controlStack, err = NewStack(self.Address.Addr(), conf.MTUMin, l.acceptExchange); err == nil {
-		l.control, err = l.newDevice(l.controlStack, port)
+		l.control, err = l.newDevice(l.controlStack, conn.NewDefaultBind(), port)
 	}
 	if err != nil {
 		l.data.Close()
@@ -73,15 +86,19 @@ func Open(self conf.Interface, packets tun.Device, hasMLKEM bool) (l *Link, err 
 	return l, err
 }
 
-func (l *Link) newDevice(packets tun.Device, port uint16) (*device.Device, error) {
+func (l *Link) newDevice(packets tun.Device, bind conn.Bind, port uint16) (wireGuard, error) {
 	logger := &device.Logger{Verbosef: l.observe, Errorf: func(format string, arguments ...any) {
 		// A gateway cannot start a handshake with a peer that it has not heard from, which is normal.
 		if text := fmt.Sprintf(format, arguments...); !strings.HasSuffix(text, "no known endpoint for peer") {
-			log.Print("WireGuard: ", text)
+			l.warnings.Do(func() { log.Print("warning: WireGuard: ", text) })
 		}
 	}}
-	created := device.NewDevice(packets, conn.NewDefaultBind(), logger)
-	err := created.IpcSet(fmt.Sprintf("private_key=%x\nlisten_port=%d\n", l.self.PrivateKey[:], port))
+	created, err := newWireGuard(l.self, packets, bind, logger)
+	if err != nil {
+		created.Close()
+		return nil, fmt.Errorf("invalid obfuscation parameters: %w", err)
+	}
+	err = created.IpcSet(fmt.Sprintf("private_key=%x\nlisten_port=%d\n", l.self.PrivateKey[:], port))
 	if err == nil {
 		err = created.Up()
 	}
@@ -136,7 +153,7 @@ func (l *Link) SetPeers(peers []conf.Peer) error {
 	}
 	for _, p := range removed {
 		if l.closeTunnel(p); p.Exchange.IsMLKEM() {
-			l.control.RemovePeer(device.NoisePublicKey(p.PublicKey))
+			removePeer(l.control, p.PublicKey)
 		}
 	}
 	for _, each := range peers {
@@ -157,6 +174,11 @@ func (l *Link) add(p *peer) error {
 		}
 		p.endpoint = netip.AddrPortFrom(resolved.AddrPort().Addr().Unmap(), uint16(resolved.Port))
 	}
+	if p.HopPorts > 1 {
+		if err := l.hopping.addRange(p.dataEndpoints()); err != nil {
+			return err
+		}
+	}
 	p.life, p.remove = context.WithCancel(context.Background())
 	l.peers[p.Address()] = p
 	switch p.Exchange {
@@ -175,7 +197,7 @@ func (l *Link) add(p *peer) error {
 }
 
 func (p *peer) controlEndpoint() netip.AddrPort {
-	return netip.AddrPortFrom(p.endpoint.Addr(), p.endpoint.Port()+1)
+	return netip.AddrPortFrom(p.endpoint.Addr(), conf.ExchangePort(p.endpoint.Port(), p.HopPorts))
 }
 
 // settings returns a request in WireGuard's cross-platform configuration protocol. The pre-shared key comes before the
@@ -203,6 +225,6 @@ func (l *Link) closeTunnel(p *peer) {
 	if p.session != nil {
 		p.end()
 		p.session = nil
-		l.data.RemovePeer(device.NoisePublicKey(p.PublicKey))
+		removePeer(l.data, p.PublicKey)
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 const patience = 4 * time.Minute
 
-func setting(from *device.Device, name string) string {
+func setting(from wireGuard, name string) string {
 	state, _ := from.IpcGet()
 	if match := regexp.MustCompile(name + `=(\w+)`).FindStringSubmatch(state); match != nil {
 		return match[1]
@@ -53,7 +53,7 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 			return func(c *Conn) { io.Copy(c, c) }
 		})
 		must(t, err)
-		links[i], err = Open(selves[i], stacks[i], true)
+		links[i], err = Open(conf.Config{Interface: selves[i]}, stacks[i], true)
 		must(t, err)
 		defer links[i].Close()
 	}
@@ -80,7 +80,8 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 		key := setting(links[0].data, "preshared_key")
 		return key != first && key == setting(links[1].data, "preshared_key")
 	})
-	links[0].data.LookupPeer(device.NoisePublicKey(selves[1].PrivateKey.Public())).ExpireCurrentKeypairs()
+	stock := links[0].data.(*device.Device)
+	stock.LookupPeer(device.NoisePublicKey(selves[1].PrivateKey.Public())).ExpireCurrentKeypairs()
 	stream.SetDeadline(time.Now().Add(patience))
 	stream.Write([]byte{1})
 	_, err = stream.Read(make([]byte, 1))
