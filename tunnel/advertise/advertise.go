@@ -7,7 +7,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"net"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,7 +26,7 @@ const (
 
 // firstVersions has each API that can return broker addresses, with the first version that does (KIP-951).
 var firstVersions = map[kmsg.Key]int16{kmsg.Metadata: 0, kmsg.FindCoordinator: 0, kmsg.DescribeCluster: 0,
-	kmsg.Produce: 10, kmsg.Fetch: 16, kmsg.ShareFetch: 0, kmsg.ShareAcknowledge: 0}
+	kmsg.Produce: 10, kmsg.Fetch: 16, kmsg.ShareFetch: 0, kmsg.ShareAcknowledge: 0, kmsg.DescribeConfigs: 0}
 
 type request struct {
 	key         kmsg.Key
@@ -161,6 +164,12 @@ func (r *Rewriter) replace(response kmsg.Response) (isChanged bool) {
 		for i := range typed.Brokers {
 			visit(&typed.Brokers[i].Host, &typed.Brokers[i].Port)
 		}
+	case *kmsg.DescribeConfigsResponse:
+		for _, resource := range typed.Resources {
+			if resource.ResourceName == "dlog:listeners" {
+				visitListeners(resource.Configs, visit)
+			}
+		}
 	case *kmsg.ProduceResponse:
 		for i := range typed.Brokers {
 			visit(&typed.Brokers[i].Host, &typed.Brokers[i].Port)
@@ -179,4 +188,23 @@ func (r *Rewriter) replace(response kmsg.Response) (isChanged bool) {
 		}
 	}
 	return isChanged
+}
+
+// visitListeners visits the lists of HOST:PORT in a response of listener discovery (decision 0049).
+func visitListeners(settings []kmsg.DescribeConfigsResponseResourceConfig, visit func(host *string, port *int32)) {
+	for _, setting := range settings {
+		if setting.Value == nil || !slices.Contains([]string{"postgres", "http", "https"}, setting.Name) {
+			continue
+		}
+		addresses := strings.Split(*setting.Value, ",")
+		for i, address := range addresses {
+			if host, text, err := net.SplitHostPort(address); err == nil {
+				number, _ := strconv.ParseUint(text, 10, 16)
+				port := int32(number)
+				visit(&host, &port)
+				addresses[i] = net.JoinHostPort(host, fmt.Sprint(port))
+			}
+		}
+		*setting.Value = strings.Join(addresses, ",")
+	}
 }

@@ -71,6 +71,20 @@ func TestEveryVersionOfEveryResponseWithBrokersIsRewritten(t *testing.T) {
 	}
 }
 
+func TestDiscoveredListenersAreRewrittenButOtherSettingsAreNot(t *testing.T) {
+	response := func(discovered string) []byte {
+		type settings = []kmsg.DescribeConfigsResponseResourceConfig
+		return frame((&kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{
+			{ResourceName: "dlog:listeners", Configs: settings{{Name: "http", Value: &discovered}, {Name: "https"}}},
+			{ResourceName: "fruit", Configs: settings{{Name: "http", Value: kmsg.StringPtr("a:1")}}},
+		}}).AppendTo([]byte{0, 0, 0, 7}))
+	}
+	got, _ := pass(t, requestFrame(kmsg.DescribeConfigs, 0, 7), response("a:1,b:5"))
+	if !bytes.Equal(got, response("localhost.example:2,localhost.example:6")) {
+		t.Fatalf("%q", got)
+	}
+}
+
 func TestBareTokensAndRequestsWithoutAResponseDoNotDisturbIt(t *testing.T) {
 	tokens := slices.Concat(frame([]byte("n,,n=ann,r=nonce")), frame(nil), frame([]byte("a")))
 	unanswered := bytes.Repeat(requestFrame(kmsg.Produce, 11, 1), pendingMax+5)
