@@ -9,69 +9,108 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"text/tabwriter"
 
 	"dlog/tunnel/conf"
+	"dlog/tunnel/local"
 	"dlog/tunnel/members"
 	"dlog/tunnel/store"
 	"github.com/skip2/go-qrcode"
 )
 
-func defineInit(flags *flag.FlagSet) action {
-	return defineCluster(flags).with(func(ctx context.Context, topic *store.Store, _ []string) error {
-		if err := topic.Init(ctx); err != nil {
+// printer has the options of the commands that print a peer's configuration.
+type printer struct {
+	asQR   bool
+	output string
+}
+
+func definePrinter(flags *flag.FlagSet) *printer {
+	p := &printer{}
+	flags.BoolVar(&p.asQR, "qr", false, "print a QR code for WireGuard's mobile apps")
+	flags.StringVar(&p.output, "output", "", "write to this new `FILE`, which only you can read")
+	return p
+}
+
+// print calls configure only after it has checked the options and created the file, so that a mistake adds no peer.
+func (p *printer) print(peer members.Member, private conf.Key, configure func() (conf.Config, error)) (err error) {
+	if p.asQR && (peer.Hybrid || private == conf.Key{}) {
+		return usagef("--qr needs the private key, and a peer that is not hybrid; the apps cannot use other configurations")
+	}
+	file := os.Stdout
+	if p.output != "" {
+		if file, err = local.CreateSecret(p.output); err != nil {
 			return err
 		}
-		fmt.Printf("the topic %s exists, and only super users can access it\n", store.Topic)
-		fmt.Println("its deny ACL applies to all users, so ACLs for all topics no longer cover _schemas and __mirror.*; " +
-			"grant those by name to the users of backups and mirrors")
-		return nil
-	})
+		defer func() {
+			if err = errors.Join(err, file.Close()); err != nil {
+				os.Remove(p.output)
+			}
+		}()
+	} else if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+		file.Chmod(0o600) // The shell has created the file, usually for all users to read.
+	}
+	config, err := configure()
+	if err != nil {
+		return err
+	}
+	text := config.Format()
+	if p.asQR {
+		text, err = qrText(text)
+	}
+	if err == nil {
+		_, err = file.WriteString(text)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot print the configuration of %s; remove the peer if its key is lost: %w", peer.Name, err)
+	}
+	return nil
 }
 
 func defineAdd(flags *flag.FlagSet) action {
-	var peer members.Member
+	peer, printer := members.Member{}, definePrinter(flags)
+	flags.StringVar(&peer.User, "user", "", "the `USER` as whom the peer's key authenticates (default: NAME)")
 	flags.BoolVar(&peer.Hybrid, "hybrid", false, "require ML-KEM-1024, which stock WireGuard does not support")
 	flags.Func("public-key", "the peer's own public `KEY`, so that its private key stays with it",
 		func(text string) error { return peer.PublicKey.UnmarshalText([]byte(text)) })
-	asQR := flags.Bool("qr", false, "print a QR code for WireGuard's mobile apps")
-	output := flags.String("output", "", "write to this new `FILE`, which only you can read")
-	return defineCluster(flags).with(func(ctx context.Context, topic *store.Store, operands []string) (err error) {
-		if *asQR && (peer.Hybrid || peer.PublicKey != conf.Key{}) {
-			return usagef("--qr excludes --hybrid and --public-key, because the apps cannot use such a configuration")
-		}
+	return defineCluster(flags).with(func(ctx context.Context, topic *store.Store, operands []string) error {
+		peer.Name, peer.User = operands[0], strings.TrimPrefix(cmp.Or(peer.User, operands[0]), "User:")
 		var private conf.Key
-		if peer.Name = operands[0]; peer.PublicKey == (conf.Key{}) {
+		if peer.PublicKey == (conf.Key{}) {
 			private = conf.NewKey()
 			peer.PublicKey = private.Public()
 		}
-		file := os.Stdout
-		if *output != "" { // The file is created first, so that a bad path adds no peer.
-			if file, err = createSecret(*output); err != nil {
-				return err
-			}
-			defer func() {
-				if err = errors.Join(err, file.Close()); err != nil {
-					os.Remove(*output)
-				}
-			}()
+		err := printer.print(peer, private, func() (conf.Config, error) { return addPeer(ctx, topic, peer, private) })
+		if err == nil {
+			fmt.Fprintf(os.Stderr, "added %s, whose key authenticates as User:%s\n", peer.Name, peer.User)
 		}
-		config, err := addPeer(ctx, topic, peer, private)
+		return err
+	})
+}
+
+func defineShow(flags *flag.FlagSet) action {
+	printer := definePrinter(flags)
+	keyFile := flags.String("key-from", "", "copy the private key from this configuration `FILE`; the cluster has none")
+	return defineCluster(flags).with(func(ctx context.Context, topic *store.Store, operands []string) error {
+		current, err := topic.Read(ctx)
 		if err != nil {
 			return err
 		}
-		text := config.Format()
-		if *asQR {
-			text, err = qrText(text)
+		peer, found := current.Find(operands[0])
+		if !found || peer.IsGateway() {
+			return fmt.Errorf("no peer has the name %q; see `%s list`", operands[0], program)
 		}
-		if err == nil {
-			_, err = file.WriteString(text)
+		var earlier conf.Config
+		if *keyFile != "" {
+			if earlier, err = readConfig(*keyFile); err != nil {
+				return err
+			} else if earlier.PrivateKey.Public() != peer.PublicKey {
+				return fmt.Errorf("%s does not have the private key of %s", *keyFile, peer.Name)
+			}
 		}
-		if err != nil {
-			return fmt.Errorf("%s was added, but its configuration is lost; remove it: %w", peer.Name, err)
-		}
-		fmt.Fprintf(os.Stderr, "added %s with the address %v\n", peer.Name, config.Address.Addr())
-		return nil
+		return printer.print(peer, earlier.PrivateKey, func() (conf.Config, error) {
+			return current.ConfigOf(peer, earlier.PrivateKey), current.CheckGateways(peer)
+		})
 	})
 }
 
@@ -102,15 +141,15 @@ func defineList(flags *flag.FlagSet) action {
 			return err
 		}
 		for _, reason := range current.Ignored {
-			fmt.Fprintln(os.Stderr, "dlog-tunnel:", reason)
+			fmt.Fprintln(os.Stderr, program+":", reason)
 		}
 		if *asJSON {
 			return json.NewEncoder(os.Stdout).Encode(append([]members.Member{}, current.Members...))
 		}
 		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "  name\taddress\thybrid\tendpoint\tpublic key")
+		fmt.Fprintln(table, "  name\tuser\taddress\thybrid\tendpoint\tpublic key")
 		for _, each := range current.Members {
-			fmt.Fprintf(table, "  %s\t%v\t%v\t%s\t%v\n", each.Name, each.Address, each.Hybrid,
+			fmt.Fprintf(table, "  %s\t%s\t%v\t%v\t%s\t%v\n", each.Name, cmp.Or(each.User, "-"), each.Address, each.Hybrid,
 				cmp.Or(each.Endpoint, "-"), each.PublicKey)
 		}
 		return table.Flush()
@@ -126,11 +165,11 @@ func defineRemove(flags *flag.FlagSet) action {
 				return err
 			}
 			member, found := current.Find(operands[0])
-			if !found && isRemoved {
+			if isRemoved && (!found || member.IsGateway()) { // A running gateway registers again.
 				fmt.Println("removed", operands[0])
 				return nil
 			} else if !found {
-				return fmt.Errorf("no peer or gateway has the name %q; see `dlog-tunnel list`", operands[0])
+				return fmt.Errorf("no peer or gateway has the name %q; see `%s list`", operands[0], program)
 			}
 			if err := topic.Delete(ctx, member); err != nil {
 				return err
@@ -174,7 +213,7 @@ func defineMesh(flags *flag.FlagSet) action {
 			}
 		}
 		for i, site := range sites {
-			if err := writeSecret(path(site), configs[i].Format()); err != nil {
+			if err := local.WriteSecret(path(site), configs[i].Format()); err != nil {
 				return err
 			}
 			fmt.Printf("wrote %s for the address %v\n", path(site), configs[i].Address.Addr())

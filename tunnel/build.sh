@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# build.sh DIRECTORY: writes dlog-tunnel there, and `copyright` with the licences of everything that it links.
+# build.sh DIRECTORY: writes dlog-tunnel there, and dlog-tunnel.copyright with the licences of all that it links.
 # GOOS and GOARCH select another platform.
 set -euo pipefail
 mkdir -p "${1:?usage: build.sh DIRECTORY}"
 output=$(realpath "$1")
 cd "$(dirname "${BASH_SOURCE[0]}")"
-# The set-up installs Go there if the machine's own is missing or too old.
-export CGO_ENABLED=0 PATH=$PWD/../.cache/go/bin:$PWD/../.venv/bin:$PATH
+export CGO_ENABLED=0
 go build -trimpath -buildvcs=false -ldflags='-s -w' -o "$output/dlog-tunnel$(go env GOEXE)" .
 
 shopt -s nullglob nocaseglob
@@ -20,4 +19,4 @@ shopt -s nullglob nocaseglob
     ((${#texts[@]})) || { echo "build.sh: $name has no licence file in $directory" >&2; exit 1; }
     printf '\n==== %s\n\n' "$name"
     cat "${texts[@]}"
-done >"$output/copyright"
+done >"$output/dlog-tunnel.copyright"

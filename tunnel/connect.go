@@ -9,6 +9,8 @@ import (
 	"io"
 	"log"
 	"net"
+	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -18,6 +20,7 @@ import (
 	"dlog/tunnel/conf"
 	"dlog/tunnel/forward"
 	"dlog/tunnel/link"
+	"dlog/tunnel/local"
 )
 
 const (
@@ -29,11 +32,12 @@ const (
 )
 
 type client struct {
-	stack    *link.Stack
-	link     *link.Link
-	timeout  time.Duration
-	brokers  map[string]int32 // the local port for each Kafka address in the tunnel
-	reported sync.Map
+	stack     *link.Stack
+	link      *link.Link
+	timeout   time.Duration
+	allowsAll bool
+	ports     map[string]int32 // the local port for each address in the tunnel
+	reported  sync.Map
 }
 
 type localPort struct {
@@ -42,13 +46,18 @@ type localPort struct {
 }
 
 func defineConnect(flags *flag.FlagSet) action {
-	c, firstPorts := &client{brokers: map[string]int32{}}, map[conf.Protocol]*uint{}
+	c, firstPorts := &client{ports: map[string]int32{}}, map[conf.Protocol]*uint{}
 	for protocol, port := range conf.DefaultPorts {
 		firstPorts[protocol] = flags.Uint(string(protocol)+"-port", uint(port),
 			"the local `PORT` for the first node; the other nodes follow it, and 0 selects free ports")
 	}
 	flags.DurationVar(&c.timeout, "timeout", 15*time.Second, "the `DURATION` to wait for a gateway")
+	flags.BoolVar(&c.allowsAll, "all-users", false, "let every user of this machine connect with the peer's identity")
 	return func(ctx context.Context, operands []string) error {
+		if runtime.GOOS != "linux" && !c.allowsAll {
+			return usagef("on this system, `connect` cannot identify local users, so all of them would get the peer's " +
+				"privileges; pass --all-users to accept that")
+		}
 		config, err := readConfig(operands[0])
 		if err != nil {
 			return err
@@ -85,7 +94,7 @@ func (c *client) listen(config conf.Config, next map[conf.Protocol]*uint) (ports
 		isElsewhere := func(service conf.Service) bool { return service.Address.Addr() != peer.Address() }
 		if peer.Endpoint == "" || len(peer.Services) == 0 || slices.ContainsFunc(peer.Services, isElsewhere) {
 			return nil, fmt.Errorf("the [Peer] %v needs an Endpoint, and lines such as `# DLog-Service = kafka %[1]v:9092` "+
-				"with its address, as `dlog-tunnel add` writes them", peer.Address())
+				"with its address, as `dlog tunnel add` writes them", peer.Address())
 		}
 		for _, service := range peer.Services {
 			port := next[service.Protocol]
@@ -96,9 +105,8 @@ func (c *client) listen(config conf.Config, next map[conf.Protocol]*uint) (ports
 			if *port != 0 {
 				*port++
 			}
-			if ports = append(ports, localPort{service, listener}); service.Protocol == conf.Kafka {
-				c.brokers[service.Address.String()] = int32(listener.Addr().(*net.TCPAddr).Port)
-			}
+			ports = append(ports, localPort{service, listener})
+			c.ports[service.Address.String()] = int32(listener.Addr().(*net.TCPAddr).Port)
 		}
 	}
 	return ports, nil
@@ -126,22 +134,40 @@ func (c *client) awaitGateway(ctx context.Context, gateways []conf.Peer) error {
 
 func (c *client) serve(port localPort) {
 	for {
-		local, err := port.Accept()
+		accepted, err := port.Accept()
 		if err != nil { // The usual cause is a lack of file descriptors, which passes.
 			log.Print("warning: ", err)
 			time.Sleep(time.Second)
 			continue
 		}
 		go func() {
-			defer local.Close()
-			if err := c.forward(local.(*net.TCPConn), port.Service); err != nil {
+			defer accepted.Close()
+			if err := c.forward(accepted.(*net.TCPConn), port.Service); err != nil {
 				log.Printf("warning: %s at %v: %v", port.Protocol, port.Address, err)
 			}
 		}()
 	}
 }
 
-func (c *client) forward(local forward.Stream, service conf.Service) error {
+// checkUser keeps other users of this machine from acting with the peer's identity.
+func (c *client) checkUser(accepted *net.TCPConn) error {
+	if c.allowsAll {
+		return nil
+	}
+	uid, err := local.Owner(accepted)
+	if err == nil && uid != os.Geteuid() {
+		err = fmt.Errorf("it belongs to the user id %d", uid)
+	}
+	return err
+}
+
+func (c *client) forward(accepted *net.TCPConn, service conf.Service) error {
+	if err := c.checkUser(accepted); err != nil {
+		if err != net.ErrClosed {
+			c.warnOnce(fmt.Sprintf("rejected a local connection: %v; --all-users disables this check", err))
+		}
+		return nil
+	}
 	session := c.link.Session(service.Address.Addr())
 	if session == nil {
 		return errors.New("the tunnel is closed until the key exchange succeeds")
@@ -150,39 +176,38 @@ func (c *client) forward(local forward.Stream, service conf.Service) error {
 	defer cancel()
 	remote, err := c.stack.Dial(dialing, service.Address)
 	if err != nil {
-		return fmt.Errorf("%w; check that the gateway runs and forwards this port, and that the peer was not removed", err)
+		return fmt.Errorf("%w; check that the gateway runs, and that the peer was not removed", err)
 	}
 	requests, responses := forward.Copier(forward.Copy), forward.Copier(forward.Copy)
 	if service.Protocol == conf.Kafka {
-		rewriter := &advertise.Rewriter{Map: c.localBroker}
+		rewriter := &advertise.Rewriter{Map: c.localAddress}
 		requests, responses = c.unlessTLS(rewriter.Requests), rewriter.Responses
 	}
-	if err := forward.Splice(session, local, remote, requests, responses); errors.As(err, new(advertise.FormatError)) {
+	if err := forward.Splice(session, accepted, remote, requests, responses); errors.As(err, new(advertise.FormatError)) {
 		return err
 	}
 	return nil
 }
 
-// unlessTLS rejects Kafka over TLS, whose client would connect to the brokers' addresses outside the tunnel.
+// unlessTLS rejects Kafka over TLS with a message, because the node's listener has no TLS.
 func (c *client) unlessTLS(copier forward.Copier) forward.Copier {
 	return func(to io.Writer, from io.Reader) error {
 		buffered := bufio.NewReaderSize(from, 32<<10)
 		if first, _ := buffered.Peek(1); len(first) == 1 && first[0] == tlsHandshake {
-			c.warnOnce("a Kafka client uses TLS, which hides the brokers' addresses from `connect`; use SASL without " +
-				"TLS, or a WireGuard interface")
+			c.warnOnce("a Kafka client uses TLS, but the tunnel already encrypts and authenticates; use PLAINTEXT")
 			return errors.ErrUnsupported
 		}
 		return copier(to, buffered)
 	}
 }
 
-func (c *client) localBroker(host string, port int32) (string, int32) {
+func (c *client) localAddress(host string, port int32) (string, int32) {
 	advertised := net.JoinHostPort(host, strconv.Itoa(int(port)))
-	if local, found := c.brokers[advertised]; found {
-		return localHost, local
+	if mapped, found := c.ports[advertised]; found {
+		return localHost, mapped
 	}
-	c.warnOnce("a node advertises " + advertised + ", which is not in this configuration; its listener must advertise " +
-		"a gateway's address in the tunnel, and a newer gateway needs a new configuration")
+	c.warnOnce("a node advertises " + advertised + ", which is not in this configuration; print it again with " +
+		"`dlog tunnel show`, and check that the node has a gateway")
 	return unreachableHost, port
 }
 

@@ -22,7 +22,7 @@ func defineUp(flags *flag.FlagSet) action {
 	chosen := flags.String("interface", "", "the interface's `NAME`, if it is not the file's name without .conf")
 	return func(ctx context.Context, operands []string) error {
 		if runtime.GOOS != "linux" {
-			return errors.New("`up` needs Linux; use `dlog-tunnel connect`, or WireGuard's own app")
+			return errors.New("`up` needs Linux; use `connect`, or WireGuard's own app")
 		}
 		config, err := readConfig(operands[0])
 		if err != nil {
@@ -35,7 +35,7 @@ func defineUp(flags *flag.FlagSet) action {
 		device, err := tun.CreateTUN(name, config.MTU)
 		if err != nil {
 			return fmt.Errorf("cannot create the interface %s: %w; it needs CAP_NET_ADMIN, /dev/net/tun and a name of at "+
-				"most 15 bytes, but `dlog-tunnel connect` needs none of these", name, err)
+				"most 15 bytes, but `connect` needs none of these", name, err)
 		}
 		tunnel, err := link.Open(config, device, false)
 		if err != nil {

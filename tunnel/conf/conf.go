@@ -21,7 +21,8 @@ const (
 	DefaultMTU     = 1280
 	MTUMin, MTUMax = 576, 9000
 	// DefaultKeyLifetime is Rosenpass's REJECT_AFTER_TIME, and WireGuard's.
-	DefaultKeyLifetime = 180 * time.Second
+	DefaultKeyLifetime    = 180 * time.Second
+	KeyLifetimeSecondsMax = 3600
 	// KeepaliveSeconds keeps a NAT mapping open, as recommended in wg(8).
 	KeepaliveSeconds = 25
 	// Stock tools can ignore the settings with this prefix, and still connect.
@@ -100,6 +101,7 @@ type Interface struct {
 // Peer is a remote end. The first of AllowedIPs is its own address.
 type Peer struct {
 	Name                    string // It is written as a comment, and not read.
+	User                    string // Only a gateway knows it.
 	PublicKey, PresharedKey Key
 	AllowedIPs              []netip.Prefix
 	Endpoint                string
@@ -241,7 +243,7 @@ func (i *Interface) set(name, value string) (err error) {
 	case "mtu":
 		i.MTU, err = number(value, MTUMin, MTUMax)
 	case "keylifetime":
-		parsed, err = number(value, 1, 3600)
+		parsed, err = number(value, 1, KeyLifetimeSecondsMax)
 		i.KeyLifetime = time.Duration(parsed) * time.Second
 	case "hopports":
 		i.HopPorts, err = number(value, 0, HopPortsMax)

@@ -33,12 +33,20 @@ type Link struct {
 	self          conf.Interface
 	data, control wireGuard
 	hopping       *hoppingBind // It is nil without port hopping.
+	stack         *Stack       // It is nil for a TUN device.
 	controlStack  *Stack
 	warnings      rate.Sometimes
 	diagnosed     sync.Map // the *peer for each endpoint that Check has tested
 
-	mutex sync.Mutex
-	peers map[netip.Addr]*peer
+	mutex               sync.Mutex
+	peers               map[netip.Addr]*peer
+	exchanges, expiries int64
+}
+
+// Session is the time in which one key has an address. Its context ends when the tunnel closes or the peer changes.
+type Session struct {
+	context.Context
+	User string
 }
 
 type peer struct {
@@ -46,7 +54,7 @@ type peer struct {
 	endpoint netip.AddrPort
 	life     context.Context // It ends when the peer is removed.
 	remove   context.CancelFunc
-	session  context.Context // It is nil while the peer is not in the data device.
+	session  *Session // It is nil while the peer is not in the data device.
 	end      context.CancelFunc
 	expiry   *time.Timer
 	// exchanging serializes a responder's exchanges.
@@ -64,6 +72,7 @@ func Open(config conf.Config, packets tun.Device, offersMLKEM bool) (l *Link, er
 		offersMLKEM, hops = offersMLKEM || each.Exchange.IsMLKEM(), hops || each.HopPorts > 1
 	}
 	l = &Link{self: self, peers: map[netip.Addr]*peer{}, warnings: rate.Sometimes{Interval: time.Second}}
+	l.stack, _ = packets.(*Stack)
 	bind := conn.NewDefaultBind()
 	if hops {
 		l.hopping = newHoppingBind(self.HopPorts)
@@ -93,6 +102,10 @@ func (l *Link) newDevice(packets tun.Device, bind conn.Bind, port uint16) (wireG
 			l.warnings.Do(func() { log.Print("warning: WireGuard: ", text) })
 		}
 	}}
+	if l.stack != nil {
+		// wireguard-go watches routes if it recognizes its own type of bind. That needs netlink, which dlog.service forbids.
+		bind = struct{ conn.Bind }{bind}
+	}
 	created, err := newWireGuard(l.self, packets, bind, logger)
 	if err != nil {
 		created.Close()
@@ -121,9 +134,9 @@ func (l *Link) Close() {
 // Failed is closed if the packet device fails, for example because it was deleted.
 func (l *Link) Failed() <-chan struct{} { return l.data.Wait() }
 
-// Session returns a context that ends when the tunnel to this address closes, or nil if it is closed now. WireGuard
-// drops packets with another peer's source address, so the address identifies the peer.
-func (l *Link) Session(address netip.Addr) context.Context {
+// Session returns nil if the tunnel to this address is closed. WireGuard drops packets with another peer's source
+// address, so the address identifies the peer.
+func (l *Link) Session(address netip.Addr) *Session {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if p := l.peers[address]; p != nil {
@@ -149,6 +162,7 @@ func (l *Link) SetPeers(peers []conf.Peer) error {
 		}
 	}
 	if len(removed) > 0 {
+		l.resetConnections(removed)
 		time.Sleep(resetGrace)
 	}
 	for _, p := range removed {
@@ -164,6 +178,19 @@ func (l *Link) SetPeers(peers []conf.Peer) error {
 		}
 	}
 	return nil
+}
+
+// resetConnections also reaches closed connections with unsent data, which the next peer with the address would receive.
+func (l *Link) resetConnections(peers []*peer) {
+	addresses := map[netip.Addr]bool{}
+	for _, p := range peers {
+		addresses[p.Address()] = true
+	}
+	for _, each := range []*Stack{l.stack, l.controlStack} {
+		if each != nil {
+			each.reset(addresses)
+		}
+	}
 }
 
 func (l *Link) add(p *peer) error {
@@ -217,7 +244,8 @@ func (l *Link) openTunnel(p *peer, key conf.Key) error {
 	if p.session != nil { // The endpoint is left alone, because the peer may have roamed.
 		return l.data.IpcSet(settings(conf.Peer{PublicKey: p.PublicKey}, netip.AddrPort{}, key))
 	}
-	p.session, p.end = context.WithCancel(p.life)
+	p.session = &Session{User: p.User}
+	p.session.Context, p.end = context.WithCancel(p.life)
 	return l.data.IpcSet(settings(p.Peer, p.endpoint, key))
 }
 

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +14,9 @@ import (
 	"dlog/tunnel/conf"
 	"dlog/tunnel/hybrid"
 	"golang.zx2c4.com/wireguard/device"
+	"golang.zx2c4.com/wireguard/tun/tuntest"
+	"gvisor.dev/gvisor/pkg/tcpip/header"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 )
 
 const patience = 4 * time.Minute
@@ -103,5 +107,47 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 	})
 	if time.Since(start) < 9*exchangeGap {
 		t.Fatal("the responder does not limit the rate of exchanges")
+	}
+}
+
+func TestAChangedPeerLosesItsSessionAndItsUnsentData(t *testing.T) {
+	accepted := make(chan *Conn)
+	client, _, server := connected(t, func(netip.Addr, uint16) func(*Conn) {
+		return func(c *Conn) {
+			c.Write([]byte("for ann"))
+			c.Close()
+			accepted <- c
+		}
+	}, func(segment header.TCP) bool { return len(segment.Payload()) == 0 })
+	unused, _ := NewStack(gateway.Addr(), conf.DefaultMTU, nil)
+	l, err := Open(conf.Config{Interface: conf.Interface{PrivateKey: conf.NewKey()}}, unused, false)
+	must(t, err)
+	defer l.Close()
+	l.stack = server
+	peer := conf.Peer{User: "ann", PublicKey: conf.NewKey().Public(),
+		AllowedIPs: []netip.Prefix{netip.MustParsePrefix("10.0.0.2/32")}}
+	must(t, l.SetPeers([]conf.Peer{peer}))
+	_, err = client.Dial(t.Context(), gateway)
+	must(t, err)
+	closed, first := <-accepted, l.Session(peer.Address())
+	peer.User = "bob"
+	must(t, l.SetPeers([]conf.Peer{peer}))
+	if first.Err() == nil || first.User != "ann" || l.Session(peer.Address()).User != "bob" {
+		t.Fatal("the session has outlived its user")
+	}
+	if state := tcp.EndpointState(closed.endpoint.State()); state != tcp.StateError && state != tcp.StateClose {
+		t.Fatal("the connection still retransmits:", state)
+	}
+}
+
+func TestPaddingIsZerosAndEndsAtTheMTU(t *testing.T) {
+	source := tuntest.NewChannelTUN()
+	for size, padded := range map[int]int{1: 256, 256: 256, 257: 512, 1030: 1100, 1200: 1200} {
+		go func() { source.Outbound <- bytes.Repeat([]byte{1}, size) }()
+		buffer, sizes := bytes.Repeat([]byte{2}, 2000), []int{0}
+		paddedPackets{source.TUN(), 256, 1100}.Read([][]byte{buffer}, sizes, 16)
+		if sizes[0] != padded || bytes.Count(buffer[16:16+padded], []byte{0}) != padded-size {
+			t.Error(size, sizes)
+		}
 	}
 }

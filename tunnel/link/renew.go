@@ -21,6 +21,9 @@ const (
 	retryInterval = 250 * time.Millisecond
 	// Several exchanges can fail before a key expires, and a restarted responder gets a key soon.
 	exchangesPerLifetime = 6
+	// Rosenpass renews a key after 120 to 130 seconds, and overwrites a stale one with random bytes after 180. That looks
+	// like a renewal, so the tunnel must close before it.
+	rosenpassLifetimeMax = 170 * time.Second
 )
 
 // install opens the peer's tunnel with this key, and closes it after the lifetime unless another key follows.
@@ -32,11 +35,11 @@ func (l *Link) install(p *peer, key conf.Key, lifetime time.Duration) {
 	}
 	wasClosed := p.session == nil
 	if err := l.openTunnel(p, key); err != nil {
-		log.Printf("closed the tunnel to %v: cannot set its key: %v", p, err)
+		log.Printf("warning: closed the tunnel to %v: cannot set its key: %v", p, err)
 		l.closeTunnel(p)
 		return
 	}
-	if wasClosed {
+	if l.exchanges++; wasClosed {
 		log.Printf("opened the tunnel to %v with a post-quantum key", p)
 	}
 	if p.expiry != nil {
@@ -48,7 +51,9 @@ func (l *Link) install(p *peer, key conf.Key, lifetime time.Duration) {
 		defer l.mutex.Unlock()
 		if p.expiry == timer && p.session != nil {
 			l.closeTunnel(p)
-			log.Printf("closed the tunnel to %v: its post-quantum key was not renewed in %v", p, l.self.KeyLifetime)
+			l.expiries++
+			log.Printf("warning: closed the tunnel to %v: its post-quantum key was not renewed in %v", p,
+				lifetime.Round(time.Second))
 		}
 	})
 	p.expiry = timer
@@ -103,7 +108,7 @@ func (l *Link) acceptExchange(from netip.Addr, port uint16) func(*Conn) {
 		stream.SetDeadline(time.Now().Add(exchangeTimeout))
 		ends := hybrid.Ends{Initiator: p.PublicKey, Responder: l.self.PrivateKey.Public(), Preshared: p.PresharedKey}
 		if err := hybrid.Respond(stream, ends, func(key conf.Key) { l.install(p, key, l.self.KeyLifetime) }); err != nil {
-			l.warnings.Do(func() { log.Printf("the key exchange with %v failed: %v", p, err) })
+			l.warnings.Do(func() { log.Printf("warning: the key exchange with %v failed: %v", p, err) })
 		}
 		pause(p.life, exchangeGap)
 	}
@@ -113,14 +118,15 @@ func (l *Link) acceptExchange(from netip.Addr, port uint16) func(*Conn) {
 func (l *Link) followKeyFile(p *peer) {
 	var installed conf.Key
 	var reported string
+	lifetime := min(l.self.KeyLifetime, rosenpassLifetimeMax)
 	for ; p.life.Err() == nil; pause(p.life, retryInterval) {
 		key, age, err := readKeyFile(p.KeyFile)
-		if err == nil && key != installed && age >= l.self.KeyLifetime {
+		if err == nil && key != installed && age >= lifetime {
 			err = errors.New("it is older than KeyLifetime; check that Rosenpass is running")
 		}
 		if err == nil && key != installed {
 			installed, reported = key, ""
-			l.install(p, key, l.self.KeyLifetime-max(age, 0))
+			l.install(p, key, lifetime-max(age, 0))
 		} else if err != nil && err.Error() != reported {
 			reported = err.Error()
 			log.Printf("no new key for %v in %s: %v", p, p.KeyFile, err)

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -45,6 +46,8 @@ type Stack struct {
 	stop     context.CancelFunc
 	accept   Acceptor
 	warnings rate.Sometimes
+	// Rejected counts the connections that were not served. A handler adds its own.
+	Rejected, receivedBytes, sentBytes atomic.Int64
 
 	mutex       sync.Mutex
 	connections map[netip.Addr]int
@@ -125,6 +128,7 @@ func (s *Stack) serve(request *tcp.ForwarderRequest) {
 		})
 	}
 	if handle == nil {
+		s.Rejected.Add(1)
 		request.Complete(true)
 		return
 	}
@@ -139,6 +143,18 @@ func (s *Stack) serve(request *tcp.ForwarderRequest) {
 		switch tcp.EndpointState(endpoint.State()) {
 		case tcp.StateTimeWait, tcp.StateClose, tcp.StateError:
 			return
+		}
+	}
+}
+
+// reset aborts all connections with these peers, in any state.
+func (s *Stack) reset(peers map[netip.Addr]bool) {
+	for _, each := range s.stack.RegisteredEndpoints() {
+		if endpoint, isTCP := each.(*tcp.Endpoint); isTCP {
+			remote := endpoint.Info().(*stack.TransportEndpointInfo).ID.RemoteAddress
+			if address, _ := netip.AddrFromSlice(remote.AsSlice()); peers[address] {
+				endpoint.Abort()
+			}
 		}
 	}
 }
@@ -205,6 +221,7 @@ func (s *Stack) Read(buffers [][]byte, sizes []int, offset int) (count int, err 
 			sizes[count] += copy(buffers[count][offset+sizes[count]:], part)
 		}
 		packet.DecRef()
+		s.sentBytes.Add(int64(sizes[count]))
 		if count++; count == len(buffers) {
 			break
 		}
@@ -215,6 +232,7 @@ func (s *Stack) Read(buffers [][]byte, sizes []int, offset int) (count int, err 
 func (s *Stack) Write(buffers [][]byte, offset int) (int, error) {
 	for _, each := range buffers {
 		packet := stack.NewPacketBuffer(stack.PacketBufferOptions{Payload: buffer.MakeWithData(each[offset:])})
+		s.receivedBytes.Add(int64(len(each) - offset))
 		s.packets.InjectInbound(ipv4.ProtocolNumber, packet)
 		packet.DecRef()
 	}

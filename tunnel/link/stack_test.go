@@ -13,7 +13,7 @@ var gateway = netip.MustParseAddrPort("10.0.0.1:7")
 
 // connected returns two clients of a gateway, with the addresses 10.0.0.2 and 10.0.0.3. The first receives only the
 // packets that pass.
-func connected(t *testing.T, accept Acceptor, passes func(header.TCP) bool) (hostile, other *Stack) {
+func connected(t *testing.T, accept Acceptor, passes func(header.TCP) bool) (hostile, other, server *Stack) {
 	var stacks [3]*Stack
 	for i := range stacks {
 		var err error
@@ -34,12 +34,12 @@ func connected(t *testing.T, accept Acceptor, passes func(header.TCP) bool) (hos
 			}
 		}()
 	}
-	return stacks[1], stacks[2]
+	return stacks[1], stacks[2], stacks[0]
 }
 
 func TestHalfOpenConnectionsCountTowardsTheirPeersLimit(t *testing.T) {
 	var accepted, resets atomic.Int32
-	hostile, other := connected(t, func(netip.Addr, uint16) func(*Conn) {
+	hostile, other, _ := connected(t, func(netip.Addr, uint16) func(*Conn) {
 		accepted.Add(1)
 		return func(c *Conn) { c.Close() }
 	}, func(segment header.TCP) bool {
@@ -63,7 +63,7 @@ func TestHalfOpenConnectionsCountTowardsTheirPeersLimit(t *testing.T) {
 
 func TestAClosedConnectionCountsUntilItsDataIsDelivered(t *testing.T) {
 	closed := make(chan struct{}, 2*connectionsPerPeerMax)
-	hostile, _ := connected(t, func(netip.Addr, uint16) func(*Conn) {
+	hostile, _, _ := connected(t, func(netip.Addr, uint16) func(*Conn) {
 		return func(c *Conn) {
 			c.Write(make([]byte, 100))
 			c.Close()

@@ -13,12 +13,17 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"dlog/tunnel/conf"
 )
 
 const (
-	version = 1
+	version      = 2
+	userBytesMax = 255
 	// Gateways have the addresses A.B.0.1 to A.B.0.254 of a /16 network, and peers A.B.1.1 to A.B.254.254.
 	hostsPerBlock = 254
 	peersMax      = hostsPerBlock * hostsPerBlock
@@ -26,15 +31,25 @@ const (
 
 var namePattern = regexp.MustCompile(`^[a-zA-Z0-9][\w.@-]{0,63}$`)
 
-// Member is a gateway if it has an Endpoint, and otherwise a peer. It contains no secret.
+var gatewayPattern = regexp.MustCompile(`^node-\d+$`)
+
+// GatewayName returns the name of a node's gateway.
+func GatewayName(node int32) string { return fmt.Sprint("node-", node) }
+
+// Member is a gateway if it has an Endpoint, and otherwise a peer. It contains no private key.
 type Member struct {
 	Name      string     `json:"name"`
 	PublicKey conf.Key   `json:"public_key"`
 	Address   netip.Addr `json:"address"`
+	User      string     `json:"user,omitempty"`
 	// Hybrid means that a peer must use ML-KEM, or that a gateway offers it.
 	Hybrid   bool           `json:"hybrid,omitempty"`
 	Endpoint string         `json:"endpoint,omitempty"`
 	Services []conf.Service `json:"services,omitempty"`
+	// A gateway publishes the options that its peers must match. Obfuscation is the seed of the parameters.
+	Obfuscation        conf.Key `json:"obfuscation,omitzero"`
+	HopPorts           int      `json:"hop_ports,omitempty"`
+	KeyLifetimeSeconds int      `json:"key_lifetime_s,omitempty"`
 }
 
 type stored struct {
@@ -44,7 +59,16 @@ type stored struct {
 
 func (m Member) IsGateway() bool { return m.Endpoint != "" }
 
-// Encode returns the value of the member's record, whose key is the public key in base64.
+// RecordKey identifies a gateway by its node, so that a new key replaces the old one. It identifies a peer by its key,
+// so that concurrent commands cannot replace each other's peers.
+func (m Member) RecordKey() string {
+	if m.IsGateway() {
+		return m.Name
+	}
+	return m.PublicKey.String()
+}
+
+// Encode returns the value of the member's record.
 func (m Member) Encode() []byte {
 	value, err := json.Marshal(stored{version, m})
 	if err != nil {
@@ -58,6 +82,9 @@ func (m Member) Validate() error {
 	if !namePattern.MatchString(m.Name) {
 		return fmt.Errorf("invalid name %q: use up to 64 letters, digits, '.', '@', '-' and '_'", m.Name)
 	}
+	if gatewayPattern.MatchString(m.Name) != m.IsGateway() {
+		return fmt.Errorf("invalid name %q: gateways, and only gateways, are named node-ID", m.Name)
+	}
 	if !m.Address.Is4() || !m.Address.IsGlobalUnicast() || m.IsGateway() != (m.Address.As4()[2] == 0) ||
 		m.Address.As4()[3] == 0 || m.Address.As4()[3] > hostsPerBlock {
 		return fmt.Errorf("invalid address %v: gateways, and only gateways, have A.B.0.1 to A.B.0.254, "+
@@ -69,10 +96,19 @@ func (m Member) Validate() error {
 		}
 	}
 	if !m.IsGateway() {
-		return nil
+		return validateUser(m.User)
 	}
-	_, _, err := conf.SplitEndpoint(m.Endpoint)
-	return err
+	_, port, err := conf.SplitEndpoint(m.Endpoint)
+	return cmp.Or(err, conf.CheckHopPorts(port, m.HopPorts))
+}
+
+func validateUser(name string) error {
+	if name == "" || len(name) > userBytesMax || name == "ANONYMOUS" || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, unicode.IsControl) {
+		return fmt.Errorf("invalid user %.300q: use 1 to 255 bytes of UTF-8 without control characters, and not "+
+			"ANONYMOUS", name)
+	}
+	return nil
 }
 
 // Record is a record of the topic. A nil Value is a tombstone.
@@ -96,18 +132,18 @@ func Fold(records []Record, end int64) Table {
 			delete(latest, string(record.Key))
 		}
 	}
-	table, names, addresses := Table{End: end}, map[string]bool{}, map[netip.Addr]bool{}
+	table, taken := Table{End: end}, map[any]bool{}
 	byOffset := func(a, b Record) int { return cmp.Compare(a.Offset, b.Offset) }
 	for _, record := range slices.SortedFunc(maps.Values(latest), byOffset) {
 		member, err := decode(record)
-		if err == nil && (names[member.Name] || addresses[member.Address]) {
-			err = fmt.Errorf("an earlier record has the name %s or the address %v", member.Name, member.Address)
+		if err == nil && (taken[member.Name] || taken[member.Address] || taken[member.PublicKey]) {
+			err = fmt.Errorf("an earlier record has the name, address or public key of %s", member.Name)
 		}
 		if err != nil {
 			table.Ignored = append(table.Ignored, fmt.Errorf("the record at offset %d is ignored: %w", record.Offset, err))
 			continue
 		}
-		names[member.Name], addresses[member.Address] = true, true
+		taken[member.Name], taken[member.Address], taken[member.PublicKey] = true, true, true
 		table.Members = append(table.Members, member)
 	}
 	slices.SortFunc(table.Members, func(a, b Member) int { return a.Address.Compare(b.Address) })
@@ -121,10 +157,10 @@ func decode(record Record) (Member, error) {
 	}
 	// A later version may restrict the peer in a way that this one would not enforce.
 	if value.Version != version {
-		return Member{}, fmt.Errorf("it has version %d; upgrade dlog-tunnel", value.Version)
+		return Member{}, fmt.Errorf("it has version %d, and this program reads version %d", value.Version, version)
 	}
-	if value.PublicKey == (conf.Key{}) || value.PublicKey.String() != string(record.Key) {
-		return Member{}, errors.New("its key is not its public key")
+	if value.PublicKey == (conf.Key{}) || value.RecordKey() != string(record.Key) {
+		return Member{}, errors.New("its key does not match its value")
 	}
 	return value.Member, value.Validate()
 }
@@ -148,28 +184,37 @@ func (t Table) gateways() []Member {
 	return slices.DeleteFunc(slices.Clone(t.Members), func(each Member) bool { return !each.IsGateway() })
 }
 
-// Admit checks a new member against the others. Only a gateway may replace its own record.
-func (t Table) Admit(member Member) error {
-	if err := member.Validate(); err != nil {
-		return err
-	}
+// Displaced returns the gateways that must be removed before this one registers, because they have its address or key.
+// It fails if such a member is a peer, or belongs to one of the running nodes.
+func (t Table) Displaced(gateway Member, running []int32) (obsolete []Member, err error) {
 	for _, other := range t.Members {
-		var shared string
-		switch network, _ := other.Address.Prefix(16); {
-		case other.PublicKey == member.PublicKey && other.IsGateway() && member.IsGateway():
-			continue
-		case !network.Contains(member.Address):
-			return fmt.Errorf("%v is outside the tunnel's network, which is %v", member.Address, network)
-		case other.Name == member.Name:
-			shared = "name"
-		case other.PublicKey == member.PublicKey:
-			shared = "public key"
-		case other.Address == member.Address:
-			shared = "address"
-		default:
+		if other.Name == gateway.Name || other.Address != gateway.Address && other.PublicKey != gateway.PublicKey {
 			continue
 		}
-		return fmt.Errorf("%s already has this %s; use another, or run `dlog-tunnel remove %[1]s`", other.Name, shared)
+		if !other.IsGateway() || slices.ContainsFunc(running, func(id int32) bool { return GatewayName(id) == other.Name }) {
+			return nil, fmt.Errorf("%s has the address or key of %s; give each node its own wireguard.address and "+
+				"tunnel.key, or run `dlog tunnel remove %[1]s`", other.Name, gateway.Name)
+		}
+		obsolete = append(obsolete, other)
+	}
+	return obsolete, nil
+}
+
+// CheckGateways verifies that one configuration lets the peer reach all gateways.
+func (t Table) CheckGateways(peer Member) error {
+	gateways := t.gateways()
+	if len(gateways) == 0 {
+		return errors.New("the cluster has no gateway; start a node with --wireguard HOST:PORT, and check its log")
+	}
+	const advice = "on all nodes, and run `dlog tunnel remove` for retired gateways"
+	for _, gateway := range gateways {
+		if peer.Hybrid && !gateway.Hybrid {
+			return fmt.Errorf("%s does not offer ML-KEM; set wireguard.hybrid %s", gateway.Name, advice)
+		}
+		if gateway.Obfuscation != gateways[0].Obfuscation {
+			return fmt.Errorf("the obfuscation of %s and %s differs; use the same wireguard.obfuscation %s",
+				gateways[0].Name, gateway.Name, advice)
+		}
 	}
 	return nil
 }
@@ -177,32 +222,29 @@ func (t Table) Admit(member Member) error {
 // Place gives a new peer an address, and checks it. The search starts at the topic's end offset, so a removed peer's
 // address is not reused while a gateway may still have connections from it.
 func (t Table) Place(peer Member) (Member, error) {
-	gateways := t.gateways()
-	if len(gateways) == 0 {
-		return peer, errors.New("the cluster has no gateway; start `dlog-tunnel serve` first")
-	}
-	for _, gateway := range gateways {
-		if peer.Hybrid && !gateway.Hybrid {
-			return peer, fmt.Errorf("%s does not offer ML-KEM; start it with --hybrid", gateway.Name)
-		}
+	if err := t.CheckGateways(peer); err != nil {
+		return peer, err
 	}
 	used := map[netip.Addr]bool{}
-	for _, member := range t.Members {
-		used[member.Address] = true
+	for _, other := range t.Members {
+		if used[other.Address] = true; other.Name == peer.Name || other.PublicKey == peer.PublicKey {
+			return peer, fmt.Errorf("%s already has this name or public key; use another, or run `dlog tunnel remove %[1]s`",
+				other.Name)
+		}
 	}
-	bytes := gateways[0].Address.As4()
+	bytes := t.gateways()[0].Address.As4()
 	for step := range int64(peersMax) {
 		slot := (t.End + step) % peersMax
 		bytes[2], bytes[3] = byte(1+slot/hostsPerBlock), byte(1+slot%hostsPerBlock)
 		if peer.Address = netip.AddrFrom4(bytes); !used[peer.Address] {
-			return peer, t.Admit(peer)
+			return peer, peer.Validate()
 		}
 	}
 	return peer, fmt.Errorf("the tunnel has %d peers, which is the limit", peersMax)
 }
 
 func (m Member) asPeer() conf.Peer {
-	return conf.Peer{Name: m.Name, PublicKey: m.PublicKey, Endpoint: m.Endpoint, Services: m.Services,
+	return conf.Peer{Name: m.Name, PublicKey: m.PublicKey, User: m.User,
 		AllowedIPs: []netip.Prefix{netip.PrefixFrom(m.Address, 32)}}
 }
 
@@ -212,8 +254,12 @@ func (t Table) ConfigOf(peer Member, private conf.Key) conf.Config {
 	config := conf.Config{Interface: conf.Interface{PrivateKey: private, Address: address, MTU: conf.DefaultMTU}}
 	for _, gateway := range t.gateways() {
 		remote := gateway.asPeer()
+		remote.Endpoint, remote.Services, remote.HopPorts = gateway.Endpoint, gateway.Services, gateway.HopPorts
+		config.Obfuscate(gateway.Obfuscation)
 		if remote.Keepalive = conf.KeepaliveSeconds; peer.Hybrid {
 			remote.Exchange = conf.Initiator
+			lifetime := time.Duration(gateway.KeyLifetimeSeconds) * time.Second
+			config.KeyLifetime = min(lifetime, cmp.Or(config.KeyLifetime, lifetime))
 		}
 		config.Peers = append(config.Peers, remote)
 	}

@@ -10,16 +10,16 @@ import (
 )
 
 func member(name, address string) Member {
-	return Member{Name: name, PublicKey: conf.NewKey().Public(), Address: netip.MustParseAddr(address)}
+	return Member{Name: name, User: "ann", PublicKey: conf.NewKey().Public(), Address: netip.MustParseAddr(address)}
 }
 
 func gateway(address string) Member {
-	created := member("gateway-"+address, address)
+	created := member("node-"+strings.Split(address, ".")[3], address)
 	created.Endpoint = "a.example:51820"
 	return created
 }
 
-func put(m Member) Record       { return Record{Key: []byte(m.PublicKey.String()), Value: m.Encode()} }
+func put(m Member) Record       { return Record{Key: []byte(m.RecordKey()), Value: m.Encode()} }
 func tombstone(m Member) Record { return Record{Key: put(m).Key} }
 
 func fold(records ...Record) Table {
@@ -42,8 +42,9 @@ func TestTheEarlierRecordWinsAConflict(t *testing.T) {
 
 func TestAnInvalidRecordAdmitsNobodyAndReplacesTheEarlierOne(t *testing.T) {
 	peer := member("a", "10.77.1.1")
-	for old, new := range map[string]string{`"version":1`: `"version":2`, "10.77.1.1": "10.77.0.1", "10.77": "127.0",
-		peer.PublicKey.String(): conf.NewKey().String(), `"a"`: `"a\nPostUp"`, "{": "["} {
+	for old, new := range map[string]string{`"version":2`: `"version":1`, "10.77.1.1": "10.77.0.1", "10.77": "127.0",
+		peer.PublicKey.String(): conf.NewKey().String(), `"a"`: `"a\nPostUp"`, "{": "[",
+		`"ann"`: `""`, `ann"`: `ANONYMOUS"`, `:"ann`: `:"\u0000`, `:"a"`: `:"node-1"`} {
 		damaged := put(peer)
 		damaged.Value = bytes.Replace(damaged.Value, []byte(old), []byte(new), 1)
 		if table := fold(put(peer), damaged); len(table.Members) != 0 || len(table.Ignored) != 1 {
@@ -56,7 +57,7 @@ func TestANewPeerGetsNeitherAUsedNorAJustRemovedAddress(t *testing.T) {
 	records := []Record{put(gateway("10.9.0.1")), put(member("fixed", "10.9.1.3"))}
 	seen := map[netip.Addr]bool{netip.MustParseAddr("10.9.1.3"): true}
 	for range 200 {
-		peer, err := fold(records...).Place(Member{Name: "a", PublicKey: conf.NewKey()})
+		peer, err := fold(records...).Place(Member{Name: "a", User: "a", PublicKey: conf.NewKey()})
 		if err != nil || seen[peer.Address] {
 			t.Fatal(err, peer)
 		}
@@ -68,17 +69,36 @@ func TestAConflictingMemberIsRejected(t *testing.T) {
 	own, peer := gateway("10.77.0.1"), member("a", "10.77.1.1")
 	table := fold(put(own), put(peer))
 	for reason, candidate := range map[string]Member{
-		"this name":       {Name: "a", PublicKey: conf.NewKey()},
-		"this public key": {Name: "b", PublicKey: own.PublicKey},
-		"--hybrid":        {Name: "b", PublicKey: conf.NewKey(), Hybrid: true},
+		"this name":        {Name: "a", PublicKey: conf.NewKey()},
+		"public key":       {Name: "b", PublicKey: own.PublicKey},
+		"invalid user":     {Name: "b", PublicKey: conf.NewKey(), User: "\xff"},
+		"wireguard.hybrid": {Name: "b", PublicKey: conf.NewKey(), Hybrid: true},
 	} {
 		if _, err := table.Place(candidate); err == nil || !strings.Contains(err.Error(), reason) {
 			t.Error(reason, err)
 		}
 	}
-	own.Endpoint = "b.example:1"
-	if table.Admit(own) != nil || table.Admit(gateway("10.77.0.1")) == nil || table.Admit(gateway("10.78.0.2")) == nil {
-		t.Error("only a gateway with the same key may replace a record, and only within the network")
+}
+
+func TestAGatewayReplacesItsOwnRecordAndThoseOfStoppedNodes(t *testing.T) {
+	old, rekeyed := gateway("10.77.0.1"), gateway("10.77.0.1")
+	table := fold(put(old), put(rekeyed))
+	if obsolete, err := table.Displaced(old, []int32{1}); !table.Has(rekeyed) || obsolete != nil || err != nil {
+		t.Fatal(table, obsolete, err)
+	}
+	old.Name = "node-7"
+	if obsolete, err := table.Displaced(old, []int32{7}); len(obsolete) != 1 || err != nil {
+		t.Fatal(obsolete, err)
+	}
+	if _, err := table.Displaced(old, []int32{1, 7}); err == nil {
+		t.Fatal("a gateway takes the address of a running node")
+	}
+}
+
+func TestAPeerNeedsOneObfuscationForAllGateways(t *testing.T) {
+	first, second := gateway("10.77.0.1"), gateway("10.77.0.2")
+	if first.Obfuscation = conf.NewKey(); fold(put(first), put(second)).CheckGateways(Member{}) == nil {
+		t.Fatal("the peer would not reach one gateway")
 	}
 }
 

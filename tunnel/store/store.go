@@ -1,234 +1,106 @@
-// Package store keeps the tunnel's members in a compacted topic, and verifies that only super users can write it.
+// Package store keeps the tunnel's members in a compacted topic, and verifies that the nodes protect it.
 package store
 
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"dlog/tunnel/members"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 const (
 	Topic = "_dlog_tunnel"
-	// callerResource is DLog's DescribeConfigs resource for the client's own identity.
-	callerResource = 101
-	fetchBytes     = 4 << 20
-	topicBytesMax  = 256 << 20
-	retryInterval  = 200 * time.Millisecond
+	// marker is a topic setting that nodes accept only when all of them restrict the topic to administrators.
+	marker        = "tunnel.peers"
+	fetchBytes    = 4 << 20
+	topicBytesMax = 256 << 20
+	retryInterval = 200 * time.Millisecond
 )
 
-// ErrUnsafe means that a user other than a super user could add peers.
-var ErrUnsafe = errors.New("the set-up is unsafe")
+var (
+	errMissing = fmt.Errorf("the topic %s does not exist; a node with --wireguard creates it", Topic)
+	errDenied  = errors.New("permission denied: managing the tunnel needs the alter privilege on the cluster")
+	errUnsafe  = fmt.Errorf("the topic %s lacks the setting %s=true or has several partitions, so its peers may be "+
+		"forged; run `dlog topic delete %[1]s`, wait until a gateway has created it again, and add the peers", Topic, marker)
+)
 
-// Config says how to reach the cluster. Bootstrap is HOST:PORT,HOST:PORT, or unix:PATH for an owner socket.
-type Config struct {
-	Bootstrap, User, Password string
-	TLS                       *tls.Config
-}
-
-// Store is a connection to the cluster. Its methods retry until their context ends.
-type Store struct{ client *kgo.Client }
-
-// Open connects, and verifies that the client is a super user.
-func Open(ctx context.Context, config Config) (*Store, error) {
-	options := []kgo.Opt{kgo.ClientID("dlog-tunnel"), kgo.DisableClientMetrics(), kgo.DefaultProduceTopic(Topic),
-		kgo.MetadataMinAge(retryInterval), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.AllowIdempotentProduceCancellation(), kgo.RequestTimeoutOverhead(5 * time.Second),
-		kgo.DialTimeout(5 * time.Second)}
-	path, isSocket := strings.CutPrefix(config.Bootstrap, "unix:")
-	if isSocket {
-		options = append(options, kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", path)
-		}))
-	} else {
-		options = append(options, kgo.SeedBrokers(strings.Split(config.Bootstrap, ",")...), kgo.DialTLSConfig(config.TLS))
-	}
-	if config.User != "" {
-		options = append(options, kgo.SASL(scram.Auth{User: config.User, Pass: config.Password}.AsSha256Mechanism()))
-	}
-	client, err := kgo.NewClient(options...)
-	if err != nil {
-		return nil, err
-	}
-	s := &Store{client}
-	if err = s.checkCaller(ctx); err == nil && isSocket {
-		err = s.checkSingleNode(ctx)
-	}
-	if err != nil {
-		client.Close()
-		return nil, fmt.Errorf("%s: %w", config.Bootstrap, err)
-	}
-	return s, nil
-}
+// IsFinal reports whether a retry cannot help.
+func IsFinal(err error) bool { return err == errMissing || err == errDenied || err == errUnsafe }
 
 // failure describes a request that has failed, or whose response lacks the requested item.
 func failure(action string, err error) error {
 	return fmt.Errorf("%s: %w", action, cmp.Or(err, errors.New("the response is incomplete")))
 }
 
-func (s *Store) Close() { s.client.Close() }
-
-func (s *Store) checkCaller(ctx context.Context) error {
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: callerResource}}
-	response, err := request.RequestWith(ctx, s.client)
-	if err != nil {
-		return fmt.Errorf("cannot connect; check --bootstrap, --admin and --tls: %w", err)
-	}
-	caller := map[string]string{}
-	for _, resource := range response.Resources {
-		for _, setting := range resource.Configs {
-			if setting.Value != nil {
-				caller[setting.Name] = *setting.Value
-			}
-		}
-	}
-	if caller["rights"] == "super user" && caller["principal"] == "User:ANONYMOUS" {
-		return fmt.Errorf("%w: super.users has User:ANONYMOUS, so clients can add peers without authentication", ErrUnsafe)
-	}
-	if caller["rights"] != "super user" && caller["rights"] != "owner" {
-		return fmt.Errorf("%q is not a super user; use --admin with a name in the nodes' super.users, or "+
-			"--bootstrap unix:DATA_DIR/dlog.sock", caller["principal"])
-	}
-	return nil
-}
-
-func (s *Store) checkSingleNode(ctx context.Context) error {
-	response, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, s.client)
-	if err == nil && len(response.Brokers) > 1 {
-		err = errors.New("an owner socket reaches only one node of this cluster; use --admin with a super user")
-	}
-	return err
-}
-
-// guard is the ACL that protects the topic. A deny ACL overrides all others, and only super users bypass it.
-var guard = kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: Topic,
-	ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Principal: "User:*", Host: "*",
-	Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeDeny}
-
-// hasACL looks for the guard, or else for any ACL.
-func (s *Store) hasACL(ctx context.Context, isGuard bool) (bool, error) {
-	request := kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, Operation: kmsg.ACLOperationAny,
-		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, PermissionType: kmsg.ACLPermissionTypeAny}
-	if isGuard {
-		request = kmsg.DescribeACLsRequest{ResourceType: guard.ResourceType, ResourceName: &guard.ResourceName,
-			ResourcePatternType: guard.ResourcePatternType, Principal: &guard.Principal, Host: &guard.Host,
-			Operation: guard.Operation, PermissionType: guard.PermissionType}
-	}
-	response, err := request.RequestWith(ctx, s.client)
-	if err != nil {
-		return false, err
-	}
-	return len(response.Resources) > 0, kerr.ErrorForCode(response.ErrorCode)
-}
-
-var (
-	errMissing   = fmt.Errorf("the topic %s does not exist; run `dlog-tunnel init`", Topic)
-	errUnguarded = fmt.Errorf("%w: no ACL denies all on the topic %s to User:*, so its peers may be forged; run "+
-		"`dlog topic delete %[2]s` and `dlog-tunnel init`, and add the peers again", ErrUnsafe, Topic)
-)
-
 // locate returns the topic's metadata if it exists and is protected.
 func (s *Store) locate(ctx context.Context) (topic kmsg.MetadataResponseTopic, err error) {
 	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(Topic)}}}
-	response, err := request.RequestWith(ctx, s.client)
+	response, err := request.RequestWith(ctx, s.metadata)
 	if err != nil || len(response.Topics) != 1 {
 		return topic, failure("cannot get the cluster's metadata", err)
 	}
-	if topic = response.Topics[0]; topic.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+	switch topic = response.Topics[0]; {
+	case topic.ErrorCode == kerr.UnknownTopicOrPartition.Code:
 		return topic, errMissing
-	} else if topic.ErrorCode != 0 {
+	case topic.ErrorCode == kerr.TopicAuthorizationFailed.Code:
+		return topic, errDenied
+	case topic.ErrorCode != 0:
 		return topic, kerr.ErrorForCode(topic.ErrorCode)
+	case len(topic.Partitions) != 1:
+		return topic, errUnsafe
 	}
-	isGuarded, err := s.hasACL(ctx, true)
-	if err == nil && !isGuarded {
-		err = errUnguarded
-	} else if err == nil && len(topic.Partitions) != 1 {
-		err = fmt.Errorf("%w: the topic %s must have one partition", ErrUnsafe, Topic)
-	}
-	return topic, err
+	return topic, s.checkMarker(ctx, topic.Partitions[0].Leader)
 }
 
-// Init creates the ACL and then the topic. It does nothing if both exist.
-func (s *Store) Init(ctx context.Context) error {
-	if _, err := s.locate(ctx); err != errMissing {
-		return err
+// checkMarker asks the leader. If that node has replaced the topic meanwhile, it rejects the fetch with the old id.
+func (s *Store) checkMarker(ctx context.Context, leader int32) error {
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: Topic, ConfigNames: []string{marker}}}}
+	response, err := request.RequestWith(ctx, s.client.Broker(int(leader)))
+	if err != nil || len(response.Resources) != 1 {
+		return failure("cannot reach the leader of the topic "+Topic, err)
 	}
-	if hasAny, err := s.hasACL(ctx, false); err != nil {
-		return err
-	} else if !hasAny {
-		return fmt.Errorf("%w: the cluster has no ACLs, so every client could add peers. Add the ACLs that your "+
-			"clients need with `dlog acl add` first, because the first ACL denies everything else", ErrUnsafe)
+	for _, setting := range response.Resources[0].Configs {
+		if setting.Name == marker && setting.Value != nil && *setting.Value == "true" {
+			return nil
+		}
 	}
-	acls, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{guard}}).RequestWith(ctx, s.client)
-	if err != nil || len(acls.Results) != 1 {
-		return failure("cannot create the ACL", err)
-	} else if err := kerr.ErrorForCode(acls.Results[0].ErrorCode); err != nil {
-		return fmt.Errorf("cannot create the ACL: %w", err)
+	return cmp.Or(kerr.ErrorForCode(response.Resources[0].ErrorCode), errUnsafe)
+}
+
+// ReadOrCreate returns the current members, and first creates the topic if it is missing.
+func (s *Store) ReadOrCreate(ctx context.Context) (current Snapshot, err error) {
+	// A node can learn of the new topic later than the controller.
+	for current, err = s.Read(ctx); err == errMissing; current, err = s.Read(ctx) {
+		if err := s.createTopic(ctx); err != nil {
+			return current, err
+		}
+		time.Sleep(retryInterval / 4)
 	}
-	if err := s.createTopic(ctx); err != nil {
-		// Another client may have created and written the topic just before the ACL took effect. With the ACL, all
-		// commands would trust that topic.
-		return errors.Join(err, s.deleteGuard(ctx))
-	}
-	return retry(ctx, func() error {
-		_, err := s.read(ctx, Snapshot{}, 0)
-		return err
-	}, nil)
+	return current, err
 }
 
 func (s *Store) createTopic(ctx context.Context) error {
 	request := kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{
 		Topic: Topic, NumPartitions: 1, ReplicationFactor: -1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")}}}}}
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")},
+			{Name: marker, Value: kmsg.StringPtr("true")}}}}}
 	response, err := request.RequestWith(ctx, s.client)
 	if err == nil && len(response.Topics) == 1 {
-		if err = kerr.ErrorForCode(response.Topics[0].ErrorCode); err == nil {
+		if err = kerr.ErrorForCode(response.Topics[0].ErrorCode); err == nil || err == kerr.TopicAlreadyExists {
 			return nil
 		} else if message := response.Topics[0].ErrorMessage; message != nil {
 			err = errors.New(*message)
 		}
 	}
 	return failure("cannot create the topic "+Topic, err)
-}
-
-func (s *Store) deleteGuard(ctx context.Context) error {
-	request := kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: guard.ResourceType,
-		ResourceName: &guard.ResourceName, ResourcePatternType: guard.ResourcePatternType, Principal: &guard.Principal,
-		Host: &guard.Host, Operation: guard.Operation, PermissionType: guard.PermissionType}}}
-	response, err := request.RequestWith(ctx, s.client)
-	if err == nil && len(response.Results) == 1 {
-		if err = kerr.ErrorForCode(response.Results[0].ErrorCode); err == nil {
-			return nil
-		}
-	}
-	return failure("cannot delete its ACL again, so if the topic exists now, delete it before you retry", err)
-}
-
-// retry repeats an attempt until it succeeds, fails with one of the final errors, or the context ends.
-func retry(ctx context.Context, attempt func() error, final []error) error {
-	for {
-		err := attempt()
-		if err == nil || slices.ContainsFunc(final, func(each error) bool { return errors.Is(err, each) }) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryInterval):
-		}
-	}
 }
 
 // Snapshot is the table of one incarnation of the topic.
@@ -243,11 +115,16 @@ func (s *Store) Read(ctx context.Context) (Snapshot, error) { return s.Next(ctx,
 // Next waits up to wait for a change, and returns the current members. After each change it reads the whole topic
 // again, so it cannot miss a tombstone that compaction has removed.
 func (s *Store) Next(ctx context.Context, known Snapshot, wait time.Duration) (next Snapshot, err error) {
-	err = retry(ctx, func() error {
-		next, err = s.read(ctx, known, wait)
-		return err
-	}, []error{ErrUnsafe, errMissing})
-	return next, err
+	for {
+		if next, err = s.read(ctx, known, wait); err == nil || IsFinal(err) {
+			return next, err
+		}
+		select {
+		case <-ctx.Done():
+			return next, err
+		case <-time.After(retryInterval):
+		}
+	}
 }
 
 func (s *Store) read(ctx context.Context, known Snapshot, wait time.Duration) (Snapshot, error) {
@@ -319,12 +196,12 @@ func (s *Store) Put(ctx context.Context, member members.Member) (Snapshot, bool,
 	}
 	current, err := s.Read(ctx)
 	if err != nil {
-		return current, false, fmt.Errorf("%s was written, but not confirmed; see `dlog-tunnel list`: %w", member.Name, err)
+		return current, false, fmt.Errorf("%s was written, but not confirmed; see `dlog tunnel list`: %w", member.Name, err)
 	}
 	if current.Has(member) {
 		return current, true, nil
 	}
-	hasKey := func(other members.Member) bool { return other.PublicKey == member.PublicKey }
+	hasKey := func(other members.Member) bool { return other.RecordKey() == member.RecordKey() }
 	if slices.ContainsFunc(current.Members, hasKey) {
 		return current, false, nil // The winner has replaced the record.
 	}
@@ -337,9 +214,9 @@ func (s *Store) Delete(ctx context.Context, member members.Member) error {
 }
 
 func (s *Store) produce(ctx context.Context, member members.Member, value []byte) error {
-	record := &kgo.Record{Key: []byte(member.PublicKey.String()), Value: value}
+	record := &kgo.Record{Key: []byte(member.RecordKey()), Value: value}
 	if err := s.client.ProduceSync(ctx, record).FirstErr(); err != nil {
-		return fmt.Errorf("the outcome of the write to %s is unknown; see `dlog-tunnel list`: %w", Topic, err)
+		return fmt.Errorf("the outcome of the write to %s is unknown; see `dlog tunnel list`: %w", Topic, err)
 	}
 	return nil
 }
