@@ -38,3 +38,4 @@ install(TARGETS dlog COMPONENT program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDI
 install(TARGETS dlog-engine dlog-functions dlog-schemas COMPONENT program RUNTIME DESTINATION lib/dlog)
 install(FILES ${DLOG_DUCKDB}/libduckdb.so COMPONENT program DESTINATION lib/dlog)
 install(FILES ${DLOG_WASMTIME} ${DLOG_FULLTEXT} COMPONENT program DESTINATION lib/dlog OPTIONAL)
+install(PROGRAMS ${CMAKE_BINARY_DIR}/dlog-tunnel COMPONENT program DESTINATION lib/dlog OPTIONAL)

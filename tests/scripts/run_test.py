@@ -26,6 +26,7 @@ class Clone:
     def __init__(self, folder: pathlib.Path):
         self.folder, self.root = folder, folder / "a clone"
         script(self.root / "tools/setup/setup.sh", "echo set up")
+        script(self.root / "tools/setup/tunnel.sh", "echo set up tunnel")
         script(self.root / "tools/build.sh", "echo built")
         script(self.root / "build/release/dlog", "echo the own program")
         for name in ("run", "tools/commit.sh", "tools/machine.sh", "tools/build_engine.sh"):
@@ -79,14 +80,16 @@ def test_an_optional_component_is_installed_only_on_request(clone):
 
     assert run("topic", "list").stdout == "set up build\nbuilt\ndlog topic list\n"
     assert run("--with", "all", "top").stdout == (
-        "set up build\nset up functions\nset up clouds\nset up fulltext\nbuilt\ndlog top\n")
+        "set up build\nset up functions\nset up clouds\nset up fulltext\nset up tunnel\nbuilt\ndlog top\n")
     assert run("--with", "fulltext", "top").stdout == "set up build\nset up fulltext\nbuilt\ndlog top\n"
     for words in ("serve -h --tier s3://b", "serve -h --tier=az://b", "backup list gs://b", "--with clouds top"):
         assert run(*words.split()).stdout.startswith("set up build\nset up clouds\nbuilt\n")
     for words in ("serve -h --tier file:///b", "backup list s3://b"):
         assert "clouds" not in run(*words.split()).stdout
+    for words in ("tunnel list", "serve -h --wireguard a:1", "-h --wireguard=a:1", "--with tunnel top"):
+        assert run(*words.split()).stdout.startswith("set up build\nset up tunnel\nbuilt\n")
     assert "set up functions" in run("function", "deploy").stdout
-    assert "--with takes functions, clouds, fulltext or all" in run("--with", "typo").stderr
+    assert "--with takes functions, clouds, fulltext, tunnel or all" in run("--with", "typo").stderr
     with (clone.root / "build/release/dlog-engine.building").open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)
         assert run("function", "deploy").stdout == "set up functions\ndlog function deploy\n"
@@ -100,6 +103,7 @@ def test_a_prebuilt_program_must_have_the_requested_component(clone):
     assert "the prebuilt program" in clone.run(program, "--with", "functions").stdout
     assert "lacks the component clouds" in clone.run(program, "--with", "clouds").stderr
     assert "lacks the component fulltext" in clone.run(program, "--with", "fulltext").stderr
+    assert "lacks the component tunnel" in clone.run(program, "--with", "tunnel").stderr
 
 
 def test_a_program_of_another_commit_is_not_used(clone):
