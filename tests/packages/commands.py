@@ -70,8 +70,9 @@ def use(dlog: Callable[..., str]) -> None:
 
 
 def use_subprocesses(dlog: Callable[..., str], root: pathlib.Path) -> None:
-    """Needs dlog-schemas, dlog-functions, Wasmtime and tantivy. `root` is the command's root directory."""
+    """Needs dlog-schemas, dlog-functions, dlog-tunnel, Wasmtime and tantivy. `root` is the command's root directory."""
     assert dlog("sql", "--format", "csv", "-c", "SELECT highlight('a b', 'b') AS h") == "h\na <b>b</b>\n"
+    assert "WireGuard configuration" in dlog("tunnel", "add", "--help")
     (root / "id.avsc").write_text('"long"')
     assert "version 1" in dlog("registry", "register", "ids-value", "/id.avsc")
     (root / "same.wasm").write_bytes(wasm.wat('(module (func (export "same") (param i64) (result i64) local.get 0))'))

@@ -67,6 +67,7 @@ def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> s
     sections["USearch"] = (ROOT / ".cache/usearch/LICENSE").read_text()
     sections["Wasmtime"] = (ROOT / ".cache/wasmtime/LICENSE").read_text()
     sections["tantivy and its dependencies"] = (ROOT / ".cache/fulltext/LICENSES").read_text()
+    sections["dlog-tunnel and its Go modules"] = release.tunnel.with_suffix(".copyright").read_text()
     for name in ("LICENSE.txt", "NOTICE.txt"):
         sections[f"Apache Arrow, with the SDKs of the clouds, {name}"] = (ROOT / ".cache/arrow" / name).read_text()
     sections |= of_duckdb() | of_nanoarrow() | of_console() | of_debian([*compiled_in(release), *bundled])

@@ -78,6 +78,9 @@ class Release:
         self.components = [scratch / WASMTIME, scratch / FULLTEXT]  # loaded with dlopen
         self.arrow = [scratch / name for name in ARROW]
         self.children = [scratch / name for name in CHILDREN]
+        self.tunnel = build / "dlog-tunnel"  # static, and already stripped
+        if not self.tunnel.exists():
+            raise PackageError(f"{build} has no dlog-tunnel: run tools/setup/tunnel.sh {build}")
 
         said = output_of(self.dlog, "--version").strip()
         match = re.fullmatch(r"dlog (\S+) \(commit ([0-9a-f]{40,})(-dirty)?\)", said)
@@ -112,7 +115,7 @@ class Release:
     def add_programs(self, files: Files) -> None:
         """In the places where a node looks for its programs (server/executable.cc)."""
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
-        for program in self.children:
+        for program in (*self.children, self.tunnel):
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
         for library in (*self.components, self.duckdb, *self.arrow):
             files.add(f"usr/lib/dlog/{library.name}", library)

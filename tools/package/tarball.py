@@ -2,6 +2,7 @@
 
     bin/dlog                          a link to the launcher
     lib/dlog/dlog, dlog-*             launchers (launcher.c)
+    lib/dlog/dlog-tunnel              a static program, which needs no launcher
     lib/dlog/dlog-loader              glibc's loader; server/executable.cc knows this name
     lib/dlog/names/dlog, dlog-*       links to the loader, which give the processes their names
     lib/dlog/bundled/                 the programs and their libraries
@@ -35,6 +36,7 @@ def make(release: Release) -> tuple[str, bytes]:
         files.add(f"lib/dlog/{program.name}", start, PROGRAM)
         files.link(f"lib/dlog/names/{program.name}", "../dlog-loader")
         files.add(f"lib/dlog/bundled/{program.name}", program)
+    files.add("lib/dlog/dlog-tunnel", release.tunnel, PROGRAM)
     for library in (release.duckdb, *release.arrow):
         files.add(f"lib/dlog/bundled/{library.name}", library)
     for library in release.components:
