@@ -17,6 +17,7 @@ import {
 } from '../parts/AccessEdits';
 import { Command, Empty, Select, State, Trouble, Waiting } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
+import { Tunnel, tunnelTopic } from '../parts/Tunnel';
 import { change, momentSeen, to, usePlace } from '../route';
 import type { Rule } from '../shapes';
 import { lastWord, word } from '../text';
@@ -273,6 +274,7 @@ export default function AccessPage({ cluster, session }: PageProps) {
           </div>
         </div>
       </div>
+      {cluster?.topics.some(({ name }) => name === tunnelTopic) && <Tunnel />}
       {open?.dialog({
         self: session.user ?? 'ANONYMOUS',
         principals: [...users, ...access.roles.map(({ name }) => `Role:${name}`)],
